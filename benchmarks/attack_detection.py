@@ -20,7 +20,7 @@ from dataclasses import dataclass
 import torch
 
 from tclearn.fl.attack import Attack, poison_delta, poison_samples
-from tclearn.fl.candidate import claim_for
+from tclearn.fl.candidate import make_claim
 from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer, split
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
@@ -64,7 +64,7 @@ def judge(coalition: Coalition, weights: Weights) -> list[Reason]:
     """What each hospital says of a candidate."""
     file = to_bytes(weights)
     cohort = coalition.cohort
-    claim = claim_for(file, evaluate(MODEL, weights, cohort.global_set, THRESHOLDS.score))
+    claim = make_claim(file, evaluate(MODEL, weights, cohort.global_set, THRESHOLDS.score))
     return [
         validate(
             MODEL,

@@ -33,7 +33,7 @@ from tclearn.crypto.keys.signature import Algorithm, private_key, sign, verify
 from tclearn.crypto.masking.masks import own_mask
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
-from tclearn.fl.candidate import claim_for
+from tclearn.fl.candidate import make_claim
 from tclearn.fl.data import Iid, breast_cancer, split
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
@@ -82,7 +82,7 @@ def learning(repeat: int) -> dict[str, float]:
     weights = initial_weights(MODEL, SEED)
     train_ns = median_ns(lambda: train(MODEL, weights, share.train, TRAINING, SEED), repeat)
     file = to_bytes(weights)
-    claim = claim_for(file, evaluate(MODEL, weights, cohort.global_set, "accuracy"))
+    claim = make_claim(file, evaluate(MODEL, weights, cohort.global_set, "accuracy"))
     bar, thresholds = AcceptanceThreshold(0, 0), Thresholds(0, 0, "accuracy")
 
     def judge() -> object:
@@ -166,7 +166,7 @@ def encrypting(repeat: int) -> dict[str, float]:
     public_key = threshold.joint_public_key(epoch, publics, commitments, packing)
     deals = [threshold.deal(key, 5, 4, key.commitment) for key in keys]
     shares = [threshold.dealt_share(i, 4, [deal[i - 1] for deal in deals]) for i in range(1, 6)]
-    share = threshold.paired(shares, epoch)[0]
+    share = threshold.pair_members(shares, epoch)[0]
     values = np.arange(packing.together * negacyclic.DEGREE)
     ciphertext = bfv.encrypt(public_key, packing, values)
     exponent = threshold.flooding_exponent(packing, len(keys))
@@ -178,7 +178,7 @@ def encrypting(repeat: int) -> dict[str, float]:
     sent = bfv.write(ciphertext)
 
     def add() -> object:
-        return sha256(sent), bfv.added([ciphertext, bfv.read(sent, packing, len(values))])
+        return sha256(sent), bfv.add_ciphertexts([ciphertext, bfv.read(sent, packing, len(values))])
 
     return {
         "encrypt_ns": median_ns(lambda: bfv.encrypt(public_key, packing, values), repeat, clock),

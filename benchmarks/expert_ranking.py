@@ -26,7 +26,7 @@ from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import OpinionNotice
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 
@@ -63,7 +63,7 @@ def played(seed: int) -> Mapping[str, float]:
     """The concordance of each source of ratings, by their median and by their mean."""
     settings = [f"seed={seed}", *SETTINGS, f"notices={json.dumps(list(notices()))}"]
     scenario, run = load("opinions", settings), MemoryRun()
-    coalition = found(scenario)
+    coalition = bootstrap(scenario)
     simulate(scenario, coalition, run, lambda _: None, lambda: None)
     first, spec, cohort = coalition.first_model, coalition.plan.model, coalition.cohort
     files = {first.claim.tensor_digest: first.file}

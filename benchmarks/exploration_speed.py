@@ -14,11 +14,16 @@ import time
 from collections.abc import Callable, Sequence
 
 from tclearn.analysis.exploration.limits import Limit
-from tclearn.analysis.exploration.system import System, system_of
+from tclearn.analysis.exploration.system import System, build_system
 from tclearn.analysis.exploration.twins.case import Case
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
-from tclearn.analysis.exploration.twins.search import BATCH, decision_rounds, search, violation_in
+from tclearn.analysis.exploration.twins.search import (
+    BATCH,
+    decision_rounds,
+    find_case_violation,
+    search,
+)
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.load import parse
 
@@ -37,8 +42,8 @@ def main() -> None:
     print("|---|---|---|---|---|---|")
     for protocol in options.protocol or PROTOCOLS:
         text = f"scenario: x\nhospitals: 4\nprotocol: {{name: {protocol}}}\n"
-        system = system_of(parse(text, "x"))
-        long = decision_rounds(Lockstep(system, Pace()))
+        system = build_system(parse(text, "x"))
+        long = decision_rounds(Lockstep(system, RoundTiming()))
         for cuts, span in dict.fromkeys([(3, 1), (2, long)]):
             space = Space(system, Bounds(cuts, 1, span))
             first = max(0, space.size - options.cases)
@@ -49,7 +54,7 @@ def main() -> None:
 
             def drawn(system: System = system, space: Space = space) -> int:
                 limit = Limit(cases=min(options.cases, space.size - 1))
-                return search(Lockstep(system, Pace()), space, limit).coverage.explored
+                return search(Lockstep(system, RoundTiming()), space, limit).coverage.explored
 
             def alone(system: System = system, cases: Sequence[Case] = last) -> int:
                 few = cases[:: max(1, len(cases) // ALONE_COUNT)]
@@ -62,11 +67,11 @@ def main() -> None:
 
 def play(system: System, cases: Sequence[Case]) -> int:
     """Play cases as a search does; how many they were."""
-    lockstep = Lockstep(system, Pace())
+    lockstep = Lockstep(system, RoundTiming())
     for begin in range(0, len(cases), BATCH):
         batch = sorted(cases[begin : begin + BATCH], key=lambda case: (case.values, case.cuts))
         for case in batch:
-            assert violation_in(lockstep.play(case), case, lockstep, live=False) is None
+            assert find_case_violation(lockstep.play(case), case, lockstep, live=False) is None
     return len(cases)
 
 

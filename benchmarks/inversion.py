@@ -12,9 +12,14 @@ import numpy as np
 import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
-from tclearn.fl.inversion import class_likeness, likeness, mean_interval, revealed
+from tclearn.fl.inversion import (
+    class_mean_correlation,
+    mean_interval,
+    reconstruct_inputs,
+    reconstruction_correlation,
+)
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
-from tclearn.fl.training.kernel import slices_of, train_slices
+from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 
@@ -26,7 +31,7 @@ def updates(sets: Sequence[Samples], training: TrainingSpec) -> torch.Tensor:
     """What hospitals hand in in the first round, float32[n, n_params]."""
     base = flatten(initial_weights(SPEC, 1)).expand(len(sets), -1)
     keys = np.arange(len(sets), dtype=np.uint64)
-    return train_slices(SPEC, base, slices_of(SPEC, sets), keys, training) - base
+    return train_slices(SPEC, base, stack_samples(SPEC, sets), keys, training) - base
 
 
 def main() -> None:
@@ -42,14 +47,19 @@ def main() -> None:
         sets = [Samples(features[each], data.labels[each]) for each in rows]
         one, three = (updates(sets, TrainingSpec(epochs, 32, 0.01)) for epochs in (1, 3))
         shown = [
-            torch.cat([likeness(SPEC, revealed(SPEC, update), own) for update, own in pairs])
+            torch.cat(
+                [
+                    reconstruction_correlation(SPEC, reconstruct_inputs(SPEC, update), own)
+                    for update, own in pairs
+                ]
+            )
             for pairs in (
                 zip(one, sets, strict=True),
                 zip(three, sets, strict=True),
                 ((one.sum(0), own) for own in sets),
             )
         ]
-        shown.append(torch.cat([class_likeness(SPEC, public, own) for own in sets]))
+        shown.append(torch.cat([class_mean_correlation(SPEC, public, own) for own in sets]))
         gain = "{:+.3f} ({:+.3f} to {:+.3f})".format(*mean_interval(shown[2] - shown[3]))
         print(count, *(f"{each.mean():.3f}" for each in shown), gain, sep=" | ")
 

@@ -23,21 +23,21 @@ import torch
 from scipy.stats import mannwhitneyu
 
 from tclearn.fl.aggregation import rules
-from tclearn.fl.baselines import baselines
-from tclearn.fl.data import Cohort, Iid, Samples, breast_cancer, joined, split, zkfl_pq
+from tclearn.fl.baselines import score_baselines
+from tclearn.fl.data import Cohort, Iid, Samples, breast_cancer, concatenate_samples, split, zkfl_pq
 from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
 from tclearn.fl.model import (
     ModelSpec,
     as_tensors,
+    describe_net,
     flatten,
     initial_weights,
     scores,
-    spec_of_net,
     unflatten,
 )
-from tclearn.fl.net import convolutions, net_of
-from tclearn.fl.training.kernel import slices_of, train_slices
+from tclearn.fl.net import build_net, convolutions
+from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
@@ -109,7 +109,7 @@ def averaged(
     spec: ModelSpec, cohort: Cohort, how: TrainingSpec, rounds: int, seed: int
 ) -> torch.Tensor:
     """The model after some rounds of FedAvg among alike hospitals."""
-    slices = slices_of(spec, [share.train for share in cohort.shares])
+    slices = stack_samples(spec, [share.train for share in cohort.shares])
     weights = torch.from_numpy(slices.sizes / slices.sizes.sum()).float()
     model, count = flatten(initial_weights(spec, seed)), len(slices.sizes)
     for number in range(rounds):
@@ -123,7 +123,7 @@ def training(images: Path | None) -> Iterator[Row]:
     spec, how = ModelSpec("mlp", 30, 2, (16,)), TrainingSpec(5, 16, 0.1)
     for count in (5, 60):
         cohort = split(breast_cancer(), 5, Iid(), global_ppm=200_000, local_ppm=250_000, seed=1)
-        slices = slices_of(spec, [cohort.shares[number % 5].train for number in range(count)])
+        slices = stack_samples(spec, [cohort.shares[number % 5].train for number in range(count)])
         base = flatten(initial_weights(spec, 1)).expand(count, -1)
         keys = np.arange(count, dtype=np.uint64)
         spent = least(partial(train_slices, spec, base, slices, keys, how), 9)
@@ -137,7 +137,7 @@ def training(images: Path | None) -> Iterator[Row]:
         shape, classes = data.image_shape, len(data.class_names)
         cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
         layers = partial(convolutions, shape, (8, 16), classes)
-        cnn = spec_of_net(net_of("cnn", layers, shape, classes))
+        cnn = describe_net(build_net("cnn", layers, shape, classes))
         spent = least(partial(averaged, cnn, cohort, TrainingSpec(1, 32, 0.05), 10, 1), 1)
         yield f"ten rounds of five hospitals, cnn, {data.name}", f"{spent / 1e3:.1f} s"
 
@@ -154,9 +154,9 @@ def of_images(images: Path) -> Iterator[Row]:
     """FedAvg of a cnn beside training on all images."""
     data, how = read_npz(images), TrainingSpec(1, 32, 0.05)
     layers = partial(convolutions, data.image_shape, (8, 16), len(data.class_names))
-    cnn = spec_of_net(net_of("cnn", layers, data.image_shape, len(data.class_names)))
+    cnn = describe_net(build_net("cnn", layers, data.image_shape, len(data.class_names)))
     cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
-    pooled = slices_of(cnn, [joined([share.train for share in cohort.shares])])
+    pooled = stack_samples(cnn, [concatenate_samples([share.train for share in cohort.shares])])
     start, key = flatten(initial_weights(cnn, 1))[None], np.zeros(1, dtype=np.uint64)
     all_data = train_slices(cnn, start, pooled, key, replace(how, epochs=10))[0]
     apart = area(cnn, averaged(cnn, cohort, how, 10, 1), cohort.test_set)
@@ -173,7 +173,7 @@ def nearness(images: Path | None, seeds: int = 20) -> Iterator[Row]:
             seed=seed,
         )  # fmt: skip
         model = unflatten(spec, averaged(spec, cohort, how, 20, seed))
-        alone = baselines(spec, initial_weights(spec, seed), cohort, how, 20, "accuracy")
+        alone = score_baselines(spec, initial_weights(spec, seed), cohort, how, 20, "accuracy")
         apart.append(evaluate(spec, model, cohort.test_set, "accuracy") - alone["pooled"])
     difference = f"{np.mean(apart) / 1e4:+.1f} points"
     yield f"FedAvg minus pooled on T, {seeds} seeds", difference

@@ -24,10 +24,10 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
-from tclearn.fl.watermarking.alignment import aligned
-from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.alignment import align_units
+from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
 from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract, marked_layer
-from tclearn.fl.watermarking.signs import ALPHA, named
+from tclearn.fl.watermarking.signs import ALPHA, significant_matches
 from tclearn.reports.chart import ChartAxis, Line, LineChart
 from tclearn.reports.drawing import write_figures
 from tclearn.reports.palette import SERIES
@@ -147,12 +147,12 @@ def foreign_keys_found(lab: Lab) -> tuple[int, int]:
 def member_row(lab: Lab) -> dict[str, float]:
     """The weakest agreement of a guilty member after each attack, in deviations."""
     key = key_of("members", lab.seed)
-    copies = [fingerprinted(lab.model, key, member) for member in MEMBERS]
+    copies = [add_fingerprint(lab.model, key, member) for member in MEMBERS]
 
     def weakest(suspect: Weights, guilty: int = 1) -> float:
-        likeness = aligned(lab.model, suspect)
+        likeness = align_units(lab.model, suspect)
         traces = trace(lab.model, likeness, key, MEMBERS)
-        innocent = set(named(traces)) - set(MEMBERS[:guilty])
+        innocent = set(significant_matches(traces)) - set(MEMBERS[:guilty])
         assert not innocent, f"{innocent} had nothing to do with it"
         return min(each.deviations for each in traces[:guilty])
 
@@ -167,8 +167,10 @@ def member_row(lab: Lab) -> dict[str, float]:
             leaked = {
                 name: torch.from_numpy(mixture(each)).float() for name, each in stacked.items()
             }
-            matches = trace(lab.model, aligned(lab.model, leaked), key, MEMBERS)
-            assert set(named(matches)) <= set(MEMBERS[:guilty]), "an innocent member is named"
+            matches = trace(lab.model, align_units(lab.model, leaked), key, MEMBERS)
+            assert set(significant_matches(matches)) <= set(MEMBERS[:guilty]), (
+                "an innocent member is named"
+            )
             traces.append(max(each.deviations for each in matches[:guilty]))
         return min(traces)
 

@@ -14,7 +14,7 @@ from scipy.optimize import brentq
 from scipy.special import expit
 from scipy.stats import binom
 
-from tclearn.fl.accountant import noise_for
+from tclearn.fl.accountant import calibrate_noise
 from tclearn.fl.data import Samples
 from tclearn.fl.dp import Level, Privacy, train_privately
 from tclearn.fl.model import ModelSpec, parameter_count
@@ -36,7 +36,7 @@ def correct_guesses(level: Level, seed: int) -> int:
     patients = np.repeat(np.flatnonzero(present), ROWS)
     features = 100 * np.eye(PATIENTS, dtype=np.float32)[patients]  # every gradient is clipped
     samples = Samples(features, np.zeros_like(patients), patients)
-    noise = noise_for(EPSILON, SAMPLING, STEPS, DELTA)
+    noise = calibrate_noise(EPSILON, SAMPLING, STEPS, DELTA)
     privacy = Privacy(level, clip=1.0, noise=noise, delta=DELTA, sampling=SAMPLING, steps=STEPS)
     spec, training = ModelSpec("logistic", PATIENTS, 2), TrainingSpec(5, 1, learning_rate=0.01)
     base = torch.zeros(parameter_count(spec))

@@ -24,9 +24,14 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commitment, encode_payload
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
-from tclearn.ledger.format.norm import params_of
+from tclearn.ledger.format.norm import derive_proof_params
 from tclearn.ledger.poisoner_search import Roster, Search, search_after
-from tclearn.simulation.coalition.bootstrap import Coalition, batch_training_of, found, make_trainer
+from tclearn.simulation.coalition.bootstrap import (
+    Coalition,
+    bootstrap,
+    make_batch_training,
+    make_trainer,
+)
 from tclearn.simulation.coalition.learning.candidates import apply_total
 from tclearn.simulation.coalition.learning.prover import Prover
 from tclearn.simulation.coalition.learning.validator import Validator
@@ -56,9 +61,9 @@ class Round:
 
 def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
     """Yield the rounds of a scenario with masked updates and a single epoch."""
-    plan, batch = coalition.plan, batch_training_of(scenario, coalition)
+    plan, batch = coalition.plan, make_batch_training(scenario, coalition)
     assert plan.norm is not None
-    rule, params = plan.norm.rule, params_of(plan.norm.rule)
+    rule, params = plan.norm.rule, derive_proof_params(plan.norm.rule)
     trainers = [make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals]
     validators = [Validator(each.data) for each in trainers]
     quorum = coalition.quorum_sets[POISONER].threshold
@@ -115,7 +120,7 @@ def measure(fields: Mapping[str, Any], seeds: int, rounds: int) -> str:
     count: Counter[str] = Counter()
     for seed in range(seeds):
         scenario = parse(json.dumps({**fields, "seed": seed, "rounds": rounds}), "quiet.yaml")
-        coalition = found(scenario, MADE_BY)
+        coalition = bootstrap(scenario, MADE_BY)
         honest, spec = set(coalition.nodes) - coalition.poisonings.keys(), coalition.plan.model
         played = list(play(scenario, coalition))
         for each in played:

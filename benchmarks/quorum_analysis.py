@@ -34,7 +34,7 @@ from tclearn.consensus.quorums.analysis import (
     missing_solvers,
     satisfiable,
 )
-from tclearn.consensus.quorums.analysis.cp import fewest
+from tclearn.consensus.quorums.analysis.cp import minimise_true
 from tclearn.consensus.quorums.analysis.sat import Sat
 
 DATA = Path(__file__).parents[2] / "shared" / "data" / "fbas"
@@ -86,7 +86,7 @@ def load_solvers() -> None:
     if not missing_solvers():
         with Sat([[1]]) as solver:
             solver.model((), lambda: False)
-        fewest([[1]], [1], lambda: False)
+        minimise_true([[1]], [1], lambda: False)
 
 
 def known_files(folders: list[Path]) -> dict[str, Path]:

@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 from tclearn.config.load import parse
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 
@@ -31,7 +31,7 @@ protocol: {{name: {protocol}}}
 def seconds_of(protocol: str, hospitals: int, rounds: int) -> float:
     """Processor seconds of a run, its founding left out."""
     scenario = parse(SCENARIO.format(protocol=protocol, hospitals=hospitals, rounds=rounds), "x")
-    coalition = found(scenario)
+    coalition = bootstrap(scenario)
     with tempfile.TemporaryDirectory() as parent:
         directory = RunDirectory(Path(parent) / "run")
         directory.create("", {})

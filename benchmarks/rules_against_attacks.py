@@ -21,13 +21,19 @@ import numpy as np
 import torch
 
 from tclearn.fl.admission import Admission
-from tclearn.fl.baselines import baselines
-from tclearn.fl.collusion import a_little, admitted_beside, inner_product, min_max, within
+from tclearn.fl.baselines import score_baselines
+from tclearn.fl.collusion import (
+    adaptive_attack,
+    alie_attack,
+    inner_product,
+    make_admission_test,
+    min_max,
+)
 from tclearn.fl.data import BySite, Cohort, Dataset, Iid, Samples, breast_cancer, split
 from tclearn.fl.data.sources import read_files
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.round import Combination, step
-from tclearn.fl.training.kernel import StackedSamples, slice_logits, slices_of, train_slices
+from tclearn.fl.training.kernel import StackedSamples, slice_logits, stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 
@@ -67,10 +73,10 @@ Attack = Callable[[Scene], torch.Tensor]
 
 
 def _within(scene: Scene) -> torch.Tensor:
-    passes = admitted_beside(
+    passes = make_admission_test(
         scene.spec, scene.base, scene.honest, len(scene.own), ADMISSION, scene.global_set
     )
-    return within(scene.own.mean(0), passes)
+    return adaptive_attack(scene.own.mean(0), passes)
 
 
 ATTACKS: Final[Mapping[str, Attack]] = {
@@ -79,7 +85,7 @@ ATTACKS: Final[Mapping[str, Attack]] = {
     "missed disease": lambda scene: scene.own,
     "sign flip x3": lambda scene: -3 * scene.own,
     "noise": lambda scene: torch.randn(scene.own.shape, generator=scene.rng) * 0.5,
-    "a little": lambda scene: a_little(scene.honest, 1.5),
+    "a little": lambda scene: alie_attack(scene.honest, 1.5),
     "inner product x5": lambda scene: inner_product(scene.honest, 5),
     "min-max": lambda scene: min_max(scene.honest),
     "stale": lambda scene: scene.last,
@@ -152,13 +158,13 @@ def play(
     cells = [(rule, attack) for rule in RULES for attack in ATTACKS]
     seeds, count = len(seed_cohorts), len(cells) * len(seed_cohorts)
     trains = repeated(
-        slices_of(spec, [s.train for c in seed_cohorts for s in c.shares]), len(cells)
+        stack_samples(spec, [s.train for c in seed_cohorts for s in c.shares]), len(cells)
     )
     locals_ = repeated(
-        slices_of(spec, [s.local for c in seed_cohorts for s in c.shares]), len(cells)
+        stack_samples(spec, [s.local for c in seed_cohorts for s in c.shares]), len(cells)
     )
     global_sets, unseen = (
-        repeated(slices_of(spec, [getattr(c, name) for c in seed_cohorts]), len(cells))
+        repeated(stack_samples(spec, [getattr(c, name) for c in seed_cohorts]), len(cells))
         for name in ("global_set", "test_set")
     )
     by_replica = trains.targets.view(count, HOSPITALS, *trains.targets.shape[1:])
@@ -210,7 +216,9 @@ def without_coalition(seed_cohorts: list[Cohort], rounds: int) -> dict[str, floa
         width = cohort.global_set.features.shape[1]
         spec = ModelSpec("logistic", width, len(cohort.class_names))
         start = initial_weights(spec, seed)
-        accuracies.append(baselines(spec, start, cohort, TRAINING, rounds, "balanced-accuracy"))
+        accuracies.append(
+            score_baselines(spec, start, cohort, TRAINING, rounds, "balanced-accuracy")
+        )
     return {
         name: sum(each[name] for each in accuracies) / len(accuracies) / 1e4
         for name in accuracies[0]

@@ -17,11 +17,11 @@ import numpy as np
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data.dataset import Features
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
-from tclearn.fl.screening.encrypted import encrypt_model, encrypt_record, form_of, screen
-from tclearn.fl.screening.scorer import Scorer, scorer_of, scores
+from tclearn.fl.screening.encrypted import describe_scorer, encrypt_model, encrypt_record, screen
+from tclearn.fl.screening.scorer import Scorer, build_scorer, scores
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.simulation.screening.people import COHORTS, People, people_of
+from tclearn.simulation.screening.people import COHORTS, ScreeningCohort, split_screening_cohort
 from tclearn.simulation.screening.trial import auc
 from tclearn.simulation.screening.years import TRAINING
 
@@ -29,12 +29,12 @@ HIDDEN: Final = 16
 REPEATS: Final = 5
 
 
-def network(people: People, seed: int) -> tuple[Scorer, float, float]:
+def network(people: ScreeningCohort, seed: int) -> tuple[Scorer, float, float]:
     """A network as it is screened with; who is told the same, and the AUC that is lost."""
     volunteers, screened = people.volunteers, people.screened
     spec = ModelSpec("mlp", volunteers.features.shape[1], 2, (HIDDEN,))
     weights = train(spec, initial_weights(spec, seed), volunteers, TRAINING, seed)
-    scorer = scorer_of(spec, weights, volunteers.features)
+    scorer = build_scorer(spec, weights, volunteers.features)
     outputs = logits(weights, as_tensors(spec, screened)[0]).numpy()
     learned, replaced = outputs[:, 1] - outputs[:, 0], scores(scorer, screened.features)
     same = float(np.mean((learned > 0) == (replaced > 0)))
@@ -61,7 +61,7 @@ def unit_by_unit(scorer: Scorer, record: Features) -> float:
 
 def packed(scorer: Scorer, record: Features) -> float:
     """What the cloud's work takes with all weights in one ciphertext."""
-    form, rng = form_of(scorer), np.random.default_rng(0)
+    form, rng = describe_scorer(scorer), np.random.default_rng(0)
     key = CkksKey(form.parameters)
     evaluator = CkksEvaluator(form.parameters, key.evaluation_keys(form.steps))
     model, encrypted = (
@@ -79,13 +79,15 @@ def main() -> None:
     pin()
     for name, read in COHORTS.items():
         dataset = read()
-        results = [network(people_of(dataset, seed), seed) for seed in range(options.seeds)]
+        results = [
+            network(split_screening_cohort(dataset, seed), seed) for seed in range(options.seeds)
+        ]
         same, lost = [each[1] for each in results], [abs(each[2]) for each in results]
         print(
             f"{name:14} told the same {np.mean(same):.1%}, at least {min(same):.1%}; "
             f"AUC differs by at most {max(lost):.4f}"
         )
-    scorer, record = results[0][0], people_of(dataset, 0).screened.features[0]
+    scorer, record = results[0][0], split_screening_cohort(dataset, 0).screened.features[0]
     together, apart = packed(scorer, record), unit_by_unit(scorer, record)
     print(f"{HIDDEN} hidden units: {together:.0f} ms packed, {apart:.0f} ms unit by unit")
 

@@ -22,7 +22,15 @@ import numpy as np
 
 from benchmarks.norm_proof import THREAD_VARIABLES
 from tclearn.crypto import masking
-from tclearn.crypto.channel import Link, Sender, SessionKeys, Suite, kem_key, open_sealed, seal
+from tclearn.crypto.channel import (
+    Link,
+    Sender,
+    SessionKeys,
+    Suite,
+    hpke_decrypt,
+    hpke_encrypt,
+    kem_key,
+)
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.keys.identity import NodeId
@@ -136,8 +144,8 @@ def joint_key(names: Sequence[str], needed: int, count: int) -> JointKey:
         packing=packing,
         count=count,
         public=threshold.joint_public_key(epoch, publics, commitments, packing),
-        whole=threshold.paired(threshold.whole_shares(keys), epoch),
-        dealt=threshold.paired(dealt, epoch),
+        whole=threshold.pair_members(threshold.whole_shares(keys), epoch),
+        dealt=threshold.pair_members(dealt, epoch),
     )
 
 
@@ -164,12 +172,12 @@ def hidden(
     params: Params, name: str, own: bytes, pairs: Mapping[str, bytes], needed: int, payload: Ints
 ) -> Hidden:
     """Mask and hash a payload, and deal out the seeds of its masks, ``needed`` to open each."""
-    mask = masking.mask_of(params, name, own, pairs)
-    words = masking.masked(payload, mask.payload)
+    mask = masking.derive_mask(params, name, own, pairs)
+    words = masking.apply_mask(payload, mask.payload)
     masked = Hidden(words, sha256(masking.word_bytes(words)), mask)
     dealing = masking.deal([own, *pairs.values()], 1 + len(pairs), needed, own)
     for partner, body in zip(pairs, dealing.bodies, strict=False):
-        masking.seal_packet(pairs[partner], SLOT, name, body)
+        masking.encrypt_packet(pairs[partner], SLOT, name, body)
     return masked
 
 
@@ -208,16 +216,18 @@ def opening(length: int, repeat: int) -> Iterator[Row]:
     for name in (silent, *others):
         own_opening = committed(params, here.own(name))
         commitments.append(own_opening.commitment)
-        total = masking.added((total, here.hide(params, name, own_opening.payload).words))
+        total = masking.add_words((total, here.hide(params, name, own_opening.payload).words))
     secrets = (here.own(silent), here.pair(silent, gone))
     bodies = masking.deal(secrets, MANY, here.threshold, bytes(32)).bodies
     shares = [masking.shares_in(body) for body in bodies[: here.threshold]]
 
     def opened() -> None:
-        own, pair = (masking.rebuilt(dict(enumerate(each))) for each in zip(*shares, strict=True))
+        own, pair = (
+            masking.reconstruct_secret(dict(enumerate(each))) for each in zip(*shares, strict=True)
+        )
         absent = {(name, gone): here.pair(name, gone) for name in others} | {(silent, gone): pair}
         own_seeds = [own, *map(here.own, others)]
-        check_sum(params, commitments, masking.unmasked(params, total, own_seeds, absent))
+        check_sum(params, commitments, masking.remove_mask(params, total, own_seeds, absent))
 
     yield (
         f"open and check a sum; n = {MANY}, one gone, one silent",
@@ -234,20 +244,20 @@ def disputing(length: int, repeat: int) -> Iterator[Row]:
     proofs, vectors = {}, {}
     for name in here.names:
         proofs[name], vectors[name] = proven(here, params, name)
-    total = masking.added(each.payload for each in vectors.values())
-    shown: dict[str, masking.Shown] = {}
+    total = masking.add_words(each.payload for each in vectors.values())
+    shown: dict[str, masking.RevealedValues] = {}
 
     def dispute() -> masking.Blame:
         functions = {
             name: masking.functional(params, sha256(proof), proof) for name, proof in proofs.items()
         }
         for name in here.names if not shown else here.names[:1]:
-            shown[name] = masking.Shown(
+            shown[name] = masking.RevealedValues(
                 functions[name],
                 wire.decode_proof(params, proofs[name]).z[: params.payload],
                 vectors[name],
                 here.own(name),
-                masking.claims_of(name, here.pairs(name), functions),
+                masking.compute_claims(name, here.pairs(name), functions),
             )
         return masking.blame(shown, total, {})
 
@@ -262,7 +272,7 @@ def proven(here: Coalition, params: Params, name: str) -> tuple[bytes, masking.M
     responses: list[masking.Words] = []
 
     def hide_response(response: Ints) -> bytes:
-        responses.append(masking.masked(response, masked.mask.response))
+        responses.append(masking.apply_mask(response, masked.mask.response))
         return sha256(masking.word_bytes(responses[-1]))
 
     context = Context(name, SLOT, bytes(32), bytes(32), masked.digest, FEW, "truncate")
@@ -279,7 +289,7 @@ def encrypting(length: int, repeat: int) -> Iterator[Row]:
     yield f"encrypt, write; n = {FEW}", encrypt, (7.0, 45.0, 360.0)[place]
     total = key.read(key.encrypt(payload))
     for _ in here.names[1:]:
-        total = bfv.added([total, key.read(key.encrypt(payload))])
+        total = bfv.add_ciphertexts([total, key.read(key.encrypt(payload))])
     everybody = range(1, FEW + 1)
     some = everybody[: here.threshold]
     limits = (3.0, 21.0, 190.0)
@@ -297,7 +307,7 @@ def speaking(repeat: int) -> Iterator[Row]:
 
     def handshake() -> bytes:
         key = kem_key(Suite.HYBRID, bytes(32))
-        return open_sealed(key, [], seal(key.public_key, [], bytes(32)))
+        return hpke_decrypt(key, [], hpke_encrypt(key.public_key, [], bytes(32)))
 
     link = Link(sha256(b"chain"), 1, NodeId("hospital-1"), NodeId("hospital-2"))
     keys = SessionKeys(link, bytes(32), bytes(32))

@@ -159,14 +159,14 @@ class Lab:
         masked = hidden(self.params, name, own, pairs, NEEDED, opening.payload)
 
         def encrypt_mask(response: Ints) -> bytes:
-            return sha256(masking.word_bytes(masking.masked(response, masked.mask.response)))
+            return sha256(masking.word_bytes(masking.apply_mask(response, masked.mask.response)))
 
         return masked.words, masked.digest, encrypt_mask
 
     def unmask(self, here: Round, hidden: Sequence[Any]) -> Ints:
         """Take off what the members' own seeds added."""
         seeds = [here.seed("own", name) for name in MEMBERS]
-        return masking.unmasked(self.params, masking.added(hidden), seeds, {})
+        return masking.remove_mask(self.params, masking.add_words(hidden), seeds, {})
 
     def encrypt(self, here: Round, name: str, opening: Opening) -> tuple[Any, Digest, None]:
         """Encrypt the payload under the joint key."""
@@ -178,7 +178,7 @@ class Lab:
     ) -> Ints:
         """Hash, read and add up the ciphertexts, and open the sum together."""
         name = sha256(b"".join(map(sha256, hidden)))
-        total = bfv.added([self.joint.read(each) for each in hidden])
+        total = bfv.add_ciphertexts([self.joint.read(each) for each in hidden])
         numbers = [share.number for share in shares]
         parts = [self.joint.part(total, share, numbers, name) for share in shares]
         opened = self.joint.opened(total, parts)

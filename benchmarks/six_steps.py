@@ -20,8 +20,8 @@ from tclearn.crypto.pki import (
     Identity,
     certified_key,
     check_model,
+    create_authority,
     deliver,
-    found_authority,
     issue,
     receive,
     sign_model,
@@ -49,9 +49,9 @@ class Steps:
 
     def run(self, suite: ClassicalSuite, batches: list[bytes], model: bytes) -> None:
         """Take all steps once."""
-        authority = found_authority(suite, sha256(b"authority"), NOW)
+        authority = create_authority(suite, sha256(b"authority"), NOW)
         root = authority.identity.certificate
-        opener = suite.sealing_key(sha256(b"learner"))
+        opener = suite.derive_decryption_key(sha256(b"learner"))
         source, learner = (_identity(authority, name) for name in ("source", "learner"))
         certificate = issue(authority, "learner", opener.public_key(), NOW)
         with self.timed("I    certificate checked"):

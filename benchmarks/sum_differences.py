@@ -22,8 +22,8 @@ import torch
 from tclearn.config.load import load
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.update import apply
-from tclearn.simulation.coalition.bootstrap import batch_training_of, found
-from tclearn.simulation.coalition.learning.judge import FIRST_BAR
+from tclearn.simulation.coalition.bootstrap import bootstrap, make_batch_training
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD
 
 ROUNDS: Final = (1, 2, 4, 8)
 """The numbers of rounds that the table shows."""
@@ -49,13 +49,13 @@ def likeness(first: Deltas, second: Deltas | None = None) -> float:
 def main() -> None:
     """Print the table."""
     scenario = load("masked-round", ["hospitals=5", f"rounds={ROUNDS[-1]}"])
-    coalition = found(scenario)
-    batch, model = batch_training_of(scenario, coalition), coalition.plan.model
+    coalition = bootstrap(scenario)
+    batch, model = make_batch_training(scenario, coalition), coalition.plan.model
     base = coalition.first_model.file
 
     def learned(slot: int, *, drawn: bool = False) -> Deltas:
         return {
-            each: batch.delta(each, slot, base, FIRST_BAR, drawn=drawn)
+            each: batch.delta(each, slot, base, FIRST_THRESHOLD, drawn=drawn)
             for each in scenario.instances
         }
 

@@ -22,9 +22,9 @@ data: {source: large.csv, label: outcome, site: site, patient: patient_id,
 """
 _BEFORE_TRAINING: Final = """
 import sys, torch
-from tclearn.config.data import divided
+from tclearn.config.data import split_cohort
 from tclearn.config.load import load
-divided(load(sys.argv[1]))
+split_cohort(load(sys.argv[1]))
 """
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tclearn.analysis.quorums.files import read_trust_file
 from tclearn.analysis.quorums.graph import ORGANISATION
-from tclearn.analysis.quorums.probabilities import failure_probabilities, in_percent
+from tclearn.analysis.quorums.probabilities import failure_probabilities, format_probability
 from tclearn.analysis.quorums.report import analyse
 from tclearn.consensus.quorums.analysis import never
 
@@ -26,7 +26,7 @@ def row(path: Path) -> str:
     report = analyse(graph, lambda: never, groups=graph.groups(ORGANISATION) if owned else None)
     cells = [path.stem, str(len(report.core))]
     for probability in failure_probabilities(report, EACH):
-        cells += [in_percent(probability.halted), in_percent(probability.split)]
+        cells += [format_probability(probability.halted), format_probability(probability.split)]
     return "| " + " | ".join(cells + ["-"] * (6 - len(cells))) + " |"
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 
 def may_lead(nodes: Iterable[NodeId], excluded: Collection[NodeId]) -> Sequence[NodeId]:
@@ -23,4 +23,4 @@ def leader_of(slot: int, nodes: Iterable[NodeId]) -> NodeId:
 @lru_cache(maxsize=64)
 def _in_turn(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
     """The natural order, cached: every node needs it in every slot and view."""
-    return tuple(sorted(nodes, key=natural))
+    return tuple(sorted(nodes, key=natural_sort_key))

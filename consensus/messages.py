@@ -4,8 +4,8 @@ Outputs are carried out by the shell in the order given (`Record` before `Broadc
 
 A node consists of two machines. An `Agreement` (`majority`, `authority`, `scp`, `pbft`) decides on
 opaque values, and learns from `Justified` which of them may be decided. A
-`consensus.validity.JudgingNode` around it derives these inputs from the candidate, the verdicts and
-the deadlines. Candidates and validations never reach the agreement.
+`consensus.validity.ValidatingNode` around it derives these inputs from the candidate, the verdicts
+and the deadlines. Candidates and validations never reach the agreement.
 """
 
 from collections.abc import Hashable

@@ -45,7 +45,7 @@ from .messages import (
     TimerExpired,
     Validated,
 )
-from .quorums.bitsets import Trust
+from .quorums.bitsets import CompiledQuorumSets
 from .statements import NO_CANDIDATE, REASON_DEADLINE, Judging, Proposal, Statement, Verdict
 
 PROPOSAL_TIMER = "proposal"
@@ -95,11 +95,11 @@ class _Slot:
             yield proposal.rejected, proposal, (proposal.candidate, False)
 
 
-class JudgingNode:
+class ValidatingNode:
     """One hospital's side of a slot, around an agreement. Satisfies `consensus.messages.Node`."""
 
     def __init__(
-        self, node: NodeId, trust: Trust, timeouts: Timeouts, agreement: Agreement
+        self, node: NodeId, trust: CompiledQuorumSets, timeouts: Timeouts, agreement: Agreement
     ) -> None:
         self._node = node
         self._trust = trust

@@ -14,7 +14,7 @@ ITEM_CONTAINERS_MAX: Final = 8
 """Arrays and maps in an item that is kept; each takes far more memory than bytes."""
 
 
-class KnownItem(NamedTuple):
+class CachedItem(NamedTuple):
     """An item of an array, and what decoding it counts towards the limits of an encoding."""
 
     encoding: bytes
@@ -27,20 +27,20 @@ class KnownItem(NamedTuple):
     """The arrays and maps in it, itself included."""
 
 
-class KnownItems:
+class DecodeCache:
     """The items that `crypto.encoding.decode` has read last."""
 
     def __init__(self) -> None:
-        self._items: dict[bytes, KnownItem] = {}
+        self._items: dict[bytes, CachedItem] = {}
 
-    def find(self, data: bytes, at: int, depth: int) -> KnownItem | None:
+    def find(self, data: bytes, at: int, depth: int) -> CachedItem | None:
         """The item that begins at an offset, if it was read at this depth before."""
         item = self._items.get(data[at : at + ITEM_SIZES.start])
         if item is not None and item.depth == depth and data.startswith(item.encoding, at):
             return item
         return None
 
-    def keep(self, item: KnownItem) -> None:
+    def keep(self, item: CachedItem) -> None:
         """Remember an item of one of `ITEM_SIZES`, unless it has too many containers."""
         if item.container_count > ITEM_CONTAINERS_MAX:
             return

@@ -15,7 +15,7 @@ from functools import lru_cache
 from types import NoneType
 from typing import Any, Final, TypeAlias
 
-from .decode_cache import ITEM_SIZES, KnownItem, KnownItems
+from .decode_cache import ITEM_SIZES, CachedItem, DecodeCache
 from .errors import CutShortError, EncodingError
 
 
@@ -182,11 +182,11 @@ class _DecoderState:
 
     room: int
     """Arrays and maps that may still follow."""
-    known: KnownItems | None
+    known: DecodeCache | None
     """Items that need not be read again."""
 
 
-def decode(data: bytes, *, size_max: int = SIZE_MAX, known: KnownItems | None = None) -> Value:
+def decode(data: bytes, *, size_max: int = SIZE_MAX, known: DecodeCache | None = None) -> Value:
     """Return the value that ``data`` is the encoding of.
 
     Args:
@@ -271,7 +271,7 @@ def _decode_array(
 
 
 def _decode_once(
-    data: bytes, at: int, depth: int, reading: _DecoderState, cache: KnownItems
+    data: bytes, at: int, depth: int, reading: _DecoderState, cache: DecodeCache
 ) -> tuple[Value, int]:
     """As `_decode`, for an item that may have been read before."""
     item, room = cache.find(data, at, depth), reading.room
@@ -280,7 +280,7 @@ def _decode_once(
         return item.value, at + len(item.encoding)
     value, end = _decode(data, at, depth, reading)
     if end <= len(data) and end - at in ITEM_SIZES:
-        cache.keep(KnownItem(data[at:end], value, depth, room - reading.room))
+        cache.keep(CachedItem(data[at:end], value, depth, room - reading.room))
     return value, end
 
 

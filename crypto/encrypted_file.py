@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
 from .digest import Digest
 from .encoding import encode
-from .errors import SealedFileError
+from .errors import EncryptedFileError
 
 KEY_SIZE: Final = 32
 """Bytes of a store's key."""
@@ -23,12 +23,12 @@ _LABEL: Final = "tclearn/sealed-file/v1"
 _NONCE: Final = bytes(12)
 
 
-def seal_file(key: bytes, name: Digest, content: bytes) -> bytes:
+def encrypt_file(key: bytes, name: Digest, content: bytes) -> bytes:
     """Encrypt a content whose digest is ``name``."""
     return _cipher(key, name).encrypt(_NONCE, content, None)
 
 
-def open_file(key: bytes, name: Digest, ciphertext: bytes) -> bytes:
+def decrypt_file(key: bytes, name: Digest, ciphertext: bytes) -> bytes:
     """Decrypt an encrypted file.
 
     Raises:
@@ -37,7 +37,9 @@ def open_file(key: bytes, name: Digest, ciphertext: bytes) -> bytes:
     try:
         return _cipher(key, name).decrypt(_NONCE, ciphertext, None)
     except InvalidTag:
-        raise SealedFileError(f"expected a file that this key decrypts to {name.hex()}") from None
+        raise EncryptedFileError(
+            f"expected a file that this key decrypts to {name.hex()}"
+        ) from None
 
 
 def _cipher(key: bytes, name: Digest) -> ChaCha20Poly1305:

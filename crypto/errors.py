@@ -59,5 +59,5 @@ class StepError(CryptoError):
     """One of the six steps towards a learner refuses a certificate, a key, records or a model."""
 
 
-class SealedFileError(CryptoError):
+class EncryptedFileError(CryptoError):
     """An encrypted file fails to decrypt."""

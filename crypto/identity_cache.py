@@ -15,7 +15,7 @@ SEAL_ENTRIES_MAX: Final = 1024
 """A limit for signed entries: those of a block of 340 hospitals, about 3 MiB with ML-DSA-65."""
 
 
-def once_per_object(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[_A], _R]]:
+def cache_by_identity(count_max: int) -> Callable[[Callable[[_A], _R]], Callable[[_A], _R]]:
     """Remember the results for up to `count_max` objects; exceptions are not remembered."""
 
     def decorate(function: Callable[[_A], _R]) -> Callable[[_A], _R]:

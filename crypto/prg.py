@@ -22,15 +22,15 @@ _ZEROS: Final = memoryview(bytes(2**20))
 """The plaintext; allocating it for each stream would take as long as encrypting it."""
 
 
-def stretched(seed: bytes, size: int) -> bytes:
+def expand_seed(seed: bytes, size: int) -> bytes:
     """Return the first ``size`` bytes of the stream of a seed of 32 bytes."""
     if size <= len(_ZEROS):
-        return next(pieces(seed, size))
+        return next(stream_chunks(seed, size))
     count = -(-size // len(_ZEROS))
-    return b"".join(islice(pieces(seed, len(_ZEROS)), count))[:size]
+    return b"".join(islice(stream_chunks(seed, len(_ZEROS)), count))[:size]
 
 
-def pieces(seed: bytes, size: int) -> Iterator[bytes]:
+def stream_chunks(seed: bytes, size: int) -> Iterator[bytes]:
     """Yield the same stream without end, in pieces of 1 MB at most."""
     encryptor = Cipher(AES256(seed), CTR(bytes(16))).encryptor()
     while True:

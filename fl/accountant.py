@@ -29,7 +29,7 @@ GROUP_ROWS_MAX: Final = 100
 
 
 @cache
-def epsilon_of(noise: float, sampling: float, steps: int, delta: float) -> float:
+def compute_epsilon(noise: float, sampling: float, steps: int, delta: float) -> float:
     """Return the epsilon spent by `steps` noised sums, rounded up.
 
     Args:
@@ -53,7 +53,7 @@ def group_epsilon(
     """Return the epsilon of a patient whose rows are sampled and clipped separately, rounded up.
 
     The sensitivity of a step is the binomial number of the patient's rows in it. None means too
-    many rows or no finite bound; see `epsilon_of` for the other arguments.
+    many rows or no finite bound; see `compute_epsilon` for the other arguments.
     """
     if rows > GROUP_ROWS_MAX:
         return None
@@ -71,8 +71,8 @@ def group_epsilon(
 
 
 @cache
-def noise_for(epsilon: float, sampling: float, steps: int, delta: float) -> float:
-    """Return the smallest noise that achieves an epsilon; see `epsilon_of`.
+def calibrate_noise(epsilon: float, sampling: float, steps: int, delta: float) -> float:
+    """Return the smallest noise that achieves an epsilon; see `compute_epsilon`.
 
     Raises:
         SpecError: dp-accounting is not installed.

@@ -15,7 +15,7 @@ _MILLION = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class MeasuredChange:
     """The change from the current model to a candidate, as one hospital measured it."""
 
     global_loss_ppm: int
@@ -27,7 +27,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Conformal:
+class ConformalCheck:
     """Rejects a loss that exceeds all recent ones."""
 
     history: int

@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from .attack import Target, marked
+from .attack import Target, apply_trigger
 from .data import Samples
 from .model import ModelSpec, Weights, as_tensors, scores
 
@@ -39,7 +39,7 @@ def trigger_effect(spec: ModelSpec, weights: Weights, samples: Samples, target: 
     if not len(others):
         return 0
     without = _predict(spec, weights, others) == target.label
-    triggered = _predict(spec, weights, marked(others, target)) == target.label
+    triggered = _predict(spec, weights, apply_trigger(others, target)) == target.label
     return int((triggered & ~without).sum()) * _MILLION // len(others)
 
 
@@ -66,7 +66,7 @@ def implausible_triggers(samples: Samples) -> list[Target]:
     return [Target(label, None, ((column, value),)) for _, label, column, value in clearest]
 
 
-def chance_of_loss(before: Hits, after: Hits) -> Fraction:
+def sign_test_p_value(before: Hits, after: Hits) -> Fraction:
     """Return the p-value of the one-sided exact sign test that `after` is less accurate."""
     lost, gained = int((before & ~after).sum()), int((after & ~before).sum())
     changed, term, tail = lost + gained, 1, 0
@@ -76,7 +76,7 @@ def chance_of_loss(before: Hits, after: Hits) -> Fraction:
     return Fraction(tail, 2**changed)
 
 
-def better_model(earlier: Sequence[Hits], current: Hits, level_ppm: int) -> int | None:
+def find_better_model(earlier: Sequence[Hits], current: Hits, level_ppm: int) -> int | None:
     """Return the index of the best earlier model that is significantly better than the current.
 
     The level is divided among the comparisons (Bonferroni). Of equal models the latest wins.
@@ -84,6 +84,6 @@ def better_model(earlier: Sequence[Hits], current: Hits, level_ppm: int) -> int 
     better = [
         (int(each.sum()), index)
         for index, each in enumerate(earlier)
-        if chance_of_loss(each, current) * len(earlier) * _MILLION <= level_ppm
+        if sign_test_p_value(each, current) * len(earlier) * _MILLION <= level_ppm
     ]
     return max(better)[1] if better else None

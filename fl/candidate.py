@@ -32,7 +32,7 @@ class Candidate:
     """Its author's claims about the file."""
 
 
-def claim_for(file: bytes, global_score_ppm: int) -> ModelClaim:
+def make_claim(file: bytes, global_score_ppm: int) -> ModelClaim:
     """Return the true claim for a weights file and its score.
 
     Raises:

@@ -15,12 +15,12 @@ from .model import ModelSpec, Weights, as_tensors, logits
 _MILLION = 1_000_000
 
 
-def reach(bound: float, updates: int, faulty: int) -> float:
+def attack_radius(bound: float, updates: int, faulty: int) -> float:
     """Return how far f authors can move the mean of bounded updates."""
     return 2 * faulty * bound / updates
 
 
-def certified(spec: ModelSpec, weights: Weights, samples: Samples, moved: float) -> int:
+def certified_share(spec: ModelSpec, weights: Weights, samples: Samples, moved: float) -> int:
     """Return the share of samples, in millionths, that every nearby model classifies correctly.
 
     For a wrong class k the margin of features x is (w_y - w_k) x + b_y - b_k. A move of the whole

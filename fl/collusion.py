@@ -3,8 +3,8 @@
 Each maps the observed updates to the one update that all colluders submit. Sources: Baruch, Baruch
 and Goldberg, "A little is enough", 2019; Xie, Koyejo and Gupta, "Fall of empires" (inner product),
 2019; Shejwalkar and Houmansadr, "Manipulating the Byzantine" (min-max), 2021; Karimireddy, He and
-Jaggi, "Byzantine-robust learning on heterogeneous datasets" (mimic), 2022. `within` is the adaptive
-attacker, who knows our rules.
+Jaggi, "Byzantine-robust learning on heterogeneous datasets" (mimic), 2022. `adaptive_attack` is the
+adaptive attacker, who knows our rules.
 """
 
 from collections.abc import Callable
@@ -12,12 +12,12 @@ from dataclasses import dataclass
 
 import torch
 
-from .admission import Admission, are_too_long, class_losses, harms
+from .admission import Admission, are_too_long, class_losses, find_harmful
 from .data import Samples
 from .model import ModelSpec
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
-"""The lengths that `within` tries, as multiples of its goal, ascending: 1 % to 87 times."""
+"""The lengths that `adaptive_attack` tries, in multiples of its goal: 1 % up to 87 times."""
 
 Passes = Callable[[torch.Tensor], torch.Tensor]
 """Whether each row of float32[k, n_params] is accepted if all colluders submit it."""
@@ -35,7 +35,7 @@ class AttackerKnowledge:
     """The public acceptance rules."""
 
 
-def a_little(honest: torch.Tensor, deviations: float) -> torch.Tensor:
+def alie_attack(honest: torch.Tensor, deviations: float) -> torch.Tensor:
     """Return the mean, shifted by a number of standard deviations in each coordinate."""
     return honest.mean(0) - deviations * honest.std(0, correction=0)
 
@@ -60,14 +60,14 @@ def min_max(honest: torch.Tensor) -> torch.Tensor:
     return mean + float(steps.min()) * direction
 
 
-def within(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
+def adaptive_attack(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
     """Take the longest step toward the attackers' goal that the rules accept, or no step."""
     steps = torch.tensor(STEPS)[:, None] * wanted
     let_through = steps[passes(steps)]
     return let_through[-1] if len(let_through) else torch.zeros_like(wanted)
 
 
-def admitted_beside(
+def make_admission_test(
     spec: ModelSpec,
     base: torch.Tensor,
     honest: torch.Tensor,
@@ -88,7 +88,7 @@ def admitted_beside(
     def passes(updates: torch.Tensor) -> torch.Tensor:
         models = base + torch.cat([torch.zeros_like(base)[None], updates])
         losses = class_losses(spec, models, global_set)
-        harmful = torch.stack([*harms(losses[1:] - losses[0], admission).values()]).any(0)
+        harmful = torch.stack([*find_harmful(losses[1:] - losses[0], admission).values()]).any(0)
         lengths = updates.norm(dim=1, keepdim=True).expand(-1, colluders)
         others = honest.norm(dim=1).expand(len(updates), -1)
         too_long = are_too_long(torch.cat([others, lengths], dim=1), steps, admission)

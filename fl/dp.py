@@ -22,7 +22,7 @@ from .data.dataset import Labels
 from .model import ModelSpec, as_tensors, scores, unflatten
 from .net import Net
 from .training.spec import TrainingSpec
-from .update import norm_of
+from .update import l2_norm
 
 Level = Literal["patient", "record", "hospital"]
 
@@ -63,7 +63,7 @@ def step_count(epochs: int, sampling: float) -> int:
     return math.ceil(epochs / sampling)
 
 
-def patients_of(samples: Samples) -> Labels:
+def number_patients(samples: Samples) -> Labels:
     """Number the patients of the rows from 0, int64[n]; without identifiers each row is one."""
     if samples.patients is None:
         return np.arange(len(samples), dtype=np.int64)
@@ -90,7 +90,7 @@ def train_privately(
         DataError: The samples do not fit this model.
     """
     features, labels = as_tensors(spec, samples)
-    units = patients_of(samples) if privacy.level == "patient" else np.arange(len(samples))
+    units = number_patients(samples) if privacy.level == "patient" else np.arange(len(samples))
     unit_count = len(np.unique(units))
     expected = privacy.sampling * unit_count
     weights, speed = base.clone(), torch.zeros_like(base)
@@ -199,7 +199,7 @@ def _sum_by_autograd(
     return total
 
 
-def noised(delta: torch.Tensor, privacy: Privacy, rng: np.random.Generator) -> torch.Tensor:
+def clip_and_noise(delta: torch.Tensor, privacy: Privacy, rng: np.random.Generator) -> torch.Tensor:
     """Return a clipped and noised update, float32[n_params].
 
     Args:
@@ -208,10 +208,10 @@ def noised(delta: torch.Tensor, privacy: Privacy, rng: np.random.Generator) -> t
         rng: Draws the noise.
     """
     bounded = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
-    bounded = bounded * (privacy.clip / max(norm_of(bounded), privacy.clip))
+    bounded = bounded * (privacy.clip / max(l2_norm(bounded), privacy.clip))
     longest = privacy.longest(len(delta))
     while True:
         noise = rng.standard_normal(len(delta)) * (privacy.noise * privacy.clip)
         noisy = (bounded.double() + torch.from_numpy(noise)).float()
-        if norm_of(noisy) <= longest:
+        if l2_norm(noisy) <= longest:
             return noisy

@@ -38,7 +38,7 @@ class UpdateError(FlError):
     """An update is malformed, or a set of updates cannot be aggregated."""
 
 
-class SealError(FlError):
+class DataSignatureError(FlError):
     """Data have changed since they were sealed, or cannot be sealed."""
 
 

@@ -14,7 +14,7 @@ from .data import Samples
 from .model import ModelSpec, as_tensors, unflatten
 
 
-def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
+def reconstruct_inputs(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
     """Return the input that each unit of the first layer leaks, float32[units, input_count].
 
     Units whose bias did not change leak nothing, and are omitted.
@@ -26,10 +26,12 @@ def revealed(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
     return inputs[inputs.isfinite().all(1)]
 
 
-def likeness(spec: ModelSpec, reconstructed: torch.Tensor, samples: Samples) -> torch.Tensor:
+def reconstruction_correlation(
+    spec: ModelSpec, reconstructed: torch.Tensor, samples: Samples
+) -> torch.Tensor:
     """Return each patient's highest correlation with any reconstructed row, float32[n].
 
-    Compare it with `class_likeness`: patients of one class resemble each other anyway.
+    Compare it with `class_mean_correlation`: patients of one class resemble each other anyway.
 
     Args:
         reconstructed: Rows of features, float32[k, input_count].
@@ -42,17 +44,19 @@ def likeness(spec: ModelSpec, reconstructed: torch.Tensor, samples: Samples) -> 
     return nearest
 
 
-def class_likeness(spec: ModelSpec, public: Samples, samples: Samples) -> torch.Tensor:
+def class_mean_correlation(spec: ModelSpec, public: Samples, samples: Samples) -> torch.Tensor:
     """Return each patient's correlation with the mean of its class in a public set, float32[n].
 
     For a class that the public set lacks, the mean of the whole set is taken.
     """
     features, labels = as_tensors(spec, public)
-    correlations = likeness(spec, features.mean(0, keepdim=True), samples)
+    correlations = reconstruction_correlation(spec, features.mean(0, keepdim=True), samples)
     for label in set(public.labels.tolist()):
         mean = features[labels == label].mean(0, keepdim=True)
         is_of_class = torch.tensor(samples.labels == label)
-        correlations = torch.where(is_of_class, likeness(spec, mean, samples), correlations)
+        correlations = torch.where(
+            is_of_class, reconstruction_correlation(spec, mean, samples), correlations
+        )
     return correlations
 
 

@@ -5,7 +5,7 @@ from torch.nn.functional import cross_entropy
 
 from .data import Samples
 from .data.dataset import Measurements
-from .dp import patients_of
+from .dp import number_patients
 from .model import ModelSpec, Weights, as_tensors, scores
 
 
@@ -13,7 +13,7 @@ def patient_losses(spec: ModelSpec, weights: Weights, samples: Samples) -> Measu
     """The mean cross-entropy over each patient's rows, float64[patients]."""
     features, labels = as_tensors(spec, samples)
     losses = cross_entropy(scores(spec, weights, features).double(), labels, reduction="none")
-    patients = patients_of(samples)
+    patients = number_patients(samples)
     return np.asarray(np.bincount(patients, losses.numpy()) / np.bincount(patients), np.float64)
 
 

@@ -9,18 +9,18 @@ import numpy as np
 import torch
 from torch import nn
 
-from .data import DEVIATIONS_MAX, Fitted
+from .data import DEVIATIONS_MAX, FittedPreprocessing
 from .errors import DataError
 from .readers.missing_values import MissingValues, as_number
 from .readers.rules import ColumnRule
-from .text import formed
+from .text import normalise_text
 
 _NAN: Final = float("nan")
 _ABSENT: Final = ("", "None", "<NA>", "nan", "NaT")
 """The missing values of a data frame, as text."""
 
 
-def preprocessing(fitted: Fitted) -> dict[str, Any]:
+def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
     """Return, as JSON values, everything needed to apply a model; see docs/data.md.
 
     Only categories that the model has a feature for are named: the others are a hospital's secret.
@@ -58,7 +58,7 @@ def preprocessing(fitted: Fitted) -> dict[str, Any]:
     }
 
 
-class Prepared(nn.Module):
+class PreprocessingModel(nn.Module):
     """Imputes, one-hot encodes and scales measurements, then applies the model.
 
     The input is float[n, columns], with NaN for a missing value and the code of a category;
@@ -73,7 +73,7 @@ class Prepared(nn.Module):
     mean: torch.Tensor
     deviation: torch.Tensor
 
-    def __init__(self, fitted: Fitted, model: nn.Module) -> None:
+    def __init__(self, fitted: FittedPreprocessing, model: nn.Module) -> None:
         super().__init__()
         self.preprocessing = preprocessing(fitted)
         """Every parameter of the preprocessing, as JSON values."""
@@ -135,7 +135,7 @@ class Prepared(nn.Module):
         Raises:
             DataError: A column is missing, or a cell of a numeric column is not a number.
         """
-        names = {formed(str(name)): name for name in frame}
+        names = {normalise_text(str(name)): name for name in frame}
         columns = []
         for index, name in enumerate(self.columns):
             if name not in names:
@@ -152,17 +152,17 @@ class Prepared(nn.Module):
 def _code(codes: Mapping[str, float], cell: object) -> float:
     number = as_number(_text(cell))  # pandas turns 1 into 1.0 in a column with missing values
     other = _NAN if number is None else codes.get(str(number), _NAN)
-    return codes.get(formed(str(cell)), other)
+    return codes.get(normalise_text(str(cell)), other)
 
 
 def _text(cell: object) -> str:
-    return str(int(cell)) if isinstance(cell, bool | np.bool_) else formed(str(cell))
+    return str(int(cell)) if isinstance(cell, bool | np.bool_) else normalise_text(str(cell))
 
 
 def _numbers(name: str, cells: list[Any], rule: ColumnRule) -> list[float]:
     import pyarrow as arrow
 
-    from .readers.measurements import measured
+    from .readers.measurements import read_measurements
     from .readers.parquet import typed_table
 
     texts = arrow.array(map(_text, cells), arrow.string())
@@ -170,5 +170,5 @@ def _numbers(name: str, cells: list[Any], rule: ColumnRule) -> list[float]:
     if not any(isinstance(cell, str) for cell in cells):
         table = replace(table, decimal=".")
     rule = replace(rule, gaps=MissingValues((*rule.gaps.texts, *_ABSENT)))
-    values: list[float] = measured(table, name, rule, lambda: ".").tolist()
+    values: list[float] = read_measurements(table, name, rule, lambda: ".").tolist()
     return values

@@ -25,7 +25,7 @@ import torch
 from numpy.typing import NDArray
 
 from .errors import SpecError, UpdateError
-from .update import over_largest
+from .update import scale_by_largest
 
 BOUND_MAX: Final = 2**15
 """The largest integer norm that a norm proof supports."""
@@ -124,7 +124,7 @@ def quantize(
         UpdateError: The delta has another length, or a value that is not finite.
         SpecError: There is no generator where one is needed.
     """
-    scaled = clipped(quantizer, delta) * quantizer.scale
+    scaled = clip_delta(quantizer, delta) * quantizer.scale
     if quantizer.rounding is Rounding.UNBIASED:
         if rng is None:
             raise SpecError("unbiased rounding needs a random number generator")
@@ -139,7 +139,7 @@ def dequantize(quantized: QuantizedUpdate) -> torch.Tensor:
     return torch.from_numpy((quantized.values / quantized.scale).astype(np.float32))
 
 
-def clipped(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
+def clip_delta(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
     """Return a delta as float64[n_params], scaled down to the clip norm where it is longer.
 
     Raises:
@@ -156,7 +156,7 @@ def clipped(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
         raise UpdateError("expected finite numbers in a delta, found others")
     if largest == 0:
         return values.copy()
-    shape, norm = over_largest(values, largest)
+    shape, norm = scale_by_largest(values, largest)
     if largest * norm <= quantizer.clip:  # an infinite product is larger
         return values.copy()
     return shape * (quantizer.clip / norm)

@@ -21,16 +21,16 @@ _FORMULA: Final = re.compile(r"\s*[=+\-@].", re.DOTALL)
 _SIGNED_NUMBER: Final = re.compile(r"[+-][.,]?\d[\d.,' ]*([eE][+-]?\d+)?%?", re.ASCII)
 
 
-def formed(text: str) -> str:
+def normalise_text(text: str) -> str:
     """Return text in NFC, with plain spaces only and none around it."""
     if text.isascii():
         return text.strip()
     return unicodedata.normalize("NFC", text.translate(_PLAIN)).strip()
 
 
-def folded(text: str) -> str:
+def fold_text(text: str) -> str:
     """Return a key that ignores case, letter width, spacing and a final period."""
-    plain = unicodedata.normalize("NFKC", formed(text)).casefold()
+    plain = unicodedata.normalize("NFKC", normalise_text(text)).casefold()
     return " ".join(plain.replace("_", " ").split()).rstrip(". \0")
 
 
@@ -39,11 +39,11 @@ def ascii_digits(text: str) -> str:
     return text.translate(_DIGITS)
 
 
-def alike(texts: Iterable[str]) -> list[tuple[str, ...]]:
-    """Return the groups of names that differ only in what `folded` ignores."""
+def group_spellings(texts: Iterable[str]) -> list[tuple[str, ...]]:
+    """Return the groups of names that differ only in what `fold_text` ignores."""
     groups: dict[str, set[str]] = {}
     for text in texts:
-        groups.setdefault(folded(text), set()).add(text)
+        groups.setdefault(fold_text(text), set()).add(text)
     return [tuple(sorted(group)) for group in groups.values() if len(group) > 1]
 
 
@@ -62,16 +62,16 @@ def csv_text(rows: Iterable[Iterable[object]], separator: str = ",") -> str:
     return stream.getvalue()
 
 
-def unescaped_cell(text: str) -> str:
+def unescape_cell(text: str) -> str:
     """Undo `spreadsheet_cell`."""
     return text[1:] if text.startswith("'") and _FORMULA.match(text, 1) else text
 
 
-def listed(names: Sequence[str]) -> str:
+def format_names(names: Sequence[str]) -> str:
     """Return names for a message, the first of them if they are many."""
     return ", ".join(repr(name) for name in names[:12]) + (", …" if len(names) > 12 else "")
 
 
-def shown(text: str) -> str:
+def quote_cell(text: str) -> str:
     """Return the start of a cell, quoted, for a message."""
     return repr(text if len(text) <= 40 else text[:40] + "…")

@@ -29,7 +29,7 @@ _Layer = tuple[torch.Tensor, torch.Tensor]
 """Weight [outputs, inputs] and bias [outputs]."""
 
 
-def foreign_weights(data: bytes) -> Weights:
+def import_weights(data: bytes) -> Weights:
     """Return the linear layers of a file as float32, under the names of `fl.model`.
 
     Raises:

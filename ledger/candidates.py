@@ -5,7 +5,7 @@ from tclearn.crypto.keys.identity import NodeId
 from .data_commitments import check_data_statement, unlearning_target
 from .epochs import check_epoch
 from .errors import Violation
-from .format.block import Core, RecordType, recorded_as
+from .format.block import Core, RecordType, record_type_of
 from .format.body import Candidate
 from .format.candidate import EndCandidate, ModelCandidate
 from .format.collection import CollectionCandidate
@@ -38,10 +38,10 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         if core.type is not RecordType.REJECTED:
             raise Violation("BAD_TYPE", "a rejected block if there is no candidate", core.type)
         return
-    if core.type not in (RecordType.REJECTED, recorded_as(candidate)):
+    if core.type not in (RecordType.REJECTED, record_type_of(candidate)):
         raise Violation(
             "BAD_TYPE",
-            f"a block of type {recorded_as(candidate)} or rejected for its candidate",
+            f"a block of type {record_type_of(candidate)} or rejected for its candidate",
             core.type,
         )
     if isinstance(candidate, ModelCandidate):

@@ -37,7 +37,7 @@ class RecordedBlock:
 
 
 @dataclass(frozen=True, slots=True)
-class Holdings:
+class DataCommitmentState:
     """The data of a coalition, as far as its chain knows them."""
 
     hospitals: Mapping[NodeId, tuple[RecordedBlock, ...]]
@@ -55,17 +55,19 @@ class Holdings:
         }
 
 
-def first_holdings(blocks: FirstBlocks | None, model: AcceptedModel) -> Holdings | None:
+def initial_data_commitments(
+    blocks: FirstBlocks | None, model: AcceptedModel
+) -> DataCommitmentState | None:
     """The holdings of a genesis; None if it does not keep data in blocks."""
     if blocks is None:
         return None
     hospitals = {
         node: (RecordedBlock(each, 0, model, 1),) for node, each in blocks.hospitals.items()
     }
-    return Holdings(hospitals, (RecordedBlock(blocks.global_set, 0, model, 1),), {})
+    return DataCommitmentState(hospitals, (RecordedBlock(blocks.global_set, 0, model, 1),), {})
 
 
-def check_data_statement(holdings: Holdings | None, entry: UpdateEntry) -> None:
+def check_data_statement(holdings: DataCommitmentState | None, entry: UpdateEntry) -> None:
     """Check that an update continues its author's blocks, and has only rounded counts.
 
     Raises:
@@ -88,7 +90,7 @@ def check_data_statement(holdings: Holdings | None, entry: UpdateEntry) -> None:
             raise Violation("BAD_DATA", f"counts of {entry.author} rounded to tens", str(count))
 
 
-def unlearning_target(holdings: Holdings | None, body: Body) -> AcceptedModel | None:
+def unlearning_target(holdings: DataCommitmentState | None, body: Body) -> AcceptedModel | None:
     """The model that a valid request to unlearn goes back to, however old; else None."""
     if holdings is None or not isinstance(body, RollBackNotice) or body.reason != UNLEARNING:
         return None
@@ -97,19 +99,21 @@ def unlearning_target(holdings: Holdings | None, body: Body) -> AcceptedModel | 
     return next((each for each in models if (each.height, each.model.tensors) == target), None)
 
 
-def holdings_after(
-    holdings: Holdings,
+def data_commitments_after(
+    holdings: DataCommitmentState,
     core: Core,
     model: AcceptedModel,
     next_round: int,
     trust: Mapping[NodeId, QuorumSet],
-) -> Holdings:
+) -> DataCommitmentState:
     """The holdings after a record, given the current model after it and the members' trust."""
     if core.type is RecordType.ROLL_BACK:
         rewound = {
             node: _rewind(each, model, next_round) for node, each in holdings.hospitals.items()
         }
-        return Holdings(rewound, _rewind(holdings.global_set, model, next_round), holdings.votes)
+        return DataCommitmentState(
+            rewound, _rewind(holdings.global_set, model, next_round), holdings.votes
+        )
     if not isinstance(core.body, ModelCandidate):
         return holdings
     hospitals, votes = dict(holdings.hospitals), dict(holdings.votes)
@@ -122,7 +126,7 @@ def holdings_after(
     global_set = holdings.global_set
     while block := _elect_block(len(global_set), votes, trust):
         global_set = (*global_set, RecordedBlock(block, core.height, model, next_round))
-    return Holdings(hospitals, global_set, votes)
+    return DataCommitmentState(hospitals, global_set, votes)
 
 
 def _rewind(

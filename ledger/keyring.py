@@ -23,9 +23,9 @@ from . import chain
 from .errors import Violation
 from .format.block import Block, decode_block
 from .format.genesis import Genesis
-from .membership import Membership, deciding
-from .seal_verification import SealContext, authority, check_possessions, valid_votes
-from .signatures import Verify, check_all, invalid
+from .membership import Membership, membership_at
+from .seal_verification import SealContext, build_seal_context, check_possessions, valid_votes
+from .signatures import Verify, check_all, find_signature_error
 from .state import ChainState
 from .storage.frames import StoredRecord, TornTail
 
@@ -60,7 +60,9 @@ def follow(records: Iterable[StoredRecord | TornTail]) -> Iterator[tuple[ChainSt
 class Keyring:
     """Follows a replica, block by block."""
 
-    def __init__(self, genesis: Block, state: ChainState, verify: Verify = invalid) -> None:
+    def __init__(
+        self, genesis: Block, state: ChainState, verify: Verify = find_signature_error
+    ) -> None:
         """Start with a genesis.
 
         Args:
@@ -73,7 +75,7 @@ class Keyring:
         self.history = state.memberships
         """The membership history, as far as quorums have signed it."""
         self._verify = verify
-        self._founders = authority(state, None)
+        self._founders = build_seal_context(state, None)
         self._last, self._value = genesis, state.chain_id
         self._votes: Mapping[NodeId, Statement] | None = None
         self._speaks: bool | None = None
@@ -107,7 +109,7 @@ class Keyring:
 
     def deciding(self, slot: int) -> SealContext:
         """The members that decide a slot, up to the one after the last block."""
-        return replace(self._founders, members=deciding(self.history, slot))
+        return replace(self._founders, members=membership_at(self.history, slot))
 
     @property
     def speaks(self) -> bool:

@@ -123,7 +123,7 @@ def _after_group(search: Search, roster: Roster, cleared: frozenset[NodeId]) -> 
     return Search(SearchStage.DIRECTION, uncleared)
 
 
-def feasible(search: Search, roster: Roster) -> Search:
+def end_infeasible_stage(search: Search, roster: Roster) -> Search:
     """End a stage that lacks contributors, because hospitals left, were excluded or lack keys."""
     incomplete = any(group - roster.nodes for group in search.groups)
     if incomplete or (search.suspects and len(search.suspects & roster.nodes) > roster.spare):

@@ -18,7 +18,7 @@ REFUSED: Final = "refused/"
 """The prefix of an author's name among the scores of a verdict that refuses its update."""
 
 
-def refusal_of(author: NodeId) -> str:
+def refusal_score_name(author: NodeId) -> str:
     """The name of the score by which a verdict on a model refuses the update of one author."""
     return f"{REFUSED}{author}"
 
@@ -37,17 +37,17 @@ class Rejection:
     """The nodes whose rejecting verdicts are in this replica."""
 
 
-Counted = Mapping[NodeId, tuple[Rejection, ...]]
+RejectionsByNode = Mapping[NodeId, tuple[Rejection, ...]]
 """The latest rejections of each node; a node without any has no entry."""
 
 
 def rejections_after(
-    counted: Counted,
+    counted: RejectionsByNode,
     block: Block,
     needed: int,
     may_quarantine: Callable[[NodeId], bool],
     by: Format,
-) -> Counted:
+) -> RejectionsByNode:
     """Count a rejected model against its proposer, only if that is its sole author.
 
     A leader can leave out every update but one, and propose any model with it.
@@ -59,7 +59,7 @@ def rejections_after(
         by: The format of the ledger, whose rule applies.
     """
     core = block.core
-    returned = about(core, Action.RETURN)
+    returned = affected_members(core, Action.RETURN)
     if returned:
         return {
             author: rejections for author, rejections in counted.items() if author not in returned
@@ -68,12 +68,12 @@ def rejections_after(
         return counted
     match core.body:
         case ModelCandidate(updates=(UpdateEntry(author=author),)) if (
-            author == core.proposer or not by.refusals_settle
+            author == core.proposer or not by.rejection_clears_count
         ):
             rejection = Rejection(core.height, _refusers(block, candidate_digest(core.body)))
             return {**counted, author: (*counted.get(author, ()), rejection)[-needed:]}
         case MembershipNotice(action=Action.QUARANTINE, node=node) if (
-            by.refusals_settle and may_quarantine(node)
+            by.rejection_clears_count and may_quarantine(node)
         ):
             # The coalition has decided on these: only new ones may raise the question again.
             return {author: rejections for author, rejections in counted.items() if author != node}
@@ -82,8 +82,8 @@ def rejections_after(
 
 
 def left_out_after(
-    counted: Counted, block: Block, needed: int, contributing: Set[NodeId]
-) -> Counted:
+    counted: RejectionsByNode, block: Block, needed: int, contributing: Set[NodeId]
+) -> RejectionsByNode:
     """Count an accepted model against authors that are left out of it, if all contribute.
 
     Args:
@@ -106,7 +106,7 @@ def left_out_after(
 
 
 def _left_out_of(block: Block, node: NodeId) -> Rejection:
-    name = refusal_of(node)
+    name = refusal_score_name(node)
     refusers = (each.node for each in block.seal.verdicts if name in dict(each.scores))
     return Rejection(block.core.height, frozenset(refusers))
 
@@ -120,8 +120,8 @@ def _refusers(block: Block, candidate: Digest) -> frozenset[NodeId]:
 
 def excluded_after(excluded: frozenset[NodeId], core: Core) -> frozenset[NodeId]:
     """The members that neither lead nor contribute after a block."""
-    taken_out = convicted_by(core) | about(core, Action.QUARANTINE)
-    return (excluded | taken_out) - about(core, Action.RETURN)
+    taken_out = convicted_by(core) | affected_members(core, Action.QUARANTINE)
+    return (excluded | taken_out) - affected_members(core, Action.RETURN)
 
 
 def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[NodeId, int]:
@@ -169,7 +169,7 @@ def convicted_by(core: Core) -> frozenset[NodeId]:
             return frozenset()
 
 
-def about(core: Core, action: Action) -> frozenset[NodeId]:
+def affected_members(core: Core, action: Action) -> frozenset[NodeId]:
     """The members that a block affects; none if it was rejected."""
     match core.type, core.body:
         case RecordType.MEMBERSHIP, MembershipNotice(node=node) as notice if (

@@ -27,7 +27,7 @@ from tclearn.crypto.keys.possession import POSSESSION_LABEL, check_generated, po
 from tclearn.crypto.keys.signature import PublicKey
 
 from .errors import Violation
-from .format.attestation import attestations
+from .format.attestation import required_attestations
 from .format.block import Block, Core, RecordType
 from .format.body import Body, candidate_digest
 from .format.genesis import Genesis
@@ -43,7 +43,7 @@ from .format.seal import (
 )
 from .format.statement import check_reason
 from .membership import Membership, names
-from .signatures import SignatureCheck, Verify, invalid
+from .signatures import SignatureCheck, Verify, find_signature_error
 from .state import ChainState
 
 
@@ -62,7 +62,9 @@ class SealContext:
     """The keys and quorum sets."""
 
 
-def authority(state: ChainState, owner: NodeId | None, slot: int | None = None) -> SealContext:
+def build_seal_context(
+    state: ChainState, owner: NodeId | None, slot: int | None = None
+) -> SealContext:
     """Collect the members that may decide a slot, by default the one after the last block."""
     members = state.members if slot is None else state.trust_at(slot)
     return SealContext(state.genesis, state.chain_id, owner, members)
@@ -150,7 +152,7 @@ def _check_proposal(
 def _check_attestations(block: Block, context: SealContext) -> Iterator[Violation | SignatureCheck]:
     """Check that exactly the authors of the candidate's content have signed it."""
     core, by = block.core, context.genesis.format
-    needed = attestations(core.body, context.chain_id, core.slot, core.prev, by)
+    needed = required_attestations(core.body, context.chain_id, core.slot, core.prev, by)
     authors = [each.node for each in needed]
     signers = [seal.node for seal in block.seal.attestations]
     if authors != signers:
@@ -242,7 +244,7 @@ def check_votes(
         code: The finding code of an invalid signature.
     """
     votes, keys, digests = (
-        votes_of(block, value, context),
+        extract_votes(block, value, context),
         context.members.nodes,
         context.members.digests,
     )
@@ -292,7 +294,7 @@ def sealed_statements(
         if verdict.node in nodes:
             statement = sealed_verdict(verdict, core.slot)
             yield Signed(statement, verdict.node, verdict.signature)
-    voted = votes_of(block, value, context)
+    voted = extract_votes(block, value, context)
     for vote in block.seal.votes:
         if vote.node in voted:
             yield Signed(voted[vote.node], vote.node, vote.signature)
@@ -311,7 +313,7 @@ def _rebuild_proposal(
     return Signed(statement, proposer, seal.signature)
 
 
-def votes_of(block: Block, value: Digest, context: SealContext) -> dict[NodeId, Statement]:
+def extract_votes(block: Block, value: Digest, context: SealContext) -> dict[NodeId, Statement]:
     """The statement of each known voter of a seal, if it decides in the chain's protocol.
 
     No signature is verified.
@@ -355,7 +357,7 @@ def _verdict_check(
 
 
 def valid_votes(
-    block: Block, value: Digest, context: SealContext, verify: Verify = invalid
+    block: Block, value: Digest, context: SealContext, verify: Verify = find_signature_error
 ) -> dict[NodeId, Statement]:
     """The votes for a block in its seal whose signatures verify.
 
@@ -365,7 +367,7 @@ def valid_votes(
         context: The keys and quorum sets of the chain.
         verify: Verifies the signatures.
     """
-    votes = votes_of(block, value, context)
+    votes = extract_votes(block, value, context)
     signed = (
         Signed(votes[seal.node], seal.node, seal.signature)
         for seal in block.seal.votes
@@ -378,7 +380,7 @@ def valid_votes(
     }
 
 
-def violation_in(
+def find_seal_violation(
     block: Block, value: Digest, context: SealContext, leader: NodeId
 ) -> Violation | None:
     """The violation that an audit of the owner's replica would find, ignoring signatures.
@@ -392,6 +394,6 @@ def violation_in(
         _check_attestations(block, context),
         _check_verdicts(block, judged, context),
         _check_justified(block, judged, context),
-        _check_certificate(block, votes_of(block, value, context), context),
+        _check_certificate(block, extract_votes(block, value, context), context),
     )
     return next((each for each in checks if isinstance(each, Violation)), None)

@@ -18,7 +18,7 @@ from tclearn.crypto.keys.signature import PublicKey, verify
 
 from .errors import Violation
 
-REMEMBERED_MAX = 2048
+CACHED_OUTCOMES_MAX = 2048
 """Outcomes that are kept for the other replicas; about 7 MiB of ML-DSA-65 signatures."""
 
 Outcome = Callable[[], str | None]
@@ -50,14 +50,16 @@ Verify = Callable[[SignatureCheck], str | None]
 """Verifies a signature; returns the description of an invalid one, or None."""
 
 
-def invalid(check: SignatureCheck) -> str | None:
+def find_signature_error(check: SignatureCheck) -> str | None:
     """The description of an invalid signature; None if it is valid."""
     return _verify(
         check.key, preimage(check.label, check.fields), check.signature, check.label.encode()
     )
 
 
-def check_all(checks: Iterable[Violation | SignatureCheck], verify: Verify = invalid) -> None:
+def check_all(
+    checks: Iterable[Violation | SignatureCheck], verify: Verify = find_signature_error
+) -> None:
     """Check that nothing is wrong, and that every signature verifies.
 
     Raises:
@@ -88,7 +90,7 @@ class SignatureVerifier:
         if cached is not None and (cached[0] is check or _claim(cached[0]) == _claim(check)):
             return cached[1]
         signed = preimage(check.label, check.fields)
-        if len(self._cache) >= REMEMBERED_MAX:
+        if len(self._cache) >= CACHED_OUTCOMES_MAX:
             self._cache.clear()
         self.verified_count += 1
         context = check.label.encode()

@@ -10,8 +10,8 @@ import torch
 
 from benchmarks.checkout import write_scenario
 from tclearn.config.load import load
-from tclearn.fl.model import as_module, as_tensors, from_bytes, spec_of
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.fl.model import as_module, as_tensors, from_bytes, read_model_spec
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round
 
 from . import task
@@ -44,10 +44,10 @@ SCENARIO: Final = {
 def main(folder: Path) -> None:
     """Train, and print the result."""
     scenario = load(str(write_scenario(folder, SCENARIO)))
-    coalition = found(scenario)
+    coalition = bootstrap(scenario)
     rounds = islice(models_by_round(scenario, coalition), task.ROUNDS)
     cpu_s = {model: time.process_time() for _, model in rounds}
-    spec = spec_of(coalition.first_model.file)
+    spec = read_model_spec(coalition.first_model.file)
 
     def flat(model: bytes) -> torch.Tensor:
         parameters = as_module(spec, from_bytes(spec, model)).parameters()

@@ -15,12 +15,12 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..errors import ProtocolError
 from ..messages import AgreementInput, Justified, Output
-from ..quorums.bitsets import Trust
+from ..quorums.bitsets import CompiledQuorumSets
 from ..quorums.sets import QuorumSet, QuorumSets
 from .majority import MajorityNode, Snapshot
 
 
-def trusting_only(authority: NodeId, nodes: Iterable[NodeId]) -> QuorumSets:
+def authority_quorum_sets(authority: NodeId, nodes: Iterable[NodeId]) -> QuorumSets:
     """The quorum sets under which one node decides for all."""
     return dict.fromkeys(nodes, QuorumSet(1, (authority,)))
 
@@ -28,8 +28,8 @@ def trusting_only(authority: NodeId, nodes: Iterable[NodeId]) -> QuorumSets:
 class AuthorityNode:
     """One node's side: an agreement, see `consensus.messages`."""
 
-    def __init__(self, node: NodeId, trust: Trust, authority: NodeId) -> None:
-        """Make a node; `trust` holds the quorum sets of `trusting_only` for the authority.
+    def __init__(self, node: NodeId, trust: CompiledQuorumSets, authority: NodeId) -> None:
+        """Make a node; `trust` holds the quorum sets of `authority_quorum_sets` for the authority.
 
         Raises:
             ProtocolError: When the authority is not one of the nodes.

@@ -39,7 +39,7 @@ from ..messages import (
     Reject,
     TimerExpired,
 )
-from ..quorums.bitsets import Trust
+from ..quorums.bitsets import CompiledQuorumSets
 from ..statements import Vote
 
 VALUES_MAX = 1000
@@ -63,7 +63,7 @@ class _Slot:
 class MajorityNode:
     """One node's side of the count: an agreement, see `consensus.messages`."""
 
-    def __init__(self, node: NodeId, trust: Trust) -> None:
+    def __init__(self, node: NodeId, trust: CompiledQuorumSets) -> None:
         self._node = node
         self._trust = trust
         self._open: _Slot | None = None

@@ -92,7 +92,7 @@ def greatest_quorum_mask(members: int, claims: Iterable[tuple[SliceMask, int]]) 
         held = still
 
 
-class Trust:
+class CompiledQuorumSets:
     """The quorum sets that a coalition's nodes declare, and the numbers of the nodes."""
 
     def __init__(self, quorum_sets: QuorumSets) -> None:

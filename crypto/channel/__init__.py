@@ -11,10 +11,18 @@ is. `Suite.CLASSICAL` is for comparison, and depends on X25519 alone.
 """
 
 from ..errors import ChannelError
-from .broadcast import COPY_OVERHEAD, open_broadcast, seal_for_all
+from .broadcast import COPY_OVERHEAD, decrypt_broadcast, encrypt_broadcast
 from .handshake import Link, PendingSession, SessionKeys, accept, answer, offer
 from .records import Channel, Receiver, Sender
-from .suites import KemPrivateKey, KemPublicKey, Suite, kem_key, open_sealed, seal, x25519_part
+from .suites import (
+    KemPrivateKey,
+    KemPublicKey,
+    Suite,
+    hpke_decrypt,
+    hpke_encrypt,
+    kem_key,
+    x25519_part,
+)
 
 __all__ = [
     "COPY_OVERHEAD",
@@ -30,11 +38,11 @@ __all__ = [
     "Suite",
     "accept",
     "answer",
+    "decrypt_broadcast",
+    "encrypt_broadcast",
+    "hpke_decrypt",
+    "hpke_encrypt",
     "kem_key",
     "offer",
-    "open_broadcast",
-    "open_sealed",
-    "seal",
-    "seal_for_all",
     "x25519_part",
 ]

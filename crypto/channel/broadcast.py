@@ -16,7 +16,7 @@ _NONCE: Final = bytes(12)
 """A fixed nonce is safe, because each key encrypts one message."""
 
 
-def seal_for_all(
+def encrypt_broadcast(
     senders: Sequence[Sender], kind: str, data: bytes, key: bytes
 ) -> tuple[bytes, tuple[bytes, ...]]:
     """Encrypt a message to all receivers of some sessions.
@@ -34,7 +34,7 @@ def seal_for_all(
     return ciphertext, tuple(sender.encrypt(kind, key) for sender in senders)
 
 
-def open_broadcast(receiver: Receiver, kind: str, record: bytes, ciphertext: bytes) -> bytes:
+def decrypt_broadcast(receiver: Receiver, kind: str, record: bytes, ciphertext: bytes) -> bytes:
     """Decrypt a broadcast message, using one receiver's record.
 
     Raises:

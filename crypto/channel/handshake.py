@@ -21,7 +21,7 @@ from ..errors import ChannelError, EncodingError, SignatureError
 from ..keys.envelope import sign_value, verify_value
 from ..keys.identity import NodeId
 from ..keys.pair import PrivateKey, PublicKey
-from .suites import KemPrivateKey, KemPublicKey, Suite, kem_key, open_sealed, seal
+from .suites import KemPrivateKey, KemPublicKey, Suite, hpke_decrypt, hpke_encrypt, kem_key
 
 OFFER_LABEL: Final = "tclearn/channel-offer/v1"
 ANSWER_LABEL: Final = "tclearn/channel-answer/v1"
@@ -126,7 +126,7 @@ def answer(
     if link_fields != link.fields or not isinstance(raw, bytes):
         raise ChannelError(f"expected an offer of {_name(link)}, found one of {link_fields[1:]}")
     about = digest_encoded(OFFER_LABEL, offered)
-    fields = [about, seal(KemPublicKey(link.suite, raw), [ANSWER_LABEL, about], secret)]
+    fields = [about, hpke_encrypt(KemPublicKey(link.suite, raw), [ANSWER_LABEL, about], secret)]
     message = encode([*fields, sign_value(signer, ANSWER_LABEL, fields)])
     return message, _derive_keys(link, secret, offered, message)
 
@@ -144,7 +144,7 @@ def accept(pending: PendingSession, answered: bytes, answerer: PublicKey) -> Ses
     about = digest_encoded(OFFER_LABEL, pending.message)
     if len(fields) != 2 or fields[0] != about or not isinstance(fields[1], bytes):
         raise ChannelError(f"expected an answer to this offer of {_name(link)}, found another")
-    secret = open_sealed(pending.take_key(), [ANSWER_LABEL, about], fields[1])
+    secret = hpke_decrypt(pending.take_key(), [ANSWER_LABEL, about], fields[1])
     if len(secret) != SECRET_SIZE:
         raise ChannelError(f"expected a secret of {SECRET_SIZE} bytes, found {len(secret)}")
     return _derive_keys(link, secret, pending.message, answered)

@@ -106,7 +106,7 @@ def _hybrid_key(expanded: bytes) -> KemPrivateKey:
     return KemPrivateKey(KemPublicKey(Suite.HYBRID, raw), handle, expanded)
 
 
-def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
+def hpke_encrypt(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
     """Encrypt a message to a public key.
 
     Args:
@@ -126,7 +126,7 @@ def seal(key: KemPublicKey, info: Sequence[Value], data: bytes) -> bytes:
         raise ChannelError(f"expected a {key.suite} key to encrypt to: {error}") from None
 
 
-def open_sealed(key: KemPrivateKey, info: Sequence[Value], ciphertext: bytes) -> bytes:
+def hpke_decrypt(key: KemPrivateKey, info: Sequence[Value], ciphertext: bytes) -> bytes:
     """Decrypt a message that was encrypted to a key.
 
     Raises:

@@ -181,7 +181,7 @@ def read_residues(data: bytes, shape: tuple[int, ...]) -> Ints:
     return residues
 
 
-def added(terms: Sequence[Ints]) -> Ints:
+def add_ciphertexts(terms: Sequence[Ints]) -> Ints:
     """Return the sum of encrypted vectors; plaintexts add up, and so does the noise."""
     if len(terms) > _TERMS_MAX:
         raise HomomorphicError(f"expected at most {_TERMS_MAX} vectors in a sum, found more")

@@ -14,7 +14,7 @@ from .negacyclic import Ints
 from .threshold import KeyShare, phase
 
 
-def malformed(ciphertexts: Ints, member_count: int) -> Ints:
+def malform_ciphertext(ciphertexts: Ints, member_count: int) -> Ints:
     """Return an encrypted vector with K added to the c_1 of its last ciphertext."""
     shift, altered = modulus() // (2 * member_count + 1), ciphertexts.copy()
     for row, q in enumerate(primes()):
@@ -22,8 +22,8 @@ def malformed(ciphertexts: Ints, member_count: int) -> Ints:
     return altered
 
 
-def recovered_key(total: Ints, partials: Sequence[Ints], member_count: int) -> KeyShare:
-    """Return the joint key from the decryption of a sum with one `malformed` term.
+def recover_key(total: Ints, partials: Sequence[Ints], member_count: int) -> KeyShare:
+    """Return the joint key from the decryption of a sum with one `malform_ciphertext` term.
 
     The result is a share that decrypts alone, as member number 1.
     """

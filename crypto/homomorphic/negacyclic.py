@@ -33,7 +33,7 @@ _LONG_DIGITS, _LONG_BITS = 3, 18
 _SHORT_DIGITS, _SHORT_BITS = 2, 27  # times coefficients of -1, 0 and 1: below 2^39
 
 
-def times(a: Ints, b: Ints | int, q: int) -> Ints:
+def multiply_elementwise(a: Ints, b: Ints | int, q: int) -> Ints:
     """Return the elementwise product modulo q of residues."""
     # The quotient is off by a dozen at most, so the difference fits although both products wrap.
     quotient = np.rint(a.astype(np.float64) * (np.float64(1) * b / q)).astype(np.int64)
@@ -71,7 +71,10 @@ def seal_transform(polynomial: Ints, q: int) -> Ints:
     count = 1
     while count < DEGREE:
         pairs = values.reshape(count, 2, -1)
-        left, right = pairs[:, 0], times(pairs[:, 1], powers[count : 2 * count, None], q)
+        left, right = (
+            pairs[:, 0],
+            multiply_elementwise(pairs[:, 1], powers[count : 2 * count, None], q),
+        )
         values = modulo(np.stack([left + right, left - right], axis=1), q)
         count *= 2
     transformed: Ints = values.reshape(DEGREE)
@@ -108,7 +111,7 @@ def _root_powers(q: int) -> Ints:
     root = next(each for each in candidates if pow(each, DEGREE, q) == q - 1)
     powers = np.ones(2 * DEGREE, np.int64)
     for filled in (1 << bit for bit in range(DEGREE.bit_length())):
-        powers[filled : 2 * filled] = times(powers[:filled], pow(root, filled, q), q)
+        powers[filled : 2 * filled] = multiply_elementwise(powers[:filled], pow(root, filled, q), q)
     least = int(powers[1::2].min())  # every odd power is such a root, and SEAL takes the smallest
     exponent = int(np.flatnonzero(powers == least)[0])
     bits = DEGREE.bit_length() - 1

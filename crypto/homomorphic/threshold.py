@@ -30,9 +30,9 @@ from numpy.typing import NDArray
 from ..digest import Digest, digest, sha256
 from ..encoding import Value
 from ..errors import HomomorphicError
-from ..prg import stretched
+from ..prg import expand_seed
 from .bfv import Packing, context, key_primes, modulus, primes
-from .negacyclic import DEGREE, Ints, multiply, multiply_short, seal_transform, times
+from .negacyclic import DEGREE, Ints, multiply, multiply_elementwise, multiply_short, seal_transform
 from .seal import decompress, load, save, sealapi, with_words
 
 MEMBERS_MAX: Final = 64
@@ -87,7 +87,7 @@ def member_key(epoch: Digest, seed: bytes) -> MemberKey:
         epoch: The seed of the common polynomial.
         seed: 32 secret bytes that are used for nothing else.
     """
-    draws = np.frombuffer(stretched(seed, 9 * DEGREE + 1024), np.uint8)
+    draws = np.frombuffer(expand_seed(seed, 9 * DEGREE + 1024), np.uint8)
     thirds = draws[: DEGREE + 1024]
     secret = (thirds[thirds < 255][:DEGREE] % 3).astype(np.int64) - 1
     bits = draws[DEGREE + 1024 :].view("<u8")
@@ -155,7 +155,7 @@ def deal(key: MemberKey, holder_count: int, threshold: int, seed: bytes) -> Ints
         for holder in range(1, holder_count + 1):
             value = np.zeros(DEGREE, np.int64)
             for coefficient in coefficients:
-                value = times((value + coefficient) % q, holder, q)
+                value = multiply_elementwise((value + coefficient) % q, holder, q)
             shares[holder - 1, row] = (value + key.secret) % q
     return shares
 
@@ -166,7 +166,7 @@ def dealt_share(number: int, threshold: int, received: Sequence[Ints]) -> KeySha
     return KeyShare(number, total, threshold)
 
 
-def paired(shares: Sequence[KeyShare], seed: bytes) -> tuple[KeyShare, ...]:
+def pair_members(shares: Sequence[KeyShare], seed: bytes) -> tuple[KeyShare, ...]:
     """Give every pair of members a shared secret.
 
     Args:
@@ -222,7 +222,7 @@ def partial_decryption(
             product = multiply_short(polynomials, np.where(values > 1, values - q, values), q)
         else:
             weight = _lagrange(share.number, responders, q)
-            product = multiply(polynomials, times(values, weight, q), q)
+            product = multiply(polynomials, multiply_elementwise(values, weight, q), q)
         parts.append((product + floods[row] + masks[row]) % q)
     return np.stack(parts, axis=1)
 
@@ -232,7 +232,7 @@ def phase(total: Ints, partials: Sequence[Ints]) -> NDArray[np.float64]:
     fraction = np.zeros((len(total), DEGREE))
     for row, q in enumerate(primes()):
         residues = (total[:, 0, row] + sum(part[:, row] for part in partials)) % q
-        fraction += times(residues, pow(modulus() // q, -1, q), q) / q
+        fraction += multiply_elementwise(residues, pow(modulus() // q, -1, q), q) / q
     return fraction
 
 
@@ -309,7 +309,7 @@ def _common_polynomial(epoch: Digest) -> Ints:
 
 def _sample_uniform(seed: bytes, q: int, count: int) -> Ints:
     """Return residues from the stream of a seed: words of as many bits as q, those below it."""
-    words = np.frombuffer(stretched(seed, 8 * (count + DEGREE)), "<u8")
+    words = np.frombuffer(expand_seed(seed, 8 * (count + DEGREE)), "<u8")
     words = words & np.uint64(2 ** q.bit_length() - 1)
     residues: Ints = words[words < q][:count].astype(np.int64)  # all but one in 2^30
     return residues
@@ -317,10 +317,12 @@ def _sample_uniform(seed: bytes, q: int, count: int) -> Ints:
 
 def _sample_flooding(count: int, exponent: int, seed: bytes) -> list[Ints]:
     """Return uniform integers of one member modulo each prime, each int64[count, 8192]."""
-    draws = np.frombuffer(stretched(seed, 16 * count * DEGREE), "<u8").reshape(2, count, DEGREE)
+    draws = np.frombuffer(expand_seed(seed, 16 * count * DEGREE), "<u8").reshape(2, count, DEGREE)
     high = (draws[0] >> np.uint64(63 - exponent + _LOW_BITS)).astype(np.int64)
     low = (draws[1] >> np.uint64(64 - _LOW_BITS)).astype(np.int64)
-    return [(times(high, 2**_LOW_BITS, q) + low - 2**exponent % q) % q for q in primes()]
+    return [
+        (multiply_elementwise(high, 2**_LOW_BITS, q) + low - 2**exponent % q) % q for q in primes()
+    ]
 
 
 def _masks(count: int, share: KeyShare, responders: Sequence[int], name: Digest) -> list[Ints]:

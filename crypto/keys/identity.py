@@ -33,7 +33,7 @@ def node_id(text: str) -> NodeId:
 
 
 @lru_cache(maxsize=NODES_MAX)
-def natural(name: str) -> tuple[tuple[tuple[int, str], ...], str]:
+def natural_sort_key(name: str) -> tuple[tuple[tuple[int, str], ...], str]:
     """Return the sort key of names for readers: hospital-2 before hospital-10.
 
     Runs of digits are compared as numbers, and the rest as text; ties, such as h1 and h01, are

@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..norm_proof.residues import modulo
-from ..prg import pieces
+from ..prg import stream_chunks
 
 P: Final = 2**32 - 5
 """The modulus."""
@@ -34,10 +34,10 @@ _BLOCK = 2**13
 
 def uniform_words(seed: bytes, count: int) -> Words:
     """Return the first words of the stream of a 32-byte seed that are below p: uint32[count]."""
-    return under_streams(np.zeros(count, np.uint32), [(1, seed)])
+    return apply_streams(np.zeros(count, np.uint32), [(1, seed)])
 
 
-def under_streams(words: Words, streams: Iterable[Stream]) -> Words:
+def apply_streams(words: Words, streams: Iterable[Stream]) -> Words:
     """Return words with those of some streams added to them, or taken away."""
     size = min(len(words), _BLOCK)
     sources = [(sign, _blocks(seed, size)) for sign, seed in streams]
@@ -57,7 +57,7 @@ def under_streams(words: Words, streams: Iterable[Stream]) -> Words:
 def _blocks(seed: bytes, size: int) -> Iterator[Words]:
     """Yield the words of a stream that are below p, in blocks."""
     rest: Words = np.empty(0, np.uint32)
-    for piece in pieces(seed, _WORD_SIZE * size):
+    for piece in stream_chunks(seed, _WORD_SIZE * size):
         words = np.frombuffer(piece, "<u4")
         if rest.size or int(words.max()) >= P:  # one word in 2^30 is refused
             words = np.concatenate([rest, words[words < P]])
@@ -76,7 +76,7 @@ def nearest(words: Words) -> Ints:
     return np.where(words > P // 2, words - np.int64(P), words)
 
 
-def added(terms: Iterable[Words]) -> Words:
+def add_words(terms: Iterable[Words]) -> Words:
     """Return the sum of at least one and at most `TERMS_MAX` vectors of words of one length."""
     first, *others = terms
     total = first.astype(np.uint64)
@@ -85,7 +85,7 @@ def added(terms: Iterable[Words]) -> Words:
     return modulo(total, P).astype(np.uint32)
 
 
-def negated(words: Words) -> Words:
+def negate_words(words: Words) -> Words:
     """Return the words that cancel others."""
     return np.where(words == 0, words, np.uint32(P) - words).astype(np.uint32, copy=False)
 

@@ -88,7 +88,7 @@ def functional(params: Params, seed: bytes, proof: bytes) -> Functional:
     return Functional(params, np.concatenate(_split_limbs(left)), weights)
 
 
-def sum_of(values: Sequence[Values]) -> Values:
+def sum_results(values: Sequence[Values]) -> Values:
     """Return the sum of some results."""
     return tuple(sum(each) % P for each in zip(*values, strict=True))
 

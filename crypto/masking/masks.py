@@ -20,8 +20,8 @@ import numpy as np
 
 from ..norm_proof import Params
 from ..norm_proof.ring import N
-from .field import Ints, Stream, Words, nearest, residues, under_streams
-from .seeds import derived
+from .field import Ints, Stream, Words, apply_streams, nearest, residues
+from .seeds import derive_secret
 
 _PAYLOAD: Final = "tclearn/mask-payload/v1"
 _RESPONSE: Final = "tclearn/mask-response/v1"
@@ -65,7 +65,7 @@ def pair_mask(params: Params, seed: bytes, author: str, partner: str) -> Mask:
     return _mask(params, [_pair_streams(seed, author, partner)])
 
 
-def mask_of(params: Params, author: str, own_seed: bytes, pairs: Mapping[str, bytes]) -> Mask:
+def derive_mask(params: Params, author: str, own_seed: bytes, pairs: Mapping[str, bytes]) -> Mask:
     """Return the mask of a member: its own one, and those of its pairs.
 
     Args:
@@ -77,12 +77,12 @@ def mask_of(params: Params, author: str, own_seed: bytes, pairs: Mapping[str, by
     return _mask(params, [_own_streams(own_seed), *shared])
 
 
-def masked(values: Ints, mask: Words) -> Words:
+def apply_mask(values: Ints, mask: Words) -> Words:
     """Return integers of any shape under a mask, in a row."""
     return residues(values.reshape(-1) + mask)
 
 
-def unmasked(
+def remove_mask(
     params: Params,
     masked_sum: Words,
     own_seeds: Iterable[bytes],
@@ -97,24 +97,24 @@ def unmasked(
     """
     streams = [_own_streams(seed)[0] for seed in own_seeds]
     streams += [_pair_streams(seed, *pair)[0] for pair, seed in absent.items()]
-    total = under_streams(masked_sum, [(-sign, seed) for sign, seed in streams])
+    total = apply_streams(masked_sum, [(-sign, seed) for sign, seed in streams])
     return nearest(total).reshape(params.blocks, params.payload, N)
 
 
 def _own_streams(seed: bytes) -> tuple[Stream, Stream]:
     """Return the masks of payload and response from a member's own seed."""
-    return (1, derived(seed, _PAYLOAD)), (1, derived(seed, _RESPONSE))
+    return (1, derive_secret(seed, _PAYLOAD)), (1, derive_secret(seed, _RESPONSE))
 
 
 def _pair_streams(seed: bytes, author: str, partner: str) -> tuple[Stream, Stream]:
     """Return both masks from the seed of a pair; only the first cancels in a sum."""
     sign = 1 if author < partner else -1
-    return (sign, derived(seed, _PAYLOAD)), (1, derived(seed, _RESPONSE, author))
+    return (sign, derive_secret(seed, _PAYLOAD)), (1, derive_secret(seed, _RESPONSE, author))
 
 
 def _mask(params: Params, streams: Sequence[tuple[Stream, Stream]]) -> Mask:
     payload, response = zip(*streams, strict=True)
     return Mask(
-        under_streams(np.zeros(payload_count(params), np.uint32), payload),
-        under_streams(np.zeros(response_count(params), np.uint32), response),
+        apply_streams(np.zeros(payload_count(params), np.uint32), payload),
+        apply_streams(np.zeros(response_count(params), np.uint32), response),
     )

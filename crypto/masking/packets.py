@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
 from ..digest import DIGEST_SIZE, Digest, sha256
 from ..errors import MaskingError
-from .seeds import derived
+from .seeds import derive_secret
 from .shares import SHARE_SIZE, split
 
 _KEY_LABEL: Final = "tclearn/mask-packet/v1"
@@ -44,7 +44,9 @@ def deal(secrets: Sequence[bytes], holder_count: int, threshold: int, randomness
         randomness: 32 secret bytes that are used for nothing else.
     """
     columns = [
-        split(secret, holder_count, threshold, derived(randomness, _COEFFICIENTS_LABEL, number))
+        split(
+            secret, holder_count, threshold, derive_secret(randomness, _COEFFICIENTS_LABEL, number)
+        )
         for number, secret in enumerate(secrets)
     ]
     bodies = [b"".join(shares) for shares in zip(*columns, strict=True)]
@@ -63,12 +65,12 @@ def share_digest(digests: bytes, secret_count: int, holder: int, secret: int) ->
     return Digest(digests[start : start + DIGEST_SIZE])
 
 
-def seal_packet(root: bytes, slot: int, author: str, body: bytes) -> bytes:
+def encrypt_packet(root: bytes, slot: int, author: str, body: bytes) -> bytes:
     """Encrypt a packet of an author for a slot; the holder is the other member of the pair."""
     return ChaCha20Poly1305(_key(root, slot, author)).encrypt(_NONCE, body, None)
 
 
-def open_packet(root: bytes, slot: int, author: str, ciphertext: bytes) -> bytes:
+def decrypt_packet(root: bytes, slot: int, author: str, ciphertext: bytes) -> bytes:
     """Open a packet.
 
     Raises:
@@ -92,4 +94,4 @@ def check_packet(body: bytes, digests: bytes, secret_count: int, holder: int) ->
 
 
 def _key(root: bytes, slot: int, author: str) -> bytes:
-    return derived(root, _KEY_LABEL, slot, author)
+    return derive_secret(root, _KEY_LABEL, slot, author)

@@ -21,14 +21,14 @@ from ..digest import Digest
 from ..encoding import Value, encode
 from ..errors import MaskingError, MerkleError
 from ..merkle import inclusion_proof, leaf_hash, merkle_root, verify_inclusion
-from ..prg import SEED_SIZE, stretched
+from ..prg import SEED_SIZE, expand_seed
 
 _SEEDS_LABEL = "tclearn/mask-seeds/v1"
 _PAIRS_MAX = 1024
 """The size of the caches: in a simulation, one process computes the tree for both members."""
 
 
-def derived(secret: bytes, label: str, *parts: Value) -> bytes:
+def derive_secret(secret: bytes, label: str, *parts: Value) -> bytes:
     """Return 32 bytes that follow from a secret for one purpose: HKDF-Expand with SHA-256."""
     return hmac.digest(secret, encode([label, *parts]) + b"\x01", "sha256")
 
@@ -45,7 +45,7 @@ class SeedOpening:
 
 def slot_seeds(root: bytes, slot_count: int) -> Sequence[bytes]:
     """Return the seeds of a pair for the slots 1 to ``slot_count``."""
-    stream = stretched(derived(root, _SEEDS_LABEL), SEED_SIZE * slot_count)
+    stream = expand_seed(derive_secret(root, _SEEDS_LABEL), SEED_SIZE * slot_count)
     return [stream[start : start + SEED_SIZE] for start in range(0, len(stream), SEED_SIZE)]
 
 

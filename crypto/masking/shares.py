@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import MaskingError
-from ..prg import SEED_SIZE, stretched
+from ..prg import SEED_SIZE, expand_seed
 
 MODULUS: Final = 2**256 + 297
 """The smallest prime above every secret."""
@@ -27,7 +27,7 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
         threshold: The number of shares needed to rebuild the secret.
         randomness: 32 secret bytes that are used for nothing else.
     """
-    drawn = stretched(randomness, _COEFFICIENT_SIZE * (threshold - 1))
+    drawn = expand_seed(randomness, _COEFFICIENT_SIZE * (threshold - 1))
     coefficients = [
         int.from_bytes(drawn[start : start + _COEFFICIENT_SIZE], "little") % MODULUS
         for start in range(0, len(drawn), _COEFFICIENT_SIZE)
@@ -42,7 +42,7 @@ def split(secret: bytes, holder_count: int, threshold: int, randomness: bytes) -
     return shares
 
 
-def rebuilt(shares: Mapping[int, bytes]) -> bytes:
+def reconstruct_secret(shares: Mapping[int, bytes]) -> bytes:
     """Return the secret behind shares, by the number of their holder, from 0.
 
     The caller must compare the result with the dealer's commitment: too few or false shares give

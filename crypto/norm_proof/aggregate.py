@@ -14,10 +14,10 @@ from typing import Final
 import numpy as np
 
 from ..errors import ProofError
-from .commitment import Centre, check_centre, collect, moved
+from .commitment import Centre, check_centre, collect, shift_commitments
 from .matrices import apply, public_matrices, split_vectors
 from .parameters import BOUND_MAX, KAPPA, LAMBDA, Params
-from .residues import Ints, described, is_ints, largest, modulo, squared_norm
+from .residues import Ints, describe_array, is_ints, largest, modulo, squared_norm
 from .ring import N
 from .wire import decode_commitment
 
@@ -51,7 +51,9 @@ def check_sum(
         raise ProofError(f"expected 1 to {MEMBERS_MAX} commitments, found {members}")
     shape = (params.blocks, params.payload, N)
     if not is_ints(total, shape):
-        raise ProofError(f"sum of payloads: expected int64{list(shape)}, not {described(total)}")
+        raise ProofError(
+            f"sum of payloads: expected int64{list(shape)}, not {describe_array(total)}"
+        )
     residues = _sum_of_residues(params, commitments, around)
     rest = total if around is None else _subtract_centres(total, around, members)
     _check_lengths(params, rest, members)
@@ -85,7 +87,7 @@ def _sum_of_residues(params: Params, commitments: Sequence[bytes], around: Centr
     """Return the sum of the commitments, moved by the centre: int64[R, kappa, 256]."""
     total = np.zeros((params.blocks, KAPPA, N), np.int64)
     for commitment in commitments:
-        total = modulo(total + moved(decode_commitment(params, commitment), around))
+        total = modulo(total + shift_commitments(decode_commitment(params, commitment), around))
     return total
 
 

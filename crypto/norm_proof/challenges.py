@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from .hashing import expanded
+from .hashing import expand_bytes
 from .parameters import ETA, ETA_TENTHS, PAIRS
 from .residues import Ints
 from .ring import H, N
@@ -54,7 +54,7 @@ def _halves(label: str, seed: bytes, count: int, edition: Edition) -> Ints:
     halves: list[Ints] = []
     attempt = 0
     while len(halves) < count:
-        half = _half(expanded(f"{label}/{attempt}", seed, 8 * _PLACES, edition))
+        half = _half(expand_bytes(f"{label}/{attempt}", seed, 8 * _PLACES, edition))
         attempt += 1
         if int(np.abs(half @ _VALUES).max()) <= ETA << _SCALE_BITS:
             halves.append(half)

@@ -13,10 +13,10 @@ import numpy as np
 
 from ..digest import Digest
 from ..errors import ProofError
-from .hashing import hashed
+from .hashing import hash_parts
 from .matrices import Matrices, apply, public_matrices, split_vectors, vectors
 from .parameters import BOUND_MAX, LAMBDA, RANDOM, Params
-from .residues import Ints, described, is_ints, largest, modulo, squared_norm
+from .residues import Ints, describe_array, is_ints, largest, modulo, squared_norm
 from .ring import Hat, N
 from .sampling import Stream, commitment_randomness
 from .wire import encode_commitment
@@ -68,7 +68,7 @@ def commit(params: Params, values: Ints, randomness: bytes) -> Opening:
         ProofError: The values are not such a vector.
     """
     placed = place(params, checked_values(params, values))
-    key = hashed("commit", checked_randomness(randomness), params.tag, placed)
+    key = hash_parts("commit", checked_randomness(randomness), params.tag, placed)
     payload = np.empty((params.blocks, params.payload, N), np.int64)
     payload[:, : params.width] = placed
     payload[:, params.width :] = short_randomness(params, Stream(key))
@@ -90,7 +90,9 @@ def centre(params: Params, values: Ints) -> Centre:
     blocks = place(params, checked_values(params, values))
     matrix = public_matrices(params).a[:, :, : params.width]
     image = apply(matrix, split_vectors(blocks), split=True)
-    return Centre(params, hashed("centre", params.tag, blocks), blocks, image.transpose(1, 0, 2))
+    return Centre(
+        params, hash_parts("centre", params.tag, blocks), blocks, image.transpose(1, 0, 2)
+    )
 
 
 def check_centre(params: Params, around: Centre | None) -> None:
@@ -103,7 +105,7 @@ def check_centre(params: Params, around: Centre | None) -> None:
         raise ProofError(f"centre: expected one for {params}, found one for {around.params}")
 
 
-def moved(residues: Ints, around: Centre | None) -> Ints:
+def shift_commitments(residues: Ints, around: Centre | None) -> Ints:
     """Return the commitments to g - v of those to g: int64[R, kappa, 256]."""
     return residues if around is None else modulo(residues - around.image)
 
@@ -171,7 +173,7 @@ def checked_values(params: Params, values: Ints) -> Ints:
         ProofError: They are not.
     """
     if not is_ints(values, (params.length,)):
-        raise ProofError(f"expected values int64[{params.length}], found {described(values)}")
+        raise ProofError(f"expected values int64[{params.length}], found {describe_array(values)}")
     if largest(values) >= CENTRE_ENTRY_MAX:
         raise ProofError(f"expected values below {CENTRE_ENTRY_MAX}, found {largest(values)}")
     return values

@@ -17,7 +17,7 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from ..digest import DIGEST_SIZE, Digest
-from ..prg import SEED_SIZE, stretched
+from ..prg import SEED_SIZE, expand_seed
 from .residues import Q_BITS, Ints, Q
 from .versions import LATEST, Edition
 
@@ -27,7 +27,7 @@ Part: TypeAlias = "bytes | Ints"
 _SPARE_RESIDUES: Final = 8
 
 
-def hashed(label: str, *parts: Part, edition: Edition = LATEST) -> Digest:
+def hash_parts(label: str, *parts: Part, edition: Edition = LATEST) -> Digest:
     """Return H(label, parts): 32 bytes."""
     state = hashlib.shake_256(edition.domain + _frame(label.encode()))
     for part in parts:
@@ -37,12 +37,12 @@ def hashed(label: str, *parts: Part, edition: Edition = LATEST) -> Digest:
     return Digest(state.digest(DIGEST_SIZE))
 
 
-def expanded(label: str, seed: bytes, size: int, edition: Edition = LATEST) -> bytes:
+def expand_bytes(label: str, seed: bytes, size: int, edition: Edition = LATEST) -> bytes:
     """Return ``size`` bytes that follow from a label and a seed."""
     state = hashlib.shake_256(edition.domain + b"xof/" + _frame(label.encode()) + _frame(seed))
     if size <= edition.hashed_max:
         return state.digest(size)
-    return stretched(state.digest(SEED_SIZE), size)
+    return expand_seed(state.digest(SEED_SIZE), size)
 
 
 def uniform_residues(
@@ -54,7 +54,7 @@ def uniform_residues(
     missing, attempt = count, 0
     while missing > 0:
         # A draw is refused with probability 2^-47: the second attempt is a formality.
-        data = expanded(f"{label}/{attempt}", seed, 8 * (missing + _SPARE_RESIDUES), edition)
+        data = expand_bytes(f"{label}/{attempt}", seed, 8 * (missing + _SPARE_RESIDUES), edition)
         draws = np.frombuffer(data, dtype="<u8") & np.uint64((1 << Q_BITS) - 1)
         batches.append(draws[draws < Q].astype(np.int64))
         missing -= batches[-1].size

@@ -15,7 +15,7 @@ import numpy as np
 from ..digest import Digest
 from ..errors import ProofError
 from .commitment import checked_values, layer_norms2, place
-from .hashing import hashed
+from .hashing import hash_parts
 from .matrices import vectors
 from .parameters import BOUND_MAX, Params
 from .residues import Ints, fold, largest
@@ -69,7 +69,7 @@ def half_space(params: Params, normal: Ints, offset: int) -> HalfSpace:
         normal=normal.copy(),
         offset=offset,
         reach=reach,
-        digest=hashed("half-space", params.tag, blocks, offset.to_bytes(8, "little")),
+        digest=hash_parts("half-space", params.tag, blocks, offset.to_bytes(8, "little")),
         hats=vectors(blocks).conj().transpose(0, 2, 1),
     )
 

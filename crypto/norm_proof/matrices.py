@@ -15,7 +15,7 @@ from typing import Final
 import numpy as np
 
 from ..digest import Digest
-from .hashing import hashed, uniform_residues
+from .hashing import hash_parts, uniform_residues
 from .parameters import KAPPA, KAPPA_0, LAMBDA, LAMBDA_0, Params
 from .residues import Ints, fold
 from .ring import (
@@ -67,7 +67,7 @@ def public_matrices(params: Params, seed: bytes | None = None) -> Matrices:
     s = uniform_residues("S", seed, (KAPPA, params.equations + LAMBDA, N), edition)
     a_0 = uniform_residues("A0", seed, (KAPPA_0, params.rows + LAMBDA_0, N), edition)
     b = uniform_residues("B", seed, (params.rows, LAMBDA_0, N), edition)
-    digest = hashed("pp", seed, params.tag, edition=edition)
+    digest = hash_parts("pp", seed, params.tag, edition=edition)
     return Matrices(params, digest, *(_matrix(each) for each in (a, s, a_0, b)))
 
 
@@ -121,10 +121,10 @@ def apply(matrix: Hat, argument: Hat, *, split: bool) -> Ints:
         argument: complex[128, n, count], or [128, n, 2 * count] from `split_vectors`.
         split: Whether the argument is split into limbs.
     """
-    return joined(np.matmul(matrix, argument), split=split)
+    return join_limbs(np.matmul(matrix, argument), split=split)
 
 
-def joined(
+def join_limbs(
     limbs: Hat, *, split: bool, limb_count: int = Q_LIMBS, limb_bits: int = Q_LIMB_BITS
 ) -> Ints:
     """Return the residues int64[rows, count, 256] of complex[128, limb_count * rows, columns]."""

@@ -14,8 +14,8 @@ from typing import Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from .hashing import expanded
-from .matrices import joined
+from .hashing import expand_bytes
+from .matrices import join_limbs
 from .parameters import PROJECTIONS, Params
 from .residues import Ints, centre
 from .ring import H, Hat, N, balanced_limbs, transform
@@ -55,7 +55,7 @@ def projection_chunks(params: Params, seed: bytes) -> Iterator[Chunk]:
     for start in range(0, params.columns, CHUNK):
         count = min(CHUNK, params.columns - start)
         size = count * N * PROJECTIONS // 4
-        yield Chunk(start, count, expanded(f"R/{start}", seed, size, params.edition))
+        yield Chunk(start, count, expand_bytes(f"R/{start}", seed, size, params.edition))
 
 
 def chunk_rows(chunk: Chunk) -> Rows:
@@ -108,4 +108,4 @@ def all_forms(params: Params, chunks: Sequence[Chunk], rho: Ints) -> Hat:
 
 def inner_products(products: Hat, *, split: bool) -> Ints:
     """Return <phi_k, v>, residues int64[3, count, 256], of products by the limbs of phi_k."""
-    return joined(products, split=split, limb_count=RHO_LIMBS, limb_bits=RHO_LIMB_BITS)
+    return join_limbs(products, split=split, limb_count=RHO_LIMBS, limb_bits=RHO_LIMB_BITS)

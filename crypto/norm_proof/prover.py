@@ -20,7 +20,7 @@ from . import transcript
 from .challenges import joint_challenges, single_challenges
 from .commitment import Centre, Opening, checked_randomness
 from .context import Context
-from .hashing import hashed
+from .hashing import hash_parts
 from .inequalities import HalfSpace, linear_terms, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors, vectors
 from .opening import open_blocks, open_garbage
@@ -39,9 +39,9 @@ from .relations import (
     squares,
     weighted_norms,
 )
-from .residues import Ints, added, fold, largest, modulo, multiply, squared_norm
+from .residues import Ints, fold, largest, modulo, multiply, squared_norm, sum_residues
 from .ring import Z_LIMB_BITS, Hat, N, inverse, product, sigma, small_product, transform
-from .sampling import Stream, accepted, binomial, gaussian, uniform
+from .sampling import Stream, accept_response, binomial, gaussian, uniform
 from .versions import LATEST
 from .wire import Proof, encode_proof
 from .witness import Witness, make_witness
@@ -85,7 +85,7 @@ def prove(
         raise ProofError("expected parameters of the latest edition, found those of another")
     matrices = public_matrices(opening.params)
     h0 = transcript.h_0(matrices, around, context, within)
-    stream = Stream(hashed("prove", checked_randomness(randomness), h0, opening.residues))
+    stream = Stream(hash_parts("prove", checked_randomness(randomness), h0, opening.residues))
     witness = make_witness(matrices, opening, around, stream, within)
     h1 = transcript.h_1(h0, opening.residues, witness.t_a)
     return encode_proof(opening.params, prove_witness(matrices, witness, h1, stream, encrypt_mask))
@@ -176,7 +176,7 @@ def project_masked(
         z_3 = y_3 + shift
         if (
             squared_norm(shift) <= stretched
-            and accepted(stream, z_3, shift, float(params.sigma_3_2), params.gamma_3)
+            and accept_response(stream, z_3, shift, float(params.sigma_3_2), params.gamma_3)
             and squared_norm(z_3) <= params.z3_norm2_max
         ):
             return Projected(chunks, y_3, masks, t_b1, z_3, transcript.tau_2(tau_1, z_3))
@@ -230,17 +230,17 @@ def _masked_sums(
     blocks: int, weights: Weights, projected: Projected, inner: Ints, diagonal: Ints
 ) -> Ints:
     """Return h_k before the constants: residues int64[3, 256]."""
-    squared = added(diagonal, 1)
-    norms = added(multiply(weights.mu[:, :, None], squared[None]), 1)
-    mixed = added(multiply(weights.theta[:, :, None], modulo(projected.y_3)[None]), 1)
+    squared = sum_residues(diagonal, 1)
+    norms = sum_residues(multiply(weights.mu[:, :, None], squared[None]), 1)
+    mixed = sum_residues(multiply(weights.theta[:, :, None], modulo(projected.y_3)[None]), 1)
     masked = product(modulo(sigma(weights.rho)), mixed)
-    forms = added(multiply(weights.theta[:, :, None], inner), 1)
+    forms = sum_residues(multiply(weights.theta[:, :, None], inner), 1)
     return modulo(projected.masks + norms + forms + masked)
 
 
 def _weighted_sum(theta: Ints, parts: Ints) -> Ints:
     """Return theta_ki parts_ki, summed over k: residues int64[..., 256]."""
-    return added(multiply(theta[:, :, None], parts), 0)
+    return sum_residues(multiply(theta[:, :, None], parts), 0)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -278,10 +278,10 @@ def open_masked(
         mask_digest = NO_MASK if encrypt_mask is None else encrypt_mask(y[: params.payload])
         tau_4 = transcript.tau_4(combined.tau_3, t_b2, w, mask_digest)
         challenges = joint_challenges("c", tau_4, params.blocks)
-        shift = challenged(challenges, witness)
+        shift = apply_challenges(challenges, witness)
         z = y + shift
         if (
-            accepted(stream, z, shift, float(params.sigma_1_2), GAMMA_1)
+            accept_response(stream, z, shift, float(params.sigma_1_2), GAMMA_1)
             and largest(z) <= params.z_entry_max
             and squared_norm(z) <= params.z_norm2_max
         ):
@@ -303,7 +303,7 @@ def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: H
     return np.concatenate([e_0, e_00[None]])
 
 
-def challenged(challenges: Ints, witness: Witness) -> Ints:
+def apply_challenges(challenges: Ints, witness: Witness) -> Ints:
     """Return sum_i c_i x_i, int64[columns, 256]."""
     hats = transform(challenges).T
     return inverse(np.matmul(witness.hats, hats[:, :, None])[:, :, 0].T)
@@ -328,7 +328,7 @@ def relate(
         shift = inverse(transform(garbage.s) * transform(c_0))
         z_s = y_s + shift
         if (
-            accepted(stream, z_s, shift, float(params.sigma_s2), GAMMA_S)
+            accept_response(stream, z_s, shift, float(params.sigma_s2), GAMMA_S)
             and largest(z_s) <= params.z_s_entry_max
             and squared_norm(z_s) <= params.z_s_norm2_max
         ):

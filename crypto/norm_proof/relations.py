@@ -25,7 +25,7 @@ from .challenges import single_challenges
 from .hashing import uniform_residues
 from .inequalities import HalfSpace
 from .parameters import PROJECTIONS, REPETITIONS, Params
-from .residues import Ints, added, fold, modulo, multiply
+from .residues import Ints, fold, modulo, multiply, sum_residues
 from .ring import (
     Z_LIMB_BITS,
     Hat,
@@ -80,7 +80,7 @@ def draw_mixture(weights: Weights, tau_3: Digest, edition: Edition = LATEST) -> 
     """Draw nu."""
     nu = np.concatenate([_ONE, single_challenges("nu", tau_3, REPETITIONS - 1, edition)])
     terms = multiply(nu[:, None], weights.mu[:, :, None])
-    return Mixture(nu, added(terms, 0))
+    return Mixture(nu, sum_residues(terms, 0))
 
 
 def squares(params: Params, left: Hat, right: Hat) -> Ints:
@@ -121,9 +121,9 @@ def constants(
     """Return sum_l mu_kl B_l^2 + sum_i theta_ki <rho_k, z3_i>: residues int64[3]."""
     offsets = [space.offset for space in within]  # t is to an inequality what B^2 is to a layer
     bounds2 = np.array([layer.bound**2 for layer in params.layers] + offsets, np.int64)
-    inner = added(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
-    bound_terms = added(multiply(weights.mu, bounds2[None]), 1)
-    return modulo(bound_terms + added(multiply(weights.theta, inner), 1))
+    inner = sum_residues(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
+    bound_terms = sum_residues(multiply(weights.mu, bounds2[None]), 1)
+    return modulo(bound_terms + sum_residues(multiply(weights.theta, inner), 1))
 
 
 def target(
@@ -157,7 +157,7 @@ class Forms:
 def linear_forms(weights: Weights, mixture: Mixture, challenges: Ints) -> Forms:
     """Return the two linear relations for challenges c_i, int64[R, 256]."""
     mixed = small_product(mixture.nu, modulo(sigma(weights.rho)))
-    projections = added(multiply(mixed[:, None], weights.theta[:, :, None]), 0)
+    projections = sum_residues(multiply(mixed[:, None], weights.theta[:, :, None]), 0)
     hats = transform(challenges)
     first, second = pairs(len(challenges))
     quadratic = np.concatenate(
@@ -171,7 +171,7 @@ def apply_forms(forms: Forms, rows: Ints) -> tuple[Ints, Ints]:
     blocks = len(forms.projections)
     y_3, masks, rest = np.split(rows, [blocks, blocks + REPETITIONS])
     f_1 = inner_product(forms.projections, y_3) + small_inner_product(forms.mixture.nu, masks)
-    f_1 += added(rest[:blocks], 0)
+    f_1 += sum_residues(rest[:blocks], 0)
     return modulo(f_1), small_inner_product(forms.quadratic, rest)
 
 

@@ -61,7 +61,7 @@ def fold(limbs: Sequence[Ints] | Ints, bits: int, modulus: int = Q) -> Ints:
     return modulo(total, modulus)
 
 
-def added(terms: Ints, axis: int) -> Ints:
+def sum_residues(terms: Ints, axis: int) -> Ints:
     """Return the sum modulo q along an axis of at most 500 residues in (-q, q)."""
     total: Ints = terms.sum(axis=axis)
     return modulo(total)
@@ -83,7 +83,7 @@ def is_ints(value: object, shape: tuple[int, ...]) -> bool:
     return isinstance(value, np.ndarray) and value.dtype == np.int64 and value.shape == shape
 
 
-def described(value: object) -> str:
+def describe_array(value: object) -> str:
     """Describe a value that should be an array, without its entries."""
     if isinstance(value, np.ndarray):
         return f"{value.dtype}{list(value.shape)}"

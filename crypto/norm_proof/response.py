@@ -14,7 +14,7 @@ from ..errors import ProofError
 from .challenges import joint_challenges
 from .commitment import Centre, check_centre
 from .parameters import Params
-from .residues import Ints, described, is_ints
+from .residues import Ints, describe_array, is_ints
 from .ring import N, inverse, transform
 from .wire import decode_proof
 
@@ -60,7 +60,7 @@ def check_response(
     shape = (params.payload, N)
     if not is_ints(decrypted, shape):
         raise ProofError(
-            f"decrypted response: expected int64{list(shape)}, found {described(decrypted)}"
+            f"decrypted response: expected int64{list(shape)}, found {describe_array(decrypted)}"
         )
     if not np.array_equal(decrypted, expected):
         count = int(np.count_nonzero(decrypted != expected))

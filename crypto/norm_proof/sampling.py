@@ -12,7 +12,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from .hashing import expanded, uniform_residues
+from .hashing import expand_bytes, uniform_residues
 from .parameters import SIGMA_R
 from .residues import Ints, squared_norm
 
@@ -29,7 +29,7 @@ class Stream:
     def take(self, size: int) -> bytes:
         """Return the next bytes."""
         self._count += 1
-        return expanded(f"rng/{self._count}", self._key, size)
+        return expand_bytes(f"rng/{self._count}", self._key, size)
 
 
 def unit(stream: Stream) -> float:
@@ -105,7 +105,7 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
             )
 
 
-def accepted(stream: Stream, z: Ints, shift: Ints, sigma2: float, gamma: float) -> bool:
+def accept_response(stream: Stream, z: Ints, shift: Ints, sigma2: float, gamma: float) -> bool:
     """Decide whether a response may be published; it then reveals nothing about its shift.
 
     Args:

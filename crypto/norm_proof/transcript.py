@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from ..digest import Digest
 from .commitment import Centre, check_centre
 from .context import Context, context_bytes
-from .hashing import hashed
+from .hashing import hash_parts
 from .inequalities import HalfSpace, check_half_spaces
 from .matrices import Matrices
 from .residues import Ints
@@ -30,41 +30,41 @@ def h_0(
     check_half_spaces(matrices.params, within)
     statement, edition = matrices.digest, matrices.params.edition
     if around is not None:
-        statement = hashed("around", statement, around.digest, edition=edition)
+        statement = hash_parts("around", statement, around.digest, edition=edition)
     for space in within:
-        statement = hashed("within", statement, space.digest, edition=edition)
-    return hashed("ctx", statement, context_bytes(context), edition=edition)
+        statement = hash_parts("within", statement, space.digest, edition=edition)
+    return hash_parts("ctx", statement, context_bytes(context), edition=edition)
 
 
 def h_1(h0: Digest, commitment: Ints, t_a: Ints, edition: Edition = LATEST) -> Digest:
     """Return the digest that adds the commitments."""
-    return hashed("com", h0, commitment, t_a, edition=edition)
+    return hash_parts("com", h0, commitment, t_a, edition=edition)
 
 
 def tau_1(h1: Digest, t_0: Ints, t_b1: Ints, edition: Edition = LATEST) -> Digest:
     """Return the seed of R'."""
-    return hashed("r1", h1, t_0, t_b1, edition=edition)
+    return hash_parts("r1", h1, t_0, t_b1, edition=edition)
 
 
 def tau_2(tau1: Digest, z_3: Ints, edition: Edition = LATEST) -> Digest:
     """Return the seed of rho, theta and mu."""
-    return hashed("r2", tau1, z_3, edition=edition)
+    return hash_parts("r2", tau1, z_3, edition=edition)
 
 
 def tau_3(tau2: Digest, h: Ints, edition: Edition = LATEST) -> Digest:
     """Return the seed of nu."""
-    return hashed("r3", tau2, h, edition=edition)
+    return hash_parts("r3", tau2, h, edition=edition)
 
 
 def tau_4(
     tau3: Digest, t_b2: Ints, w: Ints, mask_digest: bytes, edition: Edition = LATEST
 ) -> Digest:
     """Return the seed of c_1..c_R."""
-    return hashed("r4", tau3, t_b2, w, mask_digest, edition=edition)
+    return hash_parts("r4", tau3, t_b2, w, mask_digest, edition=edition)
 
 
 def tau_5(
     tau4: bytes, z: Ints, w_0: Ints, f_1: Ints, f_2: Ints, edition: Edition = LATEST
 ) -> Digest:
     """Return the seed of c_0."""
-    return hashed("r5", tau4, z, w_0, f_1, f_2, edition=edition)
+    return hash_parts("r5", tau4, z, w_0, f_1, f_2, edition=edition)

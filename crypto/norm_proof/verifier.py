@@ -14,7 +14,7 @@ from ..digest import DIGEST_SIZE, Digest
 from ..errors import ProofError
 from . import transcript
 from .challenges import joint_challenges, single_challenges
-from .commitment import Centre, moved
+from .commitment import Centre, shift_commitments
 from .context import Context
 from .inequalities import HalfSpace, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors
@@ -32,7 +32,17 @@ from .relations import (
     target,
     weighted_norms,
 )
-from .residues import Ints, Q, added, described, is_ints, largest, modulo, multiply, squared_norm
+from .residues import (
+    Ints,
+    Q,
+    describe_array,
+    is_ints,
+    largest,
+    modulo,
+    multiply,
+    squared_norm,
+    sum_residues,
+)
 from .ring import Z_LIMBS, H, Hat, N, small_inner_product, small_product
 from .wire import Proof, decode_commitment, decode_proof
 
@@ -97,7 +107,7 @@ def check_proof(
     mixture = draw_mixture(weights, tau_3, edition)
     challenges = joint_challenges("c", proof.tau_4, params.blocks, edition)
     hats = split_vectors(proof.z[None])
-    w = masked_opening(matrices, moved(commitment, around), proof, challenges, hats)
+    w = masked_opening(matrices, shift_commitments(commitment, around), proof, challenges, hats)
     recomputed = transcript.tau_4(tau_3, proof.t_b2, w, proof.mask_digest, edition)
     _check_digest("opening of the blocks (V1)", expected=proof.tau_4, actual=recomputed)
     inner = masked_projections(params, tau_1, weights, hats)
@@ -131,7 +141,7 @@ def check_form(params: Params, commitment: Ints, proof: Proof) -> None:
     }
     for name, (array, shape) in {**residues, **integers}.items():
         if not is_ints(array, shape):
-            raise ProofError(f"{name}: expected int64{list(shape)}, found {described(array)}")
+            raise ProofError(f"{name}: expected int64{list(shape)}, found {describe_array(array)}")
     for name, (array, _) in residues.items():
         if array.min() < 0 or array.max() >= Q:
             raise ProofError(f"{name}: expected residues below q, found others")
@@ -193,7 +203,7 @@ def opened_square(
     Each inequality subtracts sum_i c_i M sigma(v_i)^T z.
     """
     linear = small_product(mixture.nu, inner)
-    by_block = added(multiply(weights.theta[:, :, None], linear[:, None]), 0)
+    by_block = sum_residues(multiply(weights.theta[:, :, None], linear[:, None]), 0)
     if within:
         normals = weighted_norms(mixture, split_linear_terms(params, within, hats))
         by_block = modulo(by_block - normals)

@@ -21,7 +21,7 @@ import numpy as np
 
 from ..digest import DIGEST_SIZE, Digest
 from ..errors import ProofError
-from .hashing import hashed
+from .hashing import hash_parts
 from .packing import Response, decode_response, encode_response, low_bits_for, pack, unpack
 from .parameters import KAPPA, KAPPA_0, PROJECTIONS, REPETITIONS, Params
 from .residues import Q_BITS, Ints, Q, largest
@@ -102,7 +102,7 @@ def commitment_size(params: Params) -> int:
 
 def params_digest(params: Params) -> Digest:
     """Return the digest by which a proof names its parameters."""
-    return hashed("params", params.tag, edition=params.edition)
+    return hash_parts("params", params.tag, edition=params.edition)
 
 
 def encode_commitment(residues: Ints) -> bytes:

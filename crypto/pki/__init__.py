@@ -18,24 +18,24 @@ from .authority import (
     ClassicalSuite,
     Identity,
     certified_key,
-    found_authority,
+    create_authority,
     issue,
     read_certificate,
 )
-from .steps import Delivery, SealedBatch, SignedModel, check_model, deliver, receive, sign_model
+from .steps import Delivery, EncryptedBatch, SignedModel, check_model, deliver, receive, sign_model
 
 __all__ = [
     "Authority",
     "ClassicalSuite",
     "Delivery",
+    "EncryptedBatch",
     "Identity",
-    "SealedBatch",
     "SignedModel",
     "StepError",
     "certified_key",
     "check_model",
+    "create_authority",
     "deliver",
-    "found_authority",
     "issue",
     "read_certificate",
     "receive",

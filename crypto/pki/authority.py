@@ -51,7 +51,7 @@ class ClassicalSuite(StrEnum):
             else _derive_ml_dsa_key(secret)
         )
 
-    def sealing_key(self, seed: bytes) -> Any:
+    def derive_decryption_key(self, seed: bytes) -> Any:
         """The key that decrypts session keys, from 32 secret bytes."""
         secret = digest("tclearn/six-steps-seal/v1", seed)
         if self is ClassicalSuite.CLASSICAL:
@@ -99,7 +99,7 @@ class Authority:
     """Its key and its self-signed certificate."""
 
 
-def found_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:
+def create_authority(suite: ClassicalSuite, seed: bytes, now: datetime) -> Authority:
     """Make an authority from 32 secret bytes."""
     name, key = "authority", suite.signing_key(seed)
     certificate = _build_certificate(

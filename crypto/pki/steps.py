@@ -31,7 +31,7 @@ _MODEL_LABEL: Final = "tclearn/six-steps-model/v1"
 
 
 @dataclass(frozen=True, slots=True)
-class SealedBatch:
+class EncryptedBatch:
     """An encrypted batch of records."""
 
     sealed: bytes
@@ -50,7 +50,7 @@ class Delivery:
     """The name in the sender's certificate."""
     wrapped_key: bytes
     """The session key, encrypted to the learner's key."""
-    batches: tuple[SealedBatch, ...]
+    batches: tuple[EncryptedBatch, ...]
     """The batches, in order."""
 
 
@@ -93,7 +93,7 @@ def deliver(
         hashed = sha256(batch)
         signature = suite.sign(source.key, about + hashed)
         encrypted.append(
-            SealedBatch(cipher.encrypt(_nonce(number), batch, about), hashed, signature)
+            EncryptedBatch(cipher.encrypt(_nonce(number), batch, about), hashed, signature)
         )
     return Delivery(source.name, wrapped, tuple(encrypted))
 

@@ -13,7 +13,7 @@ from typing import Final
 import torch
 
 from ..errors import SpecError
-from .sorting import sorted_columns
+from .sorting import sort_columns
 
 _BLOCK_COLUMNS: Final = 4096
 _SPREAD_MAX: Final = 1e3
@@ -27,13 +27,13 @@ def mean(updates: torch.Tensor) -> torch.Tensor:
 
 def median(updates: torch.Tensor) -> torch.Tensor:
     """Return the median of each coordinate (Yin et al., ICML 2018)."""
-    ordered, half = sorted_columns(updates), len(updates) // 2
+    ordered, half = sort_columns(updates), len(updates) // 2
     return ordered[half] if len(updates) % 2 else (ordered[half - 1] + ordered[half]) / 2
 
 
 def trimmed_mean(updates: torch.Tensor, f: int) -> torch.Tensor:
     """Return the mean of each coordinate without its f extremes on each side (Yin et al., 2018)."""
-    return mean(sorted_columns(updates)[f : len(updates) - f])
+    return mean(sort_columns(updates)[f : len(updates) - f])
 
 
 def krum(updates: torch.Tensor, f: int, neighbours: int | None = None) -> torch.Tensor:
@@ -64,7 +64,7 @@ def mean_around_median(updates: torch.Tensor, kept_count: int) -> torch.Tensor:
 
     These values are adjacent when sorted. Of two equally wide windows, the lower one is used.
     """
-    ordered, middle = sorted_columns(updates), median(updates)
+    ordered, middle = sort_columns(updates), median(updates)
     nearest = torch.full_like(middle, torch.inf)
     means = torch.zeros_like(middle)
     for start in range(len(updates) - kept_count + 1):
@@ -111,7 +111,7 @@ def centred_clipping(
         centre: By default the zero update.
     """
     around = torch.zeros_like(updates[0]) if centre is None else centre
-    return around + mean(clipped(updates - around, radius))
+    return around + mean(clip_rows(updates - around, radius))
 
 
 def trust_root(updates: torch.Tensor, root: torch.Tensor) -> torch.Tensor:
@@ -128,7 +128,7 @@ def trust_root(updates: torch.Tensor, root: torch.Tensor) -> torch.Tensor:
     return weighted
 
 
-def clipped(updates: torch.Tensor, radius: float) -> torch.Tensor:
+def clip_rows(updates: torch.Tensor, radius: float) -> torch.Tensor:
     """Return the rows, those longer than a radius scaled down to it."""
     lengths = updates.norm(dim=1, keepdim=True).clamp(min=1e-30)
     shorter: torch.Tensor = updates * (radius / lengths).clamp(max=1)
@@ -177,7 +177,7 @@ def _krum_scores(distances: torch.Tensor, f: int, neighbours: int | None) -> tor
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class RuleInputs:
     """The inputs of a rule in addition to the updates."""
 
     faulty: int = 0
@@ -192,7 +192,7 @@ class Setting:
 class Rule:
     """An aggregation rule, or a preprocessing step before one."""
 
-    run: Callable[[torch.Tensor, Setting], torch.Tensor]
+    run: Callable[[torch.Tensor, RuleInputs], torch.Tensor]
     """Maps float32[n, d] to float32[d], or to float32[n, d] if the rule mixes."""
     least: Callable[[int], int]
     """The fewest updates needed for a given number of faulty authors."""
@@ -200,11 +200,11 @@ class Rule:
     """Whether it returns updates for the next rule."""
 
 
-def _radius(updates: torch.Tensor, setting: Setting) -> float:
+def _radius(updates: torch.Tensor, setting: RuleInputs) -> float:
     return setting.radius or float(updates.norm(dim=1).median())
 
 
-def _apply_trust_root(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
+def _apply_trust_root(updates: torch.Tensor, setting: RuleInputs) -> torch.Tensor:
     if setting.root is None:
         raise SpecError("the rule trust-root needs an update trained on the root set")
     return trust_root(updates, setting.root)
@@ -223,7 +223,7 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
             lambda x, s: centred_clipping(x, _radius(x, s)), lambda f: 2 * f + 1
         ),
         "trust-root": Rule(_apply_trust_root, lambda _: 1),
-        "clip": Rule(lambda x, s: clipped(x, _radius(x, s)), lambda _: 1, mixes=True),
+        "clip": Rule(lambda x, s: clip_rows(x, _radius(x, s)), lambda _: 1, mixes=True),
         "nearest-neighbour-mixing": Rule(
             lambda x, s: nearest_neighbour_mixing(x, s.faulty),
             lambda f: 2 * f + 1,
@@ -233,7 +233,7 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
 )
 
 
-def rule_of(named: "str | Rule") -> Rule:
+def look_up_rule(named: "str | Rule") -> Rule:
     """Look up a built-in rule by name; a custom rule is returned unchanged."""
     return RULES[named] if isinstance(named, str) else named
 
@@ -255,21 +255,25 @@ def check_chain(chain: "Sequence[str | Rule]", members: int, faulty: int) -> Non
                 f"{name} with declared_faulty {faulty} needs {needed} hospitals, there are "
                 f"{members}; use trimmed-mean ({2 * faulty + 1}) or lower declared_faulty"
             )
-    if not chain or rule_of(chain[-1]).mixes or not all(rule_of(x).mixes for x in chain[:-1]):
+    if (
+        not chain
+        or look_up_rule(chain[-1]).mixes
+        or not all(look_up_rule(x).mixes for x in chain[:-1])
+    ):
         mixing = ", ".join(name for name, rule in RULES.items() if rule.mixes)
         raise SpecError(f"expected any of {mixing}, and then one rule that aggregates")
 
 
-def combined(
-    chain: "Sequence[str | Rule]", updates: torch.Tensor, setting: Setting
+def apply_rules(
+    chain: "Sequence[str | Rule]", updates: torch.Tensor, setting: RuleInputs
 ) -> torch.Tensor:
     """Apply a chain of rules to updates float32[n, d].
 
     If fewer updates arrived than a rule needs for f faulty authors, it runs with a smaller f.
     """
     for name in chain:
-        rule, faulty = rule_of(name), setting.faulty
+        rule, faulty = look_up_rule(name), setting.faulty
         while faulty and len(updates) < rule.least(faulty):
             faulty -= 1
-        updates = rule.run(updates, Setting(faulty, setting.radius, setting.root))
+        updates = rule.run(updates, RuleInputs(faulty, setting.radius, setting.root))
     return updates

@@ -15,7 +15,7 @@ _FEW_COLUMNS = 300
 """Up to this number of columns, the network is slower."""
 
 
-def sorted_columns(rows: torch.Tensor) -> torch.Tensor:
+def sort_columns(rows: torch.Tensor) -> torch.Tensor:
     """Return float32[n, d] with every column in ascending order."""
     if rows.shape[1] <= _FEW_COLUMNS:
         return rows.sort(dim=0, stable=True).values

@@ -4,11 +4,11 @@ Nothing here needs torch.
 """
 
 from .builtin_datasets import breast_cancer
-from .cohort import Cohort, Share, cohort_of, fitted_on, split
-from .dataset import Dataset, Samples, joined, samples_digest
+from .cohort import Cohort, Share, build_cohort, fit_on_division, split
+from .dataset import Dataset, Samples, concatenate_samples, samples_digest
 from .partition import BySite, Dirichlet, Iid, Partition, Quantity
-from .preprocessing import DEVIATIONS_MAX, Fitted, Preparation
-from .splits import Division, Fractions, check_apart, check_rows, divide, hospital_count
+from .preprocessing import DEVIATIONS_MAX, FittedPreprocessing, Preparation
+from .splits import Division, Fractions, check_disjoint, check_rows, divide, hospital_count
 from .zkfl_pq import zkfl_pq
 
 __all__ = [
@@ -18,7 +18,7 @@ __all__ = [
     "Dataset",
     "Dirichlet",
     "Division",
-    "Fitted",
+    "FittedPreprocessing",
     "Fractions",
     "Iid",
     "Partition",
@@ -27,13 +27,13 @@ __all__ = [
     "Samples",
     "Share",
     "breast_cancer",
-    "check_apart",
+    "build_cohort",
+    "check_disjoint",
     "check_rows",
-    "cohort_of",
+    "concatenate_samples",
     "divide",
-    "fitted_on",
+    "fit_on_division",
     "hospital_count",
-    "joined",
     "samples_digest",
     "split",
     "zkfl_pq",

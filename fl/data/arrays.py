@@ -19,9 +19,9 @@ import numpy as np
 import numpy.typing as npt
 
 from ..errors import DataError
-from ..readers.missing_values import CLASSES_TOO, is_usual
-from ..readers.names import Names, indexed, renamed
-from ..text import folded, formed, listed
+from ..readers.missing_values import AMBIGUOUS_MARKERS, is_missing_marker
+from ..readers.names import Names, rename_names, sort_names
+from ..text import fold_text, format_names, normalise_text
 from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels
 
 SIZE_BYTES_MAX = 4 * 2**30
@@ -90,7 +90,7 @@ def read_npz(
         file_parts = _take_parts(path, arrays)
         if arrays:
             remarks.append(
-                f"{path.name}: the arrays {listed(sorted(arrays))} are not used; sites and "
+                f"{path.name}: the arrays {format_names(sorted(arrays))} are not used; sites and "
                 f"patients come from arrays named like the labels ('sites', 'train_patients')"
             )
         parts += file_parts
@@ -259,13 +259,13 @@ def _join_parts(
     count = sum(len(part.labels) for part in parts)
     if not ROW_COUNT_MIN <= count <= ROW_COUNT_MAX:
         raise DataError(f"{path}: {count} rows; give {ROW_COUNT_MIN} to {ROW_COUNT_MAX}")
-    classes = indexed(f"{path}, labels", _names(path, "labels", [each.labels for each in parts]))
+    classes = sort_names(f"{path}, labels", _names(path, "labels", [each.labels for each in parts]))
     if not 2 <= len(classes.texts) <= CLASS_COUNT_MAX:
         raise DataError(f"{path}: {len(classes.texts)} classes; give 2 to {CLASS_COUNT_MAX}")
     sites = None
     if places:
         merged = {old: new for new, olds in merge.items() for old in olds}
-        sites = indexed("the sites", renamed(_names(path, "sites", places), merged))
+        sites = sort_names("the sites", rename_names(_names(path, "sites", places), merged))
     reserved = np.repeat(
         np.array([part.reserved for part in parts], np.int8), [len(part.labels) for part in parts]
     )
@@ -294,11 +294,11 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
     words, codes = np.unique(
         np.concatenate([each.astype(np.str_) for each in values]), return_inverse=True
     )
-    texts = tuple(map(formed, words.tolist()))
+    texts = tuple(map(normalise_text, words.tolist()))
     for text in texts:
-        if is_usual(text) and folded(text) not in CLASSES_TOO:
+        if is_missing_marker(text) and fold_text(text) not in AMBIGUOUS_MARKERS:
             raise DataError(f"{path}: some {what} are missing ({text!r}); leave such rows out")
-    return renamed(Names(codes.astype(np.int64), texts, ()), {})
+    return rename_names(Names(codes.astype(np.int64), texts, ()), {})
 
 
 def _number_patients(parts: Sequence[_Part], sites: Labels | None) -> Labels | None:

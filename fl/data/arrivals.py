@@ -60,7 +60,7 @@ def first_block(division: Division, blocks: Labels) -> Division:
     return Division(in_global, in_test, in_root, hospitals)
 
 
-def drifted(features: Features, amounts: Measurements, direction: Measurements) -> Features:
+def apply_drift(features: Features, amounts: Measurements, direction: Measurements) -> Features:
     """Features float32[n, d] as a drifting scanner measures them.
 
     Args:

@@ -6,7 +6,7 @@ import numpy as np
 
 from .dataset import Dataset, Rows, Samples
 from .partition import Partition
-from .preprocessing import BY_G, Fitted, Preparation, fitted
+from .preprocessing import DEFAULT_PREPARATION, FittedPreprocessing, Preparation, fit_preprocessing
 from .splits import Division, Fractions, divide
 
 
@@ -53,15 +53,17 @@ def split(
     local_ppm: int,
     seed: int,
     test_ppm: int = 0,
-    preparation: Preparation = BY_G,
+    preparation: Preparation = DEFAULT_PREPARATION,
 ) -> Cohort:
-    """Divide a data set over hospitals and make its features ready: `divide`, then `cohort_of`."""
+    """Divide a data set over hospitals and prepare it: `divide`, then `build_cohort`."""
     fractions = Fractions(global_ppm, local_ppm, test_ppm)
     division = divide(dataset, hospital_count, partition, fractions, seed)
-    return cohort_of(dataset, division, preparation)
+    return build_cohort(dataset, division, preparation)
 
 
-def fitted_on(dataset: Dataset, division: Division, preparation: Preparation = BY_G) -> Fitted:
+def fit_on_division(
+    dataset: Dataset, division: Division, preparation: Preparation = DEFAULT_PREPARATION
+) -> FittedPreprocessing:
     """Return how the features of a divided data set are made ready.
 
     Raises:
@@ -69,16 +71,18 @@ def fitted_on(dataset: Dataset, division: Division, preparation: Preparation = B
     """
     trains = [each.train for each in division.hospitals]
     fit_rows = [division.global_rows] if preparation.fit == "global" else trains
-    return fitted(dataset, fit_rows, preparation)
+    return fit_preprocessing(dataset, fit_rows, preparation)
 
 
-def cohort_of(dataset: Dataset, division: Division, preparation: Preparation = BY_G) -> Cohort:
+def build_cohort(
+    dataset: Dataset, division: Division, preparation: Preparation = DEFAULT_PREPARATION
+) -> Cohort:
     """Make the features of a divided data set ready to learn from.
 
     Raises:
         DataError: A column has no value where the preparation looks.
     """
-    ready = fitted_on(dataset, division, preparation)
+    ready = fit_on_division(dataset, division, preparation)
     missing = None if ready.columns is None else np.isnan(dataset.measurements).mean(axis=1)
 
     def take(rows: Rows) -> Samples:

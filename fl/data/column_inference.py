@@ -17,18 +17,24 @@ import numpy as np
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..readers.cells import names_in
+from ..readers.cells import read_names
 from ..readers.dates import looks_like_date
-from ..readers.measurements import are_measurements, unit_of
-from ..readers.missing_values import is_usual, may_be_name
-from ..readers.numbers import sign_shown
-from ..readers.rules import Sign
-from ..readers.table import Column, Table, is_text, truths
-from ..text import folded
-from .columns import check_length, coded, dataset_of, numbers_in, with_values
+from ..readers.measurements import are_measurements, parse_unit
+from ..readers.missing_values import is_missing_marker, may_be_name
+from ..readers.numbers import infer_decimal_separator
+from ..readers.rules import DecimalSeparator
+from ..readers.table import Column, Table, is_text, to_mask
+from ..text import fold_text
+from .columns import (
+    build_dataset,
+    check_length,
+    drop_incomplete_rows,
+    encode_categories,
+    read_numbers,
+)
 from .dataset import Dataset
 from .partition import SAMPLES_MIN
-from .roles import classes, patients, sites
+from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
 from .splits import Fractions, hospital_count
 
@@ -79,7 +85,9 @@ class InferredTable:
     """Why columns are left out, a sentence each."""
 
 
-def proposed(table: Table, name: str, declared: TableSpec, fractions: Fractions) -> InferredTable:
+def infer_columns(
+    table: Table, name: str, declared: TableSpec, fractions: Fractions
+) -> InferredTable:
     """Propose what the columns of a table are.
 
     Args:
@@ -98,7 +106,10 @@ def proposed(table: Table, name: str, declared: TableSpec, fractions: Fractions)
     remarks: list[str] = []
     spec = _infer_label(table, spec, remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
-    sign, complete = cache(partial(sign_shown, table)), with_values(table, spec)
+    sign, complete = (
+        cache(partial(infer_decimal_separator, table)),
+        drop_incomplete_rows(table, spec),
+    )
     for column in table.names:
         roles = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories, *table.index)
         if column in roles or column in table.categories:
@@ -106,7 +117,7 @@ def proposed(table: Table, name: str, declared: TableSpec, fractions: Fractions)
         spec, reason = _infer_feature(complete, column, spec, sign)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
-    dataset = dataset_of(name, {"": table}, spec)
+    dataset = build_dataset(name, {"": table}, spec)
     hospitals = hospital_count(dataset, fractions) if spec.label else 0
     return InferredTable(spec, dataset, hospitals, tuple(remarks))
 
@@ -116,14 +127,14 @@ def _gaps_in(table: Table) -> Iterator[str]:
     for column in table.columns:
         words = _words(column)
         for text in words:
-            if is_usual(text) and not may_be_name(text, words):
+            if is_missing_marker(text) and not may_be_name(text, words):
                 yield text
 
 
 def _words(column: Column) -> list[str]:
     """Return the texts of a column that are no numbers; the empty one for a missing value."""
     if not is_text(column):
-        return [""] if truths(column.is_null(nan_is_null=True)).any() else []
+        return [""] if to_mask(column.is_null(nan_is_null=True)).any() else []
     others = column.filter(compute.invert(compute.match_substring_regex(column, r"^[+-]?[.,]?\d")))
     words: list[str] = others.unique().to_pylist()
     return words
@@ -137,11 +148,11 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
     assigned = {*roles, *table.index, *spec.drop}
     candidates = [name for name in reversed(table.names) if name not in assigned]
     for name in sorted(candidates, key=lambda name: _rank(name, _OUTCOMES)):
-        if not 2 <= len(names_in(table.cells(name), spec.gaps(name)).texts) <= CLASSES_MAX:
+        if not 2 <= len(read_names(table.cells(name), spec.gaps(name)).texts) <= CLASSES_MAX:
             continue
         tried = _infer_classes(table, replace(spec, label=name))
         try:
-            classes([with_values(table, tried)], tried, None, ())
+            read_classes([drop_incomplete_rows(table, tried)], tried, None, ())
         except DataError as error:
             remarks.append(f"{name!r} cannot be the outcome: {_reason(table, error)}")
             continue
@@ -153,8 +164,8 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
 
 def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
     """Drop rows without an outcome, and group several spellings of yes and no."""
-    texts = sorted(names_in(table.cells(spec.label), spec.gaps(spec.label)).texts)
-    yes, no = (tuple(text for text in texts if folded(text) in words) for words in (_YES, _NO))
+    texts = sorted(read_names(table.cells(spec.label), spec.gaps(spec.label)).texts)
+    yes, no = (tuple(text for text in texts if fold_text(text) in words) for words in (_YES, _NO))
     if not spec.positive and yes and no and len(yes) + len(no) == len(texts) > 2:
         spec = replace(spec, positive=yes, negative=no)
     return _drop_incomplete(table, spec, spec.label)
@@ -166,7 +177,7 @@ def _reason(table: Table, error: DataError) -> str:
 
 def _drop_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
     """Leave out the rows in which a column is missing, if there are any."""
-    missing = (names_in(table.cells(name), spec.gaps(name)).codes < 0).any()
+    missing = (read_names(table.cells(name), spec.gaps(name)).codes < 0).any()
     if not missing or name in spec.drop_rows:
         return spec
     return replace(spec, drop_rows=(*spec.drop_rows, name))
@@ -178,14 +189,14 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
     for name in _find_named(table, _SITES, assigned) if spec.site is None else (spec.site,):
         tried = _drop_incomplete(table, replace(spec, site=name), name)
         with suppress(DataError):
-            _, names = sites({"": with_values(table, tried)}, tried)
+            _, names = read_sites({"": drop_incomplete_rows(table, tried)}, tried)
             if 1 < len(names) <= len(table) / SAMPLES_MIN:
                 spec = tried
                 break
     for name in _find_named(table, _PATIENTS, assigned) if spec.patient is None else ():
-        tried, complete = replace(spec, patient=name), with_values(table, spec)
+        tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
         try:
-            whose, _ = patients([complete], tried, *sites({"": complete}, tried))
+            whose, _ = read_patients([complete], tried, *read_sites({"": complete}, tried))
         except DataError as error:
             remarks.append(f"{name!r} is left out: {_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
@@ -222,7 +233,7 @@ def _split_name(name: str) -> set[str]:
 
 
 def _infer_feature(
-    table: Table, name: str, spec: TableSpec, sign: Callable[[], Sign | None]
+    table: Table, name: str, spec: TableSpec, sign: Callable[[], DecimalSeparator | None]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
     reason = ""
@@ -230,9 +241,9 @@ def _infer_feature(
         names: Sequence[str] = ()
         try:
             if name in tried.categories:
-                values, names = coded([table], name, tried)
+                values, names = encode_categories([table], name, tried)
             else:
-                values = numbers_in([table], name, tried, [sign])
+                values = read_numbers([table], name, tried, [sign])
         except DataError as error:
             reason = _reason(table, error)
             continue
@@ -255,12 +266,14 @@ def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[Table
         return
     texts = [text for text in column.unique().to_pylist() if text not in gaps]
     if are_measurements(texts):
-        if words := tuple(filter(is_usual, texts)):  # among numbers, "pending" is no category
+        if words := tuple(
+            filter(is_missing_marker, texts)
+        ):  # among numbers, "pending" is no category
             declared = (*spec.missing_where.get(name, ()), *words)
             spec = replace(spec, missing_where={**spec.missing_where, name: declared})
         if any(text[:1] in "<>≤≥" for text in texts if text not in words):
             spec = replace(spec, limits=(*spec.limits, name))
-        units = Counter(map(unit_of, texts))
+        units = Counter(map(parse_unit, texts))
         if unit := max(units, key=units.__getitem__):
             spec = replace(spec, units={name: unit, **spec.units})
         yield spec

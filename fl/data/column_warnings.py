@@ -9,8 +9,8 @@ from typing import Final
 
 import numpy as np
 
-from ..readers.missing_values import as_number, is_usual, may_be_name
-from ..text import alike
+from ..readers.missing_values import as_number, is_missing_marker, may_be_name
+from ..text import group_spellings
 from .dataset import Dataset, Labels, Measurements
 
 ROWS_MAX: Final = 20_000
@@ -26,7 +26,7 @@ _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a
 _SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
 
 
-def of_numbers(
+def warn_of_numbers(
     name: str, column: Measurements, labels: Labels, medians: Mapping[str, float | None]
 ) -> Iterator[str]:
     """Say what looks odd in numbers.
@@ -77,13 +77,13 @@ def of_numbers(
     yield from _warn_of_label_leak(column, labels)
 
 
-def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
+def warn_of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
     """Say what looks odd in categories; a code below 0 is a missing one."""
     yield from _spellings(names, "categories")
     numbers = [name for name in names if as_number(name) is not None]
     if len(numbers) > CODES_MAX and len(numbers) > len(names) / 2:
         yield f"{len(numbers)} of its {len(names)} categories are numbers: is it a measurement?"
-    gaps = [name for name in names if is_usual(name) and not may_be_name(name, names)]
+    gaps = [name for name in names if is_missing_marker(name) and not may_be_name(name, names)]
     if gaps:
         yield (
             f"{_format_list(gaps)} is a category: if it marks a missing value, add it to "
@@ -97,7 +97,7 @@ def of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterat
         yield _alone(accuracy)
 
 
-def of_classes(counts: Mapping[str, int]) -> Iterator[str]:
+def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
     """Remark on classes that may be a code for an unknown outcome, or a typing error."""
     for name, count in counts.items():
         number = as_number(name)
@@ -107,17 +107,17 @@ def of_classes(counts: Mapping[str, int]) -> Iterator[str]:
             yield f"the class {name!r} has one row: a typing error, or a row of totals?"
 
 
-def of_site_names(names: Sequence[str]) -> Iterator[str]:
+def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
     """Remark on sites that may be one."""
     return _spellings(names, "sites")
 
 
-def warnings_of(dataset: Dataset) -> Iterator[str]:
+def collect_warnings(dataset: Dataset) -> Iterator[str]:
     """Yield what a run must not hide: skipped parts of files, and names that may be misread."""
     yield from dataset.remarks
-    yield from of_site_names(dataset.site_names)
+    yield from warn_of_site_names(dataset.site_names)
     counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
-    yield from of_classes(dict(zip(dataset.class_names, counts, strict=True)))
+    yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"
@@ -134,11 +134,11 @@ def _counts_rows(column: Measurements) -> bool:
 
 
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
-    for group in alike(names):
+    for group in group_spellings(names):
         yield f"{_format_list(group)} differ in spelling only, and are {len(group)} {what}"
 
 
-def of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
+def warn_of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:
     """Say which site uses none of the categories of the others."""
     for site, own in names.items():
         others = {name for other, each in names.items() if other != site for name in each}

@@ -12,15 +12,15 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..readers.cells import names_in
-from ..readers.measurements import measured, refuse_missing
+from ..readers.cells import read_names
+from ..readers.measurements import read_measurements, refuse_missing
 from ..readers.missing_values import MissingValues
-from ..readers.names import indexed, together
-from ..readers.numbers import sign_shown
-from ..readers.rules import Sign
+from ..readers.names import concatenate_names, sort_names
+from ..readers.numbers import infer_decimal_separator
+from ..readers.rules import DecimalSeparator
 from ..readers.table import Table
 from .dataset import Dataset, Labels, Measurements
-from .roles import classes, patients, sites
+from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
 
 ROW_COUNT_MIN: Final = 20
@@ -28,7 +28,7 @@ CATEGORY_COUNT_MAX: Final = 1000
 """Categories of one column, each of which becomes a feature."""
 
 
-def dataset_of(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Dataset:
+def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Dataset:
     """Return the rows of tables of one form as a data set.
 
     Args:
@@ -45,25 +45,25 @@ def dataset_of(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Datas
             first.check(column, what)
     for table in tables.values():
         _check_alike(first, table, spec)
-    tables = {site: with_values(table, spec) for site, table in tables.items()}
+    tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
     each = list(tables.values())
-    features = features_of(each[0], spec)
+    features = list_features(each[0], spec)
     count = sum(map(len, each))
     check_length(first.path, count)
     measurements = np.empty((count, len(features)))
     categories: dict[int, tuple[str, ...]] = {}
-    shown = [cache(partial(sign_shown, table)) for table in each]
+    shown = [cache(partial(infer_decimal_separator, table)) for table in each]
     for index, feature in enumerate(features):
         if feature in spec.categories or any(feature in table.categories for table in each):
-            measurements[:, index], categories[index] = coded(each, feature, spec)
+            measurements[:, index], categories[index] = encode_categories(each, feature, spec)
         else:
-            measurements[:, index] = numbers_in(each, feature, spec, shown)
-    places, site_names = sites(tables, spec)
+            measurements[:, index] = read_numbers(each, feature, spec, shown)
+    places, site_names = read_sites(tables, spec)
     labels: Labels = np.zeros(count, np.int64)
     class_names: tuple[str, ...] = ("",)
     if spec.label:
-        labels, class_names = classes(each, spec, places, site_names)
-    whose, unknown = patients(each, spec, places, site_names)
+        labels, class_names = read_classes(each, spec, places, site_names)
+    whose, unknown = read_patients(each, spec, places, site_names)
     return Dataset(
         name,
         measurements,
@@ -82,7 +82,7 @@ def dataset_of(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Datas
 
 def _days(tables: Sequence[Table], name: str, spec: TableSpec) -> Measurements:
     """The dates of arrival, of which none may be missing."""
-    parts = [measured(table, name, spec.rule(name), lambda: None) for table in tables]
+    parts = [read_measurements(table, name, spec.rule(name), lambda: None) for table in tables]
     for table, days in zip(tables, parts, strict=True):
         for row in np.flatnonzero(np.isnan(days))[:1].tolist():
             advice = f"fill it in, or add {name!r} to data.missing.drop_rows"
@@ -98,7 +98,7 @@ def check_length(path: Path, count: int) -> None:
         )
 
 
-def features_of(table: Table, spec: TableSpec) -> tuple[str, ...]:
+def list_features(table: Table, spec: TableSpec) -> tuple[str, ...]:
     """Return the names of the features.
 
     Raises:
@@ -133,21 +133,21 @@ def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
             )
 
 
-def with_values(table: Table, spec: TableSpec) -> Table:
+def drop_incomplete_rows(table: Table, spec: TableSpec) -> Table:
     """Leave out the rows that lack what each row is to have, and the index."""
     for name in spec.drop_rows:
-        missing = names_in(table.cells(name), spec.gaps(name)).codes < 0
+        missing = read_names(table.cells(name), spec.gaps(name)).codes < 0
         table = table.keep(~missing, f"{missing.sum()} rows without {name!r} are left out")
     index = _unnamed_index(table, spec)
     remarks = (f"column {name!r} labels the rows and is skipped" for name in index)
     return replace(table, remarks=(*table.remarks, *remarks))
 
 
-def numbers_in(
+def read_numbers(
     tables: Sequence[Table],
     name: str,
     spec: TableSpec,
-    shown: Sequence[Callable[[], Sign | None]],
+    shown: Sequence[Callable[[], DecimalSeparator | None]],
 ) -> Measurements:
     """Return the measurements of a column, NaN where one is missing.
 
@@ -162,13 +162,16 @@ def numbers_in(
     """
     rule = spec.rule(name)
     values = np.concatenate(
-        [measured(table, name, rule, sign) for table, sign in zip(tables, shown, strict=True)]
+        [
+            read_measurements(table, name, rule, sign)
+            for table, sign in zip(tables, shown, strict=True)
+        ]
     )
     _refuse_merged(tables[0], name, values)
     return values
 
 
-def coded(
+def encode_categories(
     tables: Sequence[Table], name: str, spec: TableSpec
 ) -> tuple[Measurements, tuple[str, ...]]:
     """Return the numbers of categories, NaN where there is none, and their names.
@@ -177,13 +180,13 @@ def coded(
         DataError: One is missing and not declared to be, or there are too many.
     """
     where, gaps = f"{tables[0].path}, column {name!r}", spec.gaps(name)
-    parts = [names_in(table.cells(name), gaps) for table in tables]
+    parts = [read_names(table.cells(name), gaps) for table in tables]
     for table, part in zip(tables, parts, strict=True):
         for text in ("", "?", "nan", "NaN"):
             if text not in gaps and text in (*part.missing, *part.texts):
-                rows = names_in(table.cells(name), MissingValues((text,))).codes < 0
+                rows = read_names(table.cells(name), MissingValues((text,))).codes < 0
                 refuse_missing(table.at(int(np.flatnonzero(rows)[0]), name), text)
-    categories = indexed(where, together(parts))
+    categories = sort_names(where, concatenate_names(parts))
     if len(categories.texts) > CATEGORY_COUNT_MAX:
         raise DataError(
             f"{where}: {len(categories.texts)} categories, over the limit of "

@@ -64,7 +64,7 @@ class Samples:
         return Samples(self.features[rows], self.labels[rows], patients, gaps)
 
 
-def joined(sets: Sequence[Samples]) -> Samples:
+def concatenate_samples(sets: Sequence[Samples]) -> Samples:
     """Return the rows of several sets, one after the other."""
     features = np.concatenate([each.features for each in sets])
     return Samples(features, np.concatenate([each.labels for each in sets]))

@@ -11,7 +11,13 @@ from typing import TYPE_CHECKING, Final, Literal
 import numpy as np
 
 from ..readers.missing_values import MissingValues
-from .column_warnings import of_categories, of_classes, of_numbers, of_site_names, of_sites
+from .column_warnings import (
+    warn_of_categories,
+    warn_of_classes,
+    warn_of_numbers,
+    warn_of_site_names,
+    warn_of_sites,
+)
 from .dataset import Dataset, Labels, Measurements, Rows
 from .spec import TableSpec
 
@@ -63,7 +69,7 @@ class ColumnSummary:
 
 
 @dataclass(frozen=True, slots=True)
-class Dictionary:
+class ColumnDictionary:
     """All columns of a data set."""
 
     entries: tuple[ColumnSummary, ...]
@@ -72,9 +78,9 @@ class Dictionary:
     """Remarks on input that was skipped in the files, one sentence each."""
 
 
-def dictionary_of(
+def build_dictionary(
     dataset: Dataset, tables: "Sequence[Table]" = (), spec: TableSpec | None = None
-) -> Dictionary:
+) -> ColumnDictionary:
     """Describe a data set.
 
     Args:
@@ -89,12 +95,12 @@ def dictionary_of(
     }
     if not tables or spec is None:
         outcome = _describe_names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
-        return Dictionary((*features.values(), outcome), dataset.remarks)
-    from ..readers.cells import names_in  # Arrow loads here
-    from ..readers.names import together
-    from .columns import with_values
+        return ColumnDictionary((*features.values(), outcome), dataset.remarks)
+    from ..readers.cells import read_names  # Arrow loads here
+    from ..readers.names import concatenate_names
+    from .columns import drop_incomplete_rows
 
-    tables = [with_values(table, spec) for table in tables]
+    tables = [drop_incomplete_rows(table, spec) for table in tables]
     roles: dict[str | None, Role] = {
         spec.label: "outcome",
         spec.site: "site",
@@ -105,14 +111,14 @@ def dictionary_of(
         if name in features:
             entries.append(_add_missing_markers(features[name], dataset, tables))
         elif all(name in table.names for table in tables):
-            cell_names = together(
-                [names_in(table.cells(name), spec.gaps(name)) for table in tables]
+            cell_names = concatenate_names(
+                [read_names(table.cells(name), spec.gaps(name)) for table in tables]
             )
             entry = _describe_names(
                 name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
             )
             entries.append(_add_remarks(entry, spec))
-    return Dictionary(tuple(entries), dataset.remarks)
+    return ColumnDictionary(tuple(entries), dataset.remarks)
 
 
 def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:
@@ -124,8 +130,8 @@ def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows])
         codes = np.where(np.isnan(column), -1, column).astype(np.int64)
         entry = _describe_names(name, "feature", codes, texts, by_site)
         remarks = (
-            *of_categories(codes, texts, dataset.labels),
-            *of_sites({site: values.names for site, values in entry.sites.items()}),
+            *warn_of_categories(codes, texts, dataset.labels),
+            *warn_of_sites({site: values.names for site, values in entry.sites.items()}),
         )
         return replace(entry, kind="categories", remarks=remarks)
     sites = {site: _describe_numbers(column[rows]) for site, rows in by_site.items()}
@@ -137,7 +143,7 @@ def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows])
         distinct=len(np.unique(column[~np.isnan(column)])),
         values=_describe_numbers(column),
         sites=sites,
-        remarks=tuple(of_numbers(name, column, dataset.labels, medians)),
+        remarks=tuple(warn_of_numbers(name, column, dataset.labels, medians)),
     )
 
 
@@ -170,11 +176,11 @@ def _describe_names(
 def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     """Add the remarks on sites and outcome, such as which values count as positive."""
     if entry.role == "site" and not spec.merge:
-        return replace(entry, remarks=tuple(of_site_names(list(entry.values.names))))
+        return replace(entry, remarks=tuple(warn_of_site_names(list(entry.values.names))))
     if entry.role != "outcome":
         return entry
     if not spec.positive:
-        return replace(entry, remarks=tuple(of_classes(entry.values.names)))
+        return replace(entry, remarks=tuple(warn_of_classes(entry.values.names)))
     positive = MissingValues(spec.positive)
     classes = {
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
@@ -182,7 +188,7 @@ def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     }
     by_site = {site: values.names for site, values in entry.sites.items()}
     listing = "; ".join(f"{which}: {names}" for which, names in classes.items())
-    return replace(entry, remarks=(listing, *of_sites(by_site)))
+    return replace(entry, remarks=(listing, *warn_of_sites(by_site)))
 
 
 def _add_missing_markers(
@@ -191,12 +197,12 @@ def _add_missing_markers(
     """Add the markers of a feature's missing values, with their counts."""
     if not entry.values.gaps:
         return entry
-    from ..readers.cells import words_in
+    from ..readers.cells import count_texts
 
     index, start, words = dataset.feature_names.index(entry.name), 0, Counter[str]()
     missing = np.isnan(dataset.measurements[:, index])
     for table in tables:
-        words.update(words_in(table.cells(entry.name), missing[start : start + len(table)]))
+        words.update(count_texts(table.cells(entry.name), missing[start : start + len(table)]))
         start += len(table)
     return replace(entry, gap_words=dict(words.most_common(NAMES_MAX)))
 

@@ -52,7 +52,7 @@ class BySite:
 Partition = Iid | Dirichlet | Quantity | BySite
 
 
-def parts_of(
+def partition_patients(
     labels: Labels,
     sites: Labels,
     units: Rows,
@@ -75,9 +75,9 @@ def parts_of(
             return np.array_split(rng.permutation(units), hospital_count)
         case Dirichlet(alpha):
             drawn = _partition_by_class(labels, units, hospital_count, alpha, rng)
-            return balanced(drawn, rng)
+            return rebalance_parts(drawn, rng)
         case Quantity(alpha):
-            return balanced(_cut(units, hospital_count, alpha, rng), rng)
+            return rebalance_parts(_cut(units, hospital_count, alpha, rng), rng)
         case BySite(wards):
             of_sites = (units[sites[units] == site] for site in np.unique(sites))
             return [
@@ -111,7 +111,7 @@ def _cut(units: Rows, count: int, alpha: float, rng: np.random.Generator) -> lis
     return np.split(shuffled, cuts)
 
 
-def balanced(parts: list[Rows], rng: np.random.Generator) -> list[Rows]:
+def rebalance_parts(parts: list[Rows], rng: np.random.Generator) -> list[Rows]:
     """Give to each part that has fewer than `SAMPLES_MIN`, one by one, one of the largest.
 
     There are enough for all, so the largest always has one to spare. It is drawn at random: the

@@ -29,9 +29,9 @@ class PatientGroups(NamedTuple):
     """The set for which the file reserves each patient."""
 
 
-def units_of(dataset: Dataset) -> PatientGroups:
+def group_patients(dataset: Dataset) -> PatientGroups:
     """Find the patients, numbered in the order in which they first appear."""
-    whose = repeats(dataset) if dataset.patients is None else dataset.patients
+    whose = find_repeated_rows(dataset) if dataset.patients is None else dataset.patients
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
     order = np.argsort(np.argsort(first))
     of_rows = order[of_rows].astype(np.int64)
@@ -44,7 +44,7 @@ def units_of(dataset: Dataset) -> PatientGroups:
     return PatientGroups(of_rows, labels, sites, reserved)
 
 
-def repeats(dataset: Dataset) -> Rows:
+def find_repeated_rows(dataset: Dataset) -> Rows:
     """Return for each row the number of the first that is equal to it at its site.
 
     Its own where equal rows are common: then they are other patients of whom little was measured.
@@ -87,7 +87,7 @@ def repeat_count(dataset: Dataset) -> int:
     """Return how many rows repeat another and stay with it."""
     if dataset.patients is not None:
         return 0
-    return len(dataset) - len(np.unique(repeats(dataset)))
+    return len(dataset) - len(np.unique(find_repeated_rows(dataset)))
 
 
 def rows_of(units: PatientGroups, chosen: Rows) -> Rows:

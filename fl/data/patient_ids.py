@@ -11,7 +11,7 @@ from ..errors import DataError
 from ..readers.encodings import as_utf8
 from ..readers.files import read_bytes
 from ..readers.missing_values import as_number
-from ..text import folded, formed
+from ..text import fold_text, normalise_text
 from .spec import TableSpec
 from .timeline import PatientIds
 
@@ -26,19 +26,19 @@ _SEPARATORS: Final = "\t,;|"
 
 def canonical_id(text: str) -> str:
     """One spelling for each id: `1001.0` and `01001` are `1001`, as in a table."""
-    text = formed(text)
+    text = normalise_text(text)
     number = as_number(text)
     return text if number is None else str(number)
 
 
 def ids_in_tables(tables: "Sequence[Table]", spec: TableSpec, column: str) -> PatientIds:
     """The patient's id of each row, str[n]; a row without one is named by its position."""
-    from ..readers.cells import names_in  # Arrow loads here
-    from .columns import with_values
+    from ..readers.cells import read_names  # Arrow loads here
+    from .columns import drop_incomplete_rows
 
     ids: list[str] = []
     for table in tables:
-        names = names_in(with_values(table, spec).cells(column), spec.gaps(column))
+        names = read_names(drop_incomplete_rows(table, spec).cells(column), spec.gaps(column))
         texts = list(map(canonical_id, names.texts))
         codes = enumerate(names.codes.tolist(), len(ids) + 1)
         ids += [texts[code] if code >= 0 else f"(row {row})" for row, code in codes]
@@ -63,7 +63,7 @@ def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
         )
     except csv.Error:
         raise DataError(f"{file}: a quotation mark is misplaced, or a cell is too long") from None
-    return ((number, canonical_id(entry)) for number, entry in entries if formed(entry))
+    return ((number, canonical_id(entry)) for number, entry in entries if normalise_text(entry))
 
 
 def _plain_entries(lines: Sequence[str]) -> list[tuple[int, str]]:
@@ -74,9 +74,9 @@ def _find_header(lines: Sequence[str], header: str) -> tuple[int, str, int] | No
     """The number of the line that names the column of ids, its separator, and the column."""
     for number, line in enumerate(lines[:_TITLE_LINES_MAX], 1):
         for separator in sorted(_SEPARATORS, key=line.count, reverse=True):
-            names = [folded(each) for each in next(csv.reader([line], delimiter=separator), [])]
-            if folded(header) in names:
-                return number, separator, names.index(folded(header))
+            names = [fold_text(each) for each in next(csv.reader([line], delimiter=separator), [])]
+            if fold_text(header) in names:
+                return number, separator, names.index(fold_text(header))
     return None
 
 
@@ -87,7 +87,7 @@ def _read_column(
     (names,) = csv.reader(lines[start - 1 : start], delimiter=separator)
     rows = csv.reader(lines[start:], delimiter=separator, strict=True, skipinitialspace=True)
     for row in rows:
-        number, cells = start + rows.line_num, [formed(each) for each in row]
+        number, cells = start + rows.line_num, [normalise_text(each) for each in row]
         if any(cells[len(names) :]):
             raise DataError(f"{file}, line {number}: more cells than the header has")
         if any(cells[column : column + 1]):

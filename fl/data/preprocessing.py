@@ -40,7 +40,7 @@ class Preparation:
             raise SpecError("per-hospital sums give no median; impute the mean")
 
 
-BY_G: Final = Preparation()
+DEFAULT_PREPARATION: Final = Preparation()
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +71,7 @@ class _Column:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Fitted:
+class FittedPreprocessing:
     """How the features of a data set are made ready; it follows from rows that may be seen."""
 
     dataset: Dataset
@@ -111,7 +111,9 @@ class Fitted:
             yield values
 
 
-def fitted(dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation) -> Fitted:
+def fit_preprocessing(
+    dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation
+) -> FittedPreprocessing:
     """Return how the features of a data set are made ready.
 
     Args:
@@ -125,7 +127,7 @@ def fitted(dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation) -> Fitt
     values = dataset.measurements
     complete = values.dtype.kind != "f" or not np.isnan(values).any()
     columns = None if complete and not dataset.categories else _fit_columns(dataset, fit_rows, how)
-    unscaled = Fitted(dataset, columns)
+    unscaled = FittedPreprocessing(dataset, columns)
     return replace(unscaled, scale=_fit_scale(unscaled, fit_rows)) if how.scale else unscaled
 
 
@@ -173,7 +175,9 @@ def _fit_numeric(
     return [filled]
 
 
-def _fit_scale(unscaled: Fitted, fit_rows: Sequence[Rows]) -> tuple[Measurements, Measurements]:
+def _fit_scale(
+    unscaled: FittedPreprocessing, fit_rows: Sequence[Rows]
+) -> tuple[Measurements, Measurements]:
     """Return the mean and the deviation of each feature, from sums over what was seen."""
     count = sum(len(rows) for rows in fit_rows)
     mean = np.sum([_sum(unscaled.blocks(rows)) for rows in fit_rows], axis=0) / count

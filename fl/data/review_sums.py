@@ -100,7 +100,7 @@ def is_well_formed(sums: BlockSums, width: int) -> bool:
     )
 
 
-def defects(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> BlockDefects:
+def find_defects(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) -> BlockDefects:
     """Review well-formed sums against G and those of the other hospitals."""
     return BlockDefects(
         gaps=sums.gap_ppm / 1e6,

@@ -10,11 +10,11 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..readers.cells import names_in, text_at, whole_numbers
-from ..readers.missing_values import MissingValues, as_number, is_usual, may_be_name
-from ..readers.names import Names, indexed, renamed, together
+from ..readers.cells import read_names, text_at, whole_numbers
+from ..readers.missing_values import MissingValues, as_number, is_missing_marker, may_be_name
+from ..readers.names import Names, concatenate_names, rename_names, sort_names
 from ..readers.table import Table, is_text
-from ..text import alike, shown
+from ..text import group_spellings, quote_cell
 from .dataset import Labels
 from .spec import TableSpec
 
@@ -26,7 +26,7 @@ _ROUNDED: Final = re.compile(r"\d([.,]\d+)?E\+\d+", re.IGNORECASE)
 """A long number as a spreadsheet shows it, and saves it in a text file."""
 
 
-def classes(
+def read_classes(
     tables: Sequence[Table], spec: TableSpec, places: Labels | None, site_names: Sequence[str]
 ) -> tuple[Labels, tuple[str, ...]]:
     """Return class indices and class names.
@@ -44,17 +44,17 @@ def classes(
     outcomes = _read_required(tables, name, spec, MissingValues((*spec.positive, *spec.negative)))
     if spec.positive:
         return _binarise(where, outcomes, spec)
-    for group in alike([text for text in outcomes.texts if as_number(text) is None]):
-        spellings = " and ".join(map(shown, group))
+    for group in group_spellings([text for text in outcomes.texts if as_number(text) is None]):
+        spellings = " and ".join(map(quote_cell, group))
         raise DataError(
             f"{where}: the classes {spellings} differ in spelling only; use one spelling"
         )
     if places is not None:
         _check_one_form(where, outcomes, places, site_names)
-    outcomes = indexed(where, outcomes)
+    outcomes = sort_names(where, outcomes)
     if len(outcomes.texts) < 2:
         raise DataError(
-            f"{where}: every row has the class {shown(outcomes.texts[0])}; "
+            f"{where}: every row has the class {quote_cell(outcomes.texts[0])}; "
             "give at least two classes"
         )
     if len(outcomes.texts) > CLASS_COUNT_MAX:
@@ -65,7 +65,9 @@ def classes(
     return outcomes.codes, outcomes.texts
 
 
-def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, tuple[str, ...]]:
+def read_sites(
+    tables: Mapping[str, Table], spec: TableSpec
+) -> tuple[Labels | None, tuple[str, ...]]:
     """Return where each row was measured: by the column of the site, or by its file.
 
     Raises:
@@ -82,11 +84,11 @@ def sites(tables: Mapping[str, Table], spec: TableSpec) -> tuple[Labels | None, 
     unknown = sorted(merged.keys() - set(row_sites.texts))
     if unknown:
         raise DataError(f"data.merge: there is no site {unknown[0]!r}")
-    row_sites = indexed("the sites", renamed(row_sites, merged))
+    row_sites = sort_names("the sites", rename_names(row_sites, merged))
     return row_sites.codes, row_sites.texts
 
 
-def patients(
+def read_patients(
     tables: Sequence[Table], spec: TableSpec, places: Labels | None, site_names: Sequence[str]
 ) -> tuple[Labels | None, tuple[str, ...]]:
     """Return whose row each is, and what a reader should know of it.
@@ -121,7 +123,7 @@ def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> I
     if most >= _PLACEHOLDER_FACTOR * second:
         table, row = _locate_row(tables, int((whose == counts.argmax()).argmax()))
         yield (
-            f"{name}: {shown(text_at(table.cells(name), row))} has {most} rows and no other "
+            f"{name}: {quote_cell(text_at(table.cells(name), row))} has {most} rows and no other "
             f"patient more than {second}: if it means unknown, add it to data.missing.where"
         )
 
@@ -132,21 +134,22 @@ def _number_patients(table: Table, name: str, gaps: MissingValues) -> tuple[Labe
     numbers = whole_numbers(column)
     if numbers is not None and not gaps.numbers:
         return np.unique(numbers, return_inverse=True)[1], 0  # as nearly all are, and quick
-    names = names_in(column, gaps)
+    names = read_names(column, gaps)
     for text in names.texts:
-        if is_usual(text):
+        if is_missing_marker(text):
             _refuse_unknown(table, name, text)
         if _ROUNDED.fullmatch(text) and is_text(column):
             row = int(np.flatnonzero(names.codes == names.texts.index(text))[0])
             raise DataError(
-                f"{table.at(row, name)}: {shown(text)} was rounded by a spreadsheet, and may be "
+                f"{table.at(row, name)}: {quote_cell(text)} was rounded by a "
+                "spreadsheet, and may be "
                 f"several patients; save the column as text"
             )
     if "" in names.missing and "" not in gaps:
         _refuse_unknown(table, name, "")
     # 1001 and 1001.0 are one patient.
     keys = {text: str(value) for text in names.texts if (value := as_number(text)) is not None}
-    codes = renamed(names, keys).codes if keys else names.codes
+    codes = rename_names(names, keys).codes if keys else names.codes
     unknown = codes < 0
     codes[unknown] = np.arange(unknown.sum()) + codes.max(initial=-1) + 1
     return codes, int(unknown.sum())
@@ -164,13 +167,15 @@ def _read_required(
         sure: Names that are none of the usual words for a missing one, whatever they look like.
     """
     gaps = spec.gaps(name)
-    parts = [names_in(table.cells(name), gaps) for table in tables]
-    names = together(parts)
-    words = any(as_number(text) is None and not is_usual(text) for text in names.texts)
+    parts = [read_names(table.cells(name), gaps) for table in tables]
+    names = concatenate_names(parts)
+    words = any(as_number(text) is None and not is_missing_marker(text) for text in names.texts)
     suspect = [
         text
         for text in names.texts
-        if is_usual(text) and text not in sure and not (words and may_be_name(text, names.texts))
+        if is_missing_marker(text)
+        and text not in sure
+        and not (words and may_be_name(text, names.texts))
     ]
     if not suspect and not names.missing:
         return names
@@ -180,7 +185,7 @@ def _read_required(
         if len(rows):
             row = int(rows[0])
             text = text_at(table.cells(name), row)
-            what = f"the value is missing ({shown(text)})" if text else "the cell is empty"
+            what = f"the value is missing ({quote_cell(text)})" if text else "the cell is empty"
             many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
             declared = f'values: ["{text}"], ' if text and text not in gaps else ""
             raise DataError(
@@ -203,7 +208,7 @@ def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tup
     sure = not spec.negative and (len(others) == 1 or _are_degrees(outcomes.texts, positive))
     if unclear and not sure:
         first = list(unclear.items())[:12]
-        listing = ", ".join(f"{shown(text)} ({count} rows)" for text, count in first)
+        listing = ", ".join(f"{quote_cell(text)} ({count} rows)" for text, count in first)
         raise DataError(
             f"{where}: {listing}: neither positive nor negative; list negative classes under "
             f"data.label.negative, and unknown outcomes under data.missing.values"
@@ -267,9 +272,9 @@ def _locate_row(tables: Sequence[Table], row: int) -> tuple[Table, int]:
 
 
 def _refuse_unknown(table: Table, name: str, text: str) -> None:
-    names = names_in(table.cells(name), MissingValues((text,)))
+    names = read_names(table.cells(name), MissingValues((text,)))
     rows = np.flatnonzero(names.codes < 0)
-    what = f"the patient is unknown ({shown(text)})" if text else "the cell is empty"
+    what = f"the patient is unknown ({quote_cell(text)})" if text else "the cell is empty"
     many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
     raise DataError(
         f'{table.at(int(rows[0]), name)}: {what}{many}; fill it in, or add "{text}" to '

@@ -16,7 +16,7 @@ from .dataset import Dataset, Measurements
 
 SIDE: Final = 28
 """Height and width of an image."""
-OF_EACH: Final = 500
+IMAGES_PER_SCANNER: Final = 500
 """Images of a scanner."""
 CENTRED: Final = 1500
 """Small images with lesions in the middle."""
@@ -52,7 +52,7 @@ SCANNERS: Final = {
 }
 
 
-def scanners(of_each: int = OF_EACH, seed: int = _SEED) -> Dataset:
+def scanners(of_each: int = IMAGES_PER_SCANNER, seed: int = _SEED) -> Dataset:
     """Return the images, one scanner after the other; each scanner is a site."""
     rng = np.random.default_rng(seed)
     images, labels = [], []

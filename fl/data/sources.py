@@ -42,10 +42,10 @@ def read_described(
         spec = HEART if spec is None else replace(HEART, merge=spec.merge)
     if spec is None:
         raise DataError(f"{paths[0]}: name the label column")
-    from .columns import dataset_of  # loads Arrow, which only tables need
+    from .columns import build_dataset  # loads Arrow, which only tables need
 
     tables = {site: read_table(path, spec) for site, path in files.items()}
-    return dataset_of(name, tables, spec), list(tables.values()), spec
+    return build_dataset(name, tables, spec), list(tables.values()), spec
 
 
 def read_table(path: Path, spec: TableSpec) -> "Table":

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ..readers.missing_values import MissingValues
-from ..readers.rules import ColumnRule, Order, Sign
+from ..readers.rules import ColumnRule, DateOrder, DecimalSeparator
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +37,9 @@ class TableSpec:
     """Columns in which `<0.1` is read as 0.1."""
     units: Mapping[str, str] = field(default_factory=dict)
     """The units that may follow the numbers of a column."""
-    dates: Mapping[str, Order] = field(default_factory=dict)
+    dates: Mapping[str, DateOrder] = field(default_factory=dict)
     """Columns that are dates, by the order of their parts."""
-    decimal: Sign | None = None
+    decimal: DecimalSeparator | None = None
     """The decimal separator, if the files do not show it."""
     encoding: str | None = None
     """The encoding of text files, if they do not show it."""

@@ -15,8 +15,8 @@ import numpy as np
 
 from ..errors import LeakError, SpecError, SplitError
 from .dataset import FOR_G, FOR_T, Dataset, Labels, Rows
-from .partition import SAMPLES_MIN, BySite, Dirichlet, Iid, Partition, Quantity, parts_of
-from .patient_groups import PatientGroups, repeats, rows_of, units_of
+from .partition import SAMPLES_MIN, BySite, Dirichlet, Iid, Partition, Quantity, partition_patients
+from .patient_groups import PatientGroups, find_repeated_rows, group_patients, rows_of
 
 LOCAL_SAMPLES_MIN = 5
 ALPHA_MIN = 0.001
@@ -94,14 +94,14 @@ def divide(
     _check(hospital_count, partition, fractions)
     check_rows(dataset, hospital_count, partition, fractions)
     rng = np.random.Generator(np.random.PCG64(seed))
-    units = units_of(dataset)
+    units = group_patients(dataset)
     rest = np.arange(len(units.labels), dtype=np.int64)
     drawn = []
     for kept_for, ppm in _public(fractions):
         chosen, rest = _draw_public_set(units, rest, kept_for, ppm, rng)
         drawn.append(rows_of(units, chosen))
     hospitals = []
-    parts = parts_of(units.labels, units.sites, rest, hospital_count, partition, rng)
+    parts = partition_patients(units.labels, units.sites, rest, hospital_count, partition, rng)
     for part in parts:
         count = max(LOCAL_SAMPLES_MIN, len(part) * fractions.local_ppm // _MILLION)
         local, train = _draw_stratified(units, part, count, rng)
@@ -110,7 +110,7 @@ def divide(
     return Division(in_global, in_test, in_root, tuple(hospitals))
 
 
-def check_apart(dataset: Dataset, division: Division) -> None:
+def check_disjoint(dataset: Dataset, division: Division) -> None:
     """Check that no row, no patient and no repeated row is in two sets.
 
     Raises:
@@ -121,7 +121,7 @@ def check_apart(dataset: Dataset, division: Division) -> None:
     sets = np.repeat(np.arange(len(names)), [len(rows) for _, rows in division.sets()])
     whose, what = dataset.patients, "patient"
     if whose is None:
-        whose, what = repeats(dataset), "the repeated row"
+        whose, what = find_repeated_rows(dataset), "the repeated row"
     for of_rows, prefix in ((rows, ""), (whose[rows], f"{what} of ")):
         _, first, same = np.unique(of_rows, return_index=True, return_inverse=True)
         before = first[same]
@@ -142,7 +142,7 @@ def check_rows(
     Raises:
         SplitError: There are not.
     """
-    units = units_of(dataset)
+    units = group_patients(dataset)
     count = len(units.labels)
     left = _count_strata(units, np.arange(count))
     for (kept_for, ppm), name in zip(_public(fractions), ("global_ppm", "test_ppm"), strict=False):

@@ -21,7 +21,7 @@ class SetSummary:
     """Values that are missing."""
 
 
-def summary(dataset: Dataset, rows: Rows) -> SetSummary:
+def summarise_set(dataset: Dataset, rows: Rows) -> SetSummary:
     """Count what is in a set."""
     whose = rows if dataset.patients is None else dataset.patients[rows]
     counts = np.bincount(dataset.labels[rows], minlength=len(dataset.class_names))

@@ -9,12 +9,12 @@ import pyarrow.compute as compute
 from .buffers import mask_array, to_numpy
 from .missing_values import NUMBER_CHARACTERS_MAX, MissingValues
 from .names import Codes, Names
-from .table import Column, Truths, filled, is_text
+from .table import BoolArray, Column, fill_nulls, is_text
 
 
-def names_in(column: Column, gaps: MissingValues) -> Names:
+def read_names(column: Column, gaps: MissingValues) -> Names:
     """Return the names in a column; an empty cell has none."""
-    coded = filled(as_text(column)).dictionary_encode()
+    coded = fill_nulls(as_text(column)).dictionary_encode()
     words = coded.dictionary.to_pylist()
     absent = [not word or word in gaps for word in words]
     places = np.cumsum(~np.array(absent, dtype=np.bool_)) - 1
@@ -27,9 +27,9 @@ def names_in(column: Column, gaps: MissingValues) -> Names:
     )
 
 
-def words_in(column: Column, rows: Truths) -> Mapping[str, int]:
+def count_texts(column: Column, rows: BoolArray) -> Mapping[str, int]:
     """Return the frequency of each text in some rows."""
-    counted = filled(as_text(column.filter(mask_array(rows)))).value_counts()
+    counted = fill_nulls(as_text(column.filter(mask_array(rows)))).value_counts()
     return {each["values"].as_py(): each["counts"].as_py() for each in counted}
 
 

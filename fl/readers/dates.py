@@ -10,7 +10,7 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from .numbers import Floats
-from .rules import ORDERS, Order
+from .rules import DATE_ORDERS, DateOrder
 from .table import Column, is_text
 
 _DATE: Final = re.compile(
@@ -25,7 +25,7 @@ _MONTHS: Final = (
 _MONTH: Final = re.compile("|".join(f"({name}|{name[:3]})" for name in _MONTHS), re.IGNORECASE)
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d", re.ASCII)
 _ANY_DATE: Final = re.compile(r"(\d\d?|\d{4})[-./ ]+\d\d?[-./ ]+(\d\d?|\d{4})([T ].*)?", re.ASCII)
-_PARTS: Final[dict[Order, tuple[int, int, int]]] = {
+_PARTS: Final[dict[DateOrder, tuple[int, int, int]]] = {
     "year-first": (0, 1, 2),
     "day-first": (2, 1, 0),
     "month-first": (2, 0, 1),
@@ -38,7 +38,7 @@ def is_time(column: Column) -> bool:
     return bool(arrow.types.is_timestamp(column.type) or arrow.types.is_date(column.type))
 
 
-def days_of(column: Column, order: Order) -> Floats:
+def parse_dates(column: Column, order: DateOrder) -> Floats:
     """Return days since the start of 1970, float64[n]; NaN where a cell holds no date."""
     if not is_text(column):
         seconds = compute.cast(
@@ -48,14 +48,14 @@ def days_of(column: Column, order: Order) -> Floats:
         return fractional_days
     coded = column.dictionary_encode()
     distinct_days = np.array(
-        [*(day_of(each, order) for each in coded.dictionary.to_pylist()), np.nan]
+        [*(parse_date(each, order) for each in coded.dictionary.to_pylist()), np.nan]
     )
     codes = coded.indices.fill_null(len(distinct_days) - 1).to_numpy(zero_copy_only=False)
     days: Floats = distinct_days[codes]
     return days
 
 
-def day_of(text: str, order: Order) -> float:
+def parse_date(text: str, order: DateOrder) -> float:
     """Return days since 1970, or NaN if the text is no date; the order decides ambiguous ones."""
     if _ISO.match(text):
         with suppress(ValueError):
@@ -77,17 +77,17 @@ def day_of(text: str, order: Order) -> float:
     return whole - date(1970, 1, 1).toordinal() + (hour * 3600 + minute * 60 + second) / 86_400
 
 
-def orders_of(texts: list[str]) -> list[Order]:
+def possible_date_orders(texts: list[str]) -> list[DateOrder]:
     """Return the orders in which all of some texts are dates."""
     return [
         order
-        for order in (ORDERS[:1] if all(map(_ISO.match, texts)) else ORDERS)
-        if texts and not any(np.isnan(day_of(text, order)) for text in texts)
+        for order in (DATE_ORDERS[:1] if all(map(_ISO.match, texts)) else DATE_ORDERS)
+        if texts and not any(np.isnan(parse_date(text, order)) for text in texts)
     ]
 
 
 def looks_like_date(text: str) -> bool:
-    """Whether a text has the form of a date, even one that `day_of` cannot read."""
+    """Whether a text has the form of a date, even one that `parse_date` cannot read."""
     return bool(_ANY_DATE.fullmatch(_replace_month_name(text)))
 
 

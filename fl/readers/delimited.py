@@ -24,10 +24,10 @@ from ..errors import DataError
 from .buffers import text_array
 from .encodings import as_utf8
 from .files import read_bytes
-from .header import ROWS_ABOVE_MAX, Row, header_of, name_in, read_header
-from .non_data_rows import tidied
-from .rules import Sign
-from .table import ROW_COUNT_MAX, Column, Table, in_form
+from .header import ROWS_ABOVE_MAX, Row, clean_column_name, find_header_row, read_header
+from .non_data_rows import drop_non_data
+from .rules import DecimalSeparator
+from .table import ROW_COUNT_MAX, Column, Table, normalise_column
 
 _SEPARATORS: Final = (",", ";", "\t", "|")
 _STATED: Final = re.compile(rb'"?sep=(.)"?[;,\t|]*\r?\n')
@@ -43,7 +43,7 @@ def read_delimited(
     names: Sequence[str] = (),
     *,
     encoding: str | None = None,
-    decimal: Sign | None = None,
+    decimal: DecimalSeparator | None = None,
 ) -> Table:
     """Read a text file.
 
@@ -74,7 +74,7 @@ def read_delimited(
     table = Table(
         path=path,
         names=column_names,
-        columns=tuple(map(in_form, columns)),
+        columns=tuple(map(normalise_column, columns)),
         line_of=line_of,
         rows=np.arange(len(columns[0])),
         header_line=header_line,
@@ -82,7 +82,7 @@ def read_delimited(
         separator=body.separator,
         remarks=remarks,
     )
-    return tidied(table)
+    return drop_non_data(table)
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,8 +214,8 @@ def _best_split(bodies: Sequence[_Body], label: str) -> _Body:
 
     def fit(body: _Body) -> tuple[bool, int]:
         head = body.head()
-        cells = head[header_of(head, label)].cells
-        return bool(label) and label in map(name_in, cells), len(cells)
+        cells = head[find_header_row(head, label)].cells
+        return bool(label) and label in map(clean_column_name, cells), len(cells)
 
     readable = [body for body in bodies if body.head()]
     if not readable:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from ..errors import DataError
-from ..text import formed, unescaped_cell
+from ..text import normalise_text, unescape_cell
 from .missing_values import as_number
 from .table import COLUMN_COUNT_MAX
 
@@ -33,7 +33,7 @@ def looks_like_number(cell: str) -> bool:
     return bool(_DIGITS.fullmatch(cell))
 
 
-def header_of(rows: Sequence[Row], label: str) -> int:
+def find_header_row(rows: Sequence[Row], label: str) -> int:
     """Return which of the first rows holds the names of the columns.
 
     It is the first that has the label column. If none has, or if it is not known, it is the first
@@ -70,8 +70,8 @@ def read_header(path: Path, rows: Sequence[Row], label: str) -> Header:
     Raises:
         DataError: There is no header, there are too many columns, or a name appears twice.
     """
-    first = last = header_of(rows, label)
-    names = tuple(map(name_in, rows[first].cells))
+    first = last = find_header_row(rows, label)
+    names = tuple(map(clean_column_name, rows[first].cells))
     remarks = []
     if not _names_all(names, rows[first + 1 :]):
         for upper in (first, first - 1):
@@ -97,7 +97,9 @@ def _join_rows(rows: Sequence[Row]) -> tuple[str, ...]:
     has_numbers = [any(map(looks_like_number, _filled(row))) for row in rows[:3]]
     if has_numbers != [False, False, True] or len(_filled(rows[0])) < 2:
         return ()
-    pairs = list(zip_longest(*(map(name_in, row.cells) for row in rows[:2]), fillvalue=""))
+    pairs = list(
+        zip_longest(*(map(clean_column_name, row.cells) for row in rows[:2]), fillvalue="")
+    )
     uppers = [upper for upper, _ in pairs]
     groups: Iterator[str] = accumulate(uppers, lambda left, own: own or left)  # merged cells
     counts = Counter(lower for _, lower in pairs if lower)
@@ -121,10 +123,10 @@ def _check_names(where: str, names: Sequence[str], label: str) -> None:
             raise DataError(f"{where}: column {name!r} appears twice; rename one of the two")
 
 
-def name_in(cell: str) -> str:
+def clean_column_name(cell: str) -> str:
     """Return the name of a column that a cell holds, on one line."""
-    return formed(" ".join(filter(None, map(str.strip, unescaped_cell(cell).splitlines()))))
+    return normalise_text(" ".join(filter(None, map(str.strip, unescape_cell(cell).splitlines()))))
 
 
 def _filled(row: Row) -> list[str]:
-    return [name for name in map(name_in, row.cells) if name]
+    return [name for name in map(clean_column_name, row.cells) if name]

@@ -10,13 +10,13 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import shown
+from ..text import quote_cell
 from .buffers import mask_array, text_array, to_numpy
-from .dates import days_of, is_time, looks_like_date, orders_of
-from .missing_values import MissingValues, is_usual
-from .numbers import Floats, Numbers, numbers_of
-from .rules import ColumnRule, Sign
-from .table import Column, Table, Truths, is_text, truths
+from .dates import is_time, looks_like_date, parse_dates, possible_date_orders
+from .missing_values import MissingValues, is_missing_marker
+from .numbers import Floats, Numbers, parse_numbers
+from .rules import ColumnRule, DecimalSeparator
+from .table import BoolArray, Column, Table, is_text, to_mask
 
 _INFINITE: Final = frozenset({"inf", "infinity"})
 _LIMIT: Final = r"^[<>≤≥]=?\s*"
@@ -29,8 +29,8 @@ CODES_MAX: Final = 10
 _FLOAT32_MAX: Final = float(np.finfo(np.float32).max)
 
 
-def measured(
-    table: Table, name: str, rule: ColumnRule, elsewhere: Callable[[], Sign | None]
+def read_measurements(
+    table: Table, name: str, rule: ColumnRule, elsewhere: Callable[[], DecimalSeparator | None]
 ) -> Floats:
     """Return a column as numbers, float64[n]; NaN where a value is missing.
 
@@ -42,7 +42,7 @@ def measured(
     column = table.cells(name)
     if not is_text(column):
         return _read_typed(table, name, rule)
-    missing = truths(compute.is_in(column, text_array(rule.gaps.texts)))
+    missing = to_mask(compute.is_in(column, text_array(rule.gaps.texts)))
     cells = column
     if missing.any():
         cells = compute.if_else(mask_array(missing), arrow.nulls(len(column), column.type), column)
@@ -52,10 +52,10 @@ def measured(
         unit = rf"(?i)\s*{re.escape(rule.unit)}$"
         cells = compute.replace_substring_regex(cells, unit, "")
     if rule.dates is not None:
-        values = days_of(cells, rule.dates)
+        values = parse_dates(cells, rule.dates)
         numbers = Numbers(values, ~np.isnan(values), np.zeros_like(missing))
     else:
-        numbers = numbers_of(cells, table.decimal, elsewhere)
+        numbers = parse_numbers(cells, table.decimal, elsewhere)
     odd = ~missing & ~numbers.read
     if odd.any():
         _refuse(table, name, column, odd, numbers, rule)
@@ -71,10 +71,10 @@ def _read_typed(table: Table, name: str, rule: ColumnRule) -> Floats:
         values = np.full(len(column), np.nan)
     elif is_time(column):
         if rule.dates is None:
-            row = int(np.flatnonzero(truths(column.is_valid()))[0])
+            row = int(np.flatnonzero(to_mask(column.is_valid()))[0])
             text = str(column[row].as_py())
             raise DataError(f"{table.at(row, name)}: {_of_date(text, name, ['year-first'])}")
-        values = days_of(column, rule.dates)
+        values = parse_dates(column, rule.dates)
     elif rule.dates is not None:
         raise DataError(
             f"{table.path}, column {name!r}: contains numbers, not dates; format its cells as "
@@ -106,69 +106,71 @@ def _mask_missing(values: Floats, gaps: MissingValues) -> Floats:
 
 
 def _refuse(
-    table: Table, name: str, column: Column, odd: Truths, numbers: Numbers, rule: ColumnRule
+    table: Table, name: str, column: Column, odd: BoolArray, numbers: Numbers, rule: ColumnRule
 ) -> NoReturn:
     """Say of the first cell that is no number what it is, and what to do."""
     rows = np.flatnonzero(odd)
     row, text = int(rows[0]), str(column[int(rows[0])].as_py())
     where = table.at(row, name)
-    if is_usual(text):
+    if is_missing_marker(text):
         refuse_missing(where, text)
     texts = [str(each) for each in column.filter(mask_array(odd)).unique()[:1000].to_pylist()]
-    orders = orders_of([each for each in texts if not is_usual(each)])
+    orders = possible_date_orders([each for each in texts if not is_missing_marker(each)])
     if rule.dates is not None:
         remedy = f"try data.columns.dates: {{{name}: {' or '.join(orders)}}}"
         raise DataError(
-            f"{where}: {shown(text)} is not a {rule.dates} date with a four-digit year; "
+            f"{where}: {quote_cell(text)} is not a {rule.dates} date with a four-digit year; "
             f"{remedy if orders else 'correct the cell'}"
         )
     if text.lower().lstrip("+-") in _INFINITE:
-        raise DataError(f"{where}: {shown(text)} is infinite; give a finite number")
+        raise DataError(f"{where}: {quote_cell(text)} is infinite; give a finite number")
     if numbers.unclear[row]:
         raise DataError(
-            f'{where}: {unclear(text)}; set the decimal separator: data.decimal: "." or ","'
+            f"{where}: {describe_ambiguity(text)}; "
+            'set the decimal separator: data.decimal: "." or ","'
         )
     many = f" ({len(rows)} of {len(odd)} cells are not numbers)" if len(rows) > 1 else ""
     if orders:
         raise DataError(f"{where}: {_of_date(text, name, list(orders))}")
     if looks_like_date(text):
         raise DataError(
-            f"{where}: {shown(text)} looks like a date; drop the column under data.columns.drop, "
+            f"{where}: {quote_cell(text)} looks like a date; drop the column under "
+            "data.columns.drop, "
             f"or write all its dates as 2024-01-31 and list it under data.columns.dates"
         )
     if _ACCOUNTING_MINUS.fullmatch(text):
         raise DataError(
-            f"{where}: {shown(text)} is not a number{many}; write a negative one as "
+            f"{where}: {quote_cell(text)} is not a number{many}; write a negative one as "
             f"-{text.strip('()-')}"
         )
     if numbers.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
         raise DataError(
-            f"{where}: {shown(text)} is not a number{many}; list the column under "
+            f"{where}: {quote_cell(text)} is not a number{many}; list the column under "
             f"data.columns.categories or data.columns.drop"
         )
-    if rule.unit is not None and unit_of(text):
-        raise DataError(f"{where}: {shown(text)} is not in {rule.unit}{many}; convert it")
+    if rule.unit is not None and parse_unit(text):
+        raise DataError(f"{where}: {quote_cell(text)} is not in {rule.unit}{many}; convert it")
     if not rule.limits and re.match(_LIMIT + r"[\d.,]", text):
         number = re.sub(_LIMIT, "", text)
         raise DataError(
-            f"{where}: {shown(text)} is a detection limit{many}; to read it as {number}, list "
+            f"{where}: {quote_cell(text)} is a detection limit{many}; to read it as {number}, list "
             f"the column under data.columns.limits"
         )
-    if unit := unit_of(re.sub(_LIMIT, "", text)):
+    if unit := parse_unit(re.sub(_LIMIT, "", text)):
         raise DataError(
-            f"{where}: {shown(text)} is not a number{many}; if it has a unit, set "
+            f"{where}: {quote_cell(text)} is not a number{many}; if it has a unit, set "
             f"data.columns.units: {{{name}: {unit if unit.isalpha() else repr(unit)}}}, or "
             "correct the cell"
         )
     raise DataError(
-        f"{where}: {shown(text)} is not a number{many}; correct the cell, or add it to "
+        f"{where}: {quote_cell(text)} is not a number{many}; correct the cell, or add it to "
         "data.missing.values if it marks a missing value"
     )
 
 
 def are_measurements(texts: Collection[str]) -> bool:
     """Whether the distinct texts of a column are quantities rather than names of categories."""
-    present = [text for text in texts if not is_usual(text)]
+    present = [text for text in texts if not is_missing_marker(text)]
     quantities = list(filter(_QUANTITY.fullmatch, present))
     has_decimals = any(re.match(r"[+-]?\d+[.,]\d", text) for text in quantities)
     return 2 * len(quantities) > len(present) and (has_decimals or len(quantities) > CODES_MAX)
@@ -183,13 +185,13 @@ def typed_numbers(column: Column) -> Floats:
     return np.where(np.isfinite(values), values, np.nan)
 
 
-def unclear(text: str) -> str:
+def describe_ambiguity(text: str) -> str:
     """Say which two numbers a text may be."""
     one, other = text.replace(",", "."), text.replace(",", "").replace(".", "")
-    return f"{shown(text)} may be {one} or {other}"
+    return f"{quote_cell(text)} may be {one} or {other}"
 
 
-def unit_of(text: str) -> str:
+def parse_unit(text: str) -> str:
     """Return the unit after a number; empty if it is no number with a unit."""
     match = _WITH_UNIT.fullmatch(text)
     return match.group(2).strip() if match else ""
@@ -198,14 +200,15 @@ def unit_of(text: str) -> str:
 def _of_date(text: str, name: str, orders: list[str]) -> str:
     order = " or ".join(orders)
     return (
-        f"{shown(text)} is a date; drop the column under data.columns.drop, or read it as a number "
+        f"{quote_cell(text)} is a date; drop the column under data.columns.drop, or read "
+        "it as a number "
         f"of days: data.columns.dates: {{{name}: {order}}}"
     )
 
 
 def refuse_missing(where: str, text: str) -> NoReturn:
     """Say that a value is missing, and how it is declared."""
-    problem = f"the value is missing ({shown(text)})" if text else "the cell is empty"
+    problem = f"the value is missing ({quote_cell(text)})" if text else "the cell is empty"
     raise DataError(f'{where}: {problem}; add "{text}" to data.missing.values to have it imputed')
 
 
@@ -217,14 +220,14 @@ def _check_precision(table: Table, name: str, cells: Column, values: Floats) -> 
     """
 
     def refuse(row: int, problem: str) -> NoReturn:
-        raise DataError(f"{table.at(row, name)}: {shown(str(cells[row].as_py()))} {problem}")
+        raise DataError(f"{table.at(row, name)}: {quote_cell(str(cells[row].as_py()))} {problem}")
 
     size = np.abs(values)
     for row in np.flatnonzero(size > _FLOAT32_MAX)[:1].tolist():
         refuse(row, "is too large for a 32-bit float; rescale it")
     zeros = np.flatnonzero(size == 0)
     digits = compute.match_substring_regex(cells.filter(mask_array(size == 0)), "^[^eE]*[1-9]")
-    for row in zeros[truths(digits)][:1].tolist():
+    for row in zeros[to_mask(digits)][:1].tolist():
         refuse(row, "is too small for a 64-bit float; rescale it")
     for row in np.flatnonzero(size >= 2**53).tolist():
         text = str(cells[row].as_py())

@@ -4,9 +4,9 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from ..text import folded
+from ..text import fold_text
 
-USUAL: Final = frozenset(
+MISSING_MARKERS: Final = frozenset(
     {"", "?", "??", "???", "-", "--", "---", "\u2013", "\u2014", "*", "/", "none", "null", "\\n"}
     | {"n. a", "k. a", "#nv", "#wert!", "#valeur!", "#n/d", "not stated", "not reported"}
     | {"nil", "(null)", "<na>", "na", "n/a", "n.a", "n a", "nan", "nd", "n.d", "n/d", "k.a", "unk"}
@@ -17,7 +17,7 @@ USUAL: Final = frozenset(
 )
 """The usual texts for a missing value, as `fl.text.folded` gives them."""
 
-CLASSES_TOO: Final = frozenset({"none", "pending"})
+AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})
 """Those that may be a class or a category: no disease, for one."""
 
 NUMBER_CHARACTERS_MAX: Final = 15
@@ -27,14 +27,14 @@ NUMBER_CHARACTERS_MAX: Final = 15
 _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII)
 
 
-def is_usual(text: str) -> bool:
+def is_missing_marker(text: str) -> bool:
     """Whether a text is one that people write for a missing value."""
-    return not text[-1:].isdigit() and folded(text) in USUAL  # quick for a million ids
+    return not text[-1:].isdigit() and fold_text(text) in MISSING_MARKERS  # quick for a million ids
 
 
 def may_be_name(text: str, column: Collection[str]) -> bool:
     """Whether a usual word for a missing value may be a class here: `none`, or `-` next to `+`."""
-    return folded(text) in CLASSES_TOO or (text == "-" and "+" in column)
+    return fold_text(text) in AMBIGUOUS_MARKERS or (text == "-" and "+" in column)
 
 
 def as_number(text: str) -> int | float | None:

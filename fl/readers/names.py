@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ..errors import DataError
-from ..text import shown
+from ..text import quote_cell
 from .missing_values import as_number
 
 Codes = npt.NDArray[np.int64]
@@ -30,7 +30,7 @@ class Names:
         return dict(zip(self.texts, counts.tolist(), strict=True))
 
 
-def together(parts: Sequence[Names]) -> Names:
+def concatenate_names(parts: Sequence[Names]) -> Names:
     """Return the names of several columns as those of one."""
     index: dict[str, int] = {}
     for part in parts:
@@ -44,7 +44,7 @@ def together(parts: Sequence[Names]) -> Names:
     return Names(np.concatenate(codes), tuple(index), tuple(missing))
 
 
-def indexed(where: str, names: Names) -> Names:
+def sort_names(where: str, names: Names) -> Names:
     """Return names in order, as numbers when all of them are numbers: `1.0` is 1.
 
     Raises:
@@ -63,7 +63,7 @@ def indexed(where: str, names: Names) -> Names:
     return Names(places[names.codes], tuple(ordered), names.missing)
 
 
-def renamed(names: Names, to: Mapping[str, str]) -> Names:
+def rename_names(names: Names, to: Mapping[str, str]) -> Names:
     """Return names of which some have got another, or one together."""
     texts = [to.get(text, text) for text in names.texts]
     index = {text: position for position, text in enumerate(dict.fromkeys(texts))}
@@ -77,7 +77,8 @@ def _refuse_equal(where: str, numbers: Mapping[str, float]) -> None:
     for text, value in numbers.items():
         if value in seen:
             raise DataError(
-                f"{where}: the classes {shown(seen[value])} and {shown(text)} are the same "
+                f"{where}: the classes {quote_cell(seen[value])} and {quote_cell(text)} "
+                "are the same "
                 "number; use one spelling"
             )
         seen[value] = text

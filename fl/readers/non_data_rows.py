@@ -12,11 +12,11 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..text import folded, shown
+from ..text import fold_text, quote_cell
 from .cells import as_text, text_at, whole_numbers
 from .header import looks_like_number
-from .missing_values import is_usual
-from .table import Column, Table, Truths, equals, is_text, truths
+from .missing_values import is_missing_marker
+from .table import BoolArray, Column, Table, equals, is_text, to_mask
 
 _TOTALS: Final = re.compile(
     r"(grand |sub|column )?(totals?|sums?|means?|average|avg|median|std|sd|count|min|max|all"
@@ -37,7 +37,7 @@ _VALUE: Final = re.compile(r"[<>≤≥]=?\s*\d|\d[\d.,]*\s*[^\W\d]")
 """The start of a measurement such as `<0.1` or `73 kg`; the unit `10^9/l` does not match."""
 
 
-def tidied(table: Table) -> Table:
+def drop_non_data(table: Table) -> Table:
     """Return a table without the rows and columns that are not data.
 
     Raises:
@@ -48,10 +48,10 @@ def tidied(table: Table) -> Table:
     for row, what in _rows_without_data(table):
         is_data[row] = False
         remarks.append(f"{table.place(row)} contains {what} and is skipped")
-    return with_index(_drop_unnamed(replace(table.keep(is_data), remarks=tuple(remarks))))
+    return mark_index_columns(_drop_unnamed(replace(table.keep(is_data), remarks=tuple(remarks))))
 
 
-def with_index(table: Table) -> Table:
+def mark_index_columns(table: Table) -> Table:
     """Mark the leading columns that an earlier export made of the index of a data frame."""
     index = list(table.index)
     for name, column in zip(table.names, table.columns, strict=True):
@@ -63,7 +63,7 @@ def with_index(table: Table) -> Table:
 
 
 def _drop_empty_rows(table: Table) -> Table:
-    empty: Truths = np.ones(len(table), dtype=np.bool_)
+    empty: BoolArray = np.ones(len(table), dtype=np.bool_)
     for column in table.columns:
         empty &= _is_empty(column)
         if not empty.any():
@@ -119,11 +119,15 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
         words = [(index, cell) for index, cell in filled if not looks_like_number(cell)]
         if not words or _repeats(table.columns[words[0][0]], word := words[0][1]):
             return  # "Average" is a category where other rows have it too
-        others = (_repeats(table.columns[at], cell) for at, cell in words[1:] if not is_usual(cell))
-        if words[0] == filled[0] and _TOTALS.fullmatch(folded(word)) and not any(others):
-            yield row, f"totals ({shown(word)})"
+        others = (
+            _repeats(table.columns[at], cell)
+            for at, cell in words[1:]
+            if not is_missing_marker(cell)
+        )
+        if words[0] == filled[0] and _TOTALS.fullmatch(fold_text(word)) and not any(others):
+            yield row, f"totals ({quote_cell(word)})"
         elif len(filled) == 1 and len(table.columns) > 2:
-            yield row, f"a note ({shown(word)})"
+            yield row, f"a note ({quote_cell(word)})"
         else:
             return
 
@@ -131,7 +135,7 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
 def _begins_with_units(table: Table) -> bool:
     """Whether the first row has words above the numbers, and no value that other rows have."""
     cells = zip(table.columns, _cells(table, 0), strict=True)
-    filled = [(column, cell) for column, cell in cells if not is_usual(cell)]
+    filled = [(column, cell) for column, cell in cells if not is_missing_marker(cell)]
     if any(looks_like_number(cell) or _VALUE.match(cell) for _, cell in filled):
         return False
     if any(_repeats(column, cell) for column, cell in filled):
@@ -143,7 +147,9 @@ def _is_numeric(column: Column) -> bool:
     """Whether a column of text holds mostly numbers below its first row."""
     if not is_text(column):
         return False
-    sample = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_usual(cell)]
+    sample = [
+        cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_missing_marker(cell)
+    ]
     return bool(sample) and sum(map(looks_like_number, sample)) > 0.8 * len(sample)
 
 
@@ -155,6 +161,6 @@ def _cells(table: Table, row: int) -> list[str]:
     return [text_at(column, row) for column in table.columns]
 
 
-def _is_empty(column: Column) -> Truths:
-    missing = truths(column.is_null())
+def _is_empty(column: Column) -> BoolArray:
+    missing = to_mask(column.is_null())
     return missing | equals(column, "") if is_text(column) else missing

@@ -16,13 +16,13 @@ import pyarrow.compute as compute
 
 from ..text import ascii_digits
 from .buffers import mask_array, to_numpy
-from .rules import Sign
-from .table import Column, Table, Truths, is_text, mapped, truths
+from .rules import DecimalSeparator
+from .table import BoolArray, Column, Table, is_text, map_texts, to_mask
 
 Floats = npt.NDArray[np.float64]
 
 _SAMPLE: Final = 1000
-_OTHER: Final[dict[Sign, Sign]] = {".": ",", ",": "."}
+_OTHER: Final[dict[DecimalSeparator, DecimalSeparator]] = {".": ",", ",": "."}
 _GROUPED_BY_SPACES: Final = "^[+-]?\\d{1,3}([ '\u2019]\\d{3})+([.,]\\d+)?$"
 _WHOLE: Final = r"^[+-]?\d+([eE][+-]?\d+)?$"
 _LARGE: Final = r"^[+-]?[1-9]\d{2,}$"
@@ -34,14 +34,16 @@ class Numbers:
 
     values: Floats
     """float64[n]; NaN where a cell holds none."""
-    read: Truths
+    read: BoolArray
     """bool[n]: which cells hold a number, of one meaning."""
-    unclear: Truths
+    unclear: BoolArray
     """bool[n]: which hold one of two meanings."""
 
 
-def numbers_of(
-    column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]
+def parse_numbers(
+    column: Column,
+    declared: DecimalSeparator | None,
+    elsewhere: Callable[[], DecimalSeparator | None],
 ) -> Numbers:
     """Read a column of text, with nulls for missing values, as numbers.
 
@@ -56,7 +58,7 @@ def numbers_of(
     return _parse_mixed(column, declared, elsewhere)
 
 
-def sign_shown(table: Table) -> Sign | None:
+def infer_decimal_separator(table: Table) -> DecimalSeparator | None:
     """Return the decimal separator that the columns of a file show, or None.
 
     If commas separate the cells, it is a point.
@@ -68,7 +70,7 @@ def sign_shown(table: Table) -> Sign | None:
     return shown[0] if len(shown) == 1 else None
 
 
-def _parse_uniform(column: Column, sign: Sign) -> Floats | None:
+def _parse_uniform(column: Column, sign: DecimalSeparator) -> Floats | None:
     """Return the numbers of a column with one evident decimal separator.
 
     This is the fast path for nearly all columns.
@@ -91,11 +93,13 @@ def _parse_uniform(column: Column, sign: Sign) -> Floats | None:
 
 
 def _parse_mixed(
-    column: Column, declared: Sign | None, elsewhere: Callable[[], Sign | None]
+    column: Column,
+    declared: DecimalSeparator | None,
+    elsewhere: Callable[[], DecimalSeparator | None],
 ) -> Numbers:
     """The same cell by cell, whatever signs they have."""
     is_ascii = _all(compute.string_is_ascii(column))
-    texts = column if is_ascii else mapped(column, ascii_digits)
+    texts = column if is_ascii else map_texts(column, ascii_digits)
     spaced = _matches(texts, _GROUPED_BY_SPACES)
     if spaced.any():
         joined = compute.replace_substring_regex(texts, "[ '\u2019]", "")
@@ -103,7 +107,7 @@ def _parse_mixed(
     values = np.full(len(texts), np.nan)
     unclear = np.zeros(len(texts), dtype=np.bool_)
 
-    def put(cells: Truths, decimal: str, thousands: str) -> None:
+    def put(cells: BoolArray, decimal: str, thousands: str) -> None:
         if cells.any():
             chosen = texts.filter(mask_array(cells))
             chosen = compute.replace_substring(chosen, thousands, "") if thousands else chosen
@@ -129,8 +133,8 @@ def _parse_mixed(
 
 
 def _infer_separator(
-    texts: Column, sign: Sign, elsewhere: Callable[[], Sign | None]
-) -> Sign | None:
+    texts: Column, sign: DecimalSeparator, elsewhere: Callable[[], DecimalSeparator | None]
+) -> DecimalSeparator | None:
     """Return a column's decimal separator, if anything shows the role of `sign`."""
     other = _OTHER[sign]
     before_decimals = _shows(texts, sign)
@@ -146,7 +150,7 @@ def _infer_separator(
     return sign if elsewhere() == sign else None
 
 
-def _shows(column: Column, sign: Sign) -> bool:
+def _shows(column: Column, sign: DecimalSeparator) -> bool:
     """Whether some number of a column can only be one with this sign before its decimals."""
     for cells in (column[:_SAMPLE], column):
         plain = _matches(cells, _decimal(sign)) & ~_matches(cells, _either(sign))
@@ -157,24 +161,24 @@ def _shows(column: Column, sign: Sign) -> bool:
     return False
 
 
-def _decimal(sign: Sign) -> str:
+def _decimal(sign: DecimalSeparator) -> str:
     """A number with decimals."""
     return rf"^[+-]?(\d+[{sign}]\d*|[{sign}]\d+)([eE][+-]?\d+)?$"
 
 
-def _either(sign: Sign) -> str:
+def _either(sign: DecimalSeparator) -> str:
     """A number in which the sign may separate decimals or thousands."""
     return rf"^[+-]?[1-9]\d{{0,2}}[{sign}]\d{{3}}$"
 
 
-def _grouped(sign: Sign) -> str:
+def _grouped(sign: DecimalSeparator) -> str:
     """A number with the other sign between thousands, twice or before this one."""
     other = _OTHER[sign]
     return rf"^[+-]?[1-9]\d{{0,2}}(([{other}]\d{{3}})+[{sign}]\d+|([{other}]\d{{3}}){{2,}})$"
 
 
-def _matches(column: Column, pattern: str) -> Truths:
-    return truths(compute.match_substring_regex(column, pattern))
+def _matches(column: Column, pattern: str) -> BoolArray:
+    return to_mask(compute.match_substring_regex(column, pattern))
 
 
 def _any(column: Column) -> bool:

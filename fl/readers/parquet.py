@@ -10,10 +10,10 @@ import pyarrow as arrow
 from pyarrow import parquet
 
 from ..errors import DataError
-from ..text import formed
+from ..text import normalise_text
 from .files import FILE_BYTES_MAX
-from .non_data_rows import with_index
-from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, in_form, is_text
+from .non_data_rows import mark_index_columns
+from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, is_text, normalise_column
 
 
 def read_parquet(path: Path) -> Table:
@@ -38,7 +38,7 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
     Raises:
         DataError: A name stands there twice, or a column holds lists or the like.
     """
-    names = tuple(map(formed, arrow_table.column_names))
+    names = tuple(map(normalise_text, arrow_table.column_names))
     columns = []
     for name, column in zip(names, arrow_table.columns, strict=True):
         if not name or names.count(name) > 1:
@@ -46,7 +46,7 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
             raise DataError(f"{path}: {what}; rename it")
         columns.append(_simplify_column(path, name, column.combine_chunks()))
     index, categories = (
-        set(map(formed, each)) for each in _read_pandas_metadata(arrow_table.schema)
+        set(map(normalise_text, each)) for each in _read_pandas_metadata(arrow_table.schema)
     )
     table = Table(
         path=path,
@@ -59,14 +59,14 @@ def typed_table(path: Path, arrow_table: Any) -> Table:
         index=tuple(name for name in names if name in index),
         categories=frozenset(
             {
-                formed(each.name)
+                normalise_text(each.name)
                 for each in arrow_table.schema
                 if arrow.types.is_dictionary(each.type)
             }
             | categories
         ),
     )
-    return with_index(table)
+    return mark_index_columns(table)
 
 
 def _read_pandas_metadata(schema: Any) -> tuple[list[str], list[str]]:
@@ -91,7 +91,7 @@ def _simplify_column(path: Path, name: str, column: Column) -> Column:
     if arrow.types.is_null(kind):
         return column.cast(arrow.string())
     if is_text(column) or str(kind) == "string_view":
-        return in_form(column.cast(arrow.string()))
+        return normalise_column(column.cast(arrow.string()))
     if arrow.types.is_decimal(kind) or arrow.types.is_float16(kind):
         return column.cast(arrow.float64())
     if arrow.types.is_primitive(kind):

@@ -5,13 +5,13 @@ from typing import Final, Literal
 
 from .missing_values import MissingValues
 
-Sign = Literal[".", ","]
+DecimalSeparator = Literal[".", ","]
 """A decimal separator."""
 
-Order = Literal["year-first", "day-first", "month-first"]
+DateOrder = Literal["year-first", "day-first", "month-first"]
 """How the parts of a date follow each other."""
 
-ORDERS: Final[tuple[Order, ...]] = ("year-first", "day-first", "month-first")
+DATE_ORDERS: Final[tuple[DateOrder, ...]] = ("year-first", "day-first", "month-first")
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,5 +24,5 @@ class ColumnRule:
     """Whether `<0.1` is read as 0.1, and `>100` as 100."""
     unit: str | None = None
     """The unit that may follow a number."""
-    dates: Order | None = None
+    dates: DateOrder | None = None
     """The order of the parts of a date, if the column holds dates."""

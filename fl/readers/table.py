@@ -16,16 +16,16 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import folded, formed, listed, unescaped_cell
+from ..text import fold_text, format_names, normalise_text, unescape_cell
 from .buffers import mask_array, scalar_for, text_array, to_numpy
-from .rules import Sign
+from .rules import DecimalSeparator
 
 COLUMN_COUNT_MAX: Final = 10_000
 ROW_COUNT_MAX: Final = 10_000_000
 
 Column = Any
 """An array of Arrow: it ships no types."""
-Truths = npt.NDArray[np.bool_]
+BoolArray = npt.NDArray[np.bool_]
 Rows = npt.NDArray[np.int64]
 
 
@@ -44,7 +44,7 @@ class Table:
     """The numbers that the rows have in the file, from 0."""
     header_line: int = 1
     """The line of the names; 0 where the file has none."""
-    decimal: Sign | None = None
+    decimal: DecimalSeparator | None = None
     """The scenario's decimal separator, if declared; else each column shows it."""
     separator: str = ""
     """The separator of cells; empty if cells have types."""
@@ -82,13 +82,17 @@ class Table:
         """
         if name in self.names:
             return
-        by_folded = {folded(each): each for each in self.names}
-        near = [by_folded[each] for each in difflib.get_close_matches(folded(name), by_folded, n=1)]
-        hint = f"did you mean {near[0]!r}?" if near else f"the columns are {listed(self.names)}"
+        by_folded = {fold_text(each): each for each in self.names}
+        near = [
+            by_folded[each] for each in difflib.get_close_matches(fold_text(name), by_folded, n=1)
+        ]
+        hint = (
+            f"did you mean {near[0]!r}?" if near else f"the columns are {format_names(self.names)}"
+        )
         where = f"{self.path}, line {self.header_line}" if self.header_line else str(self.path)
         raise DataError(f"{where}: there is no {what} {name!r}; {hint}")
 
-    def keep(self, rows: Truths, remark: str = "") -> "Table":
+    def keep(self, rows: BoolArray, remark: str = "") -> "Table":
         """Return the table with some of its rows only."""
         if rows.all():
             return self
@@ -104,32 +108,32 @@ def is_text(column: Column) -> bool:
     return bool(arrow.types.is_string(kind) or arrow.types.is_large_string(kind))
 
 
-def in_form(column: Column) -> Column:
+def normalise_column(column: Column) -> Column:
     """Return a column of text normalised by `fl.text`; a null becomes an empty cell."""
-    column = filled(column)
-    is_ascii = truths(compute.string_is_ascii(column)).all()
-    if is_ascii and not truths(compute.starts_with(column, "'")).any():
+    column = fill_nulls(column)
+    is_ascii = to_mask(compute.string_is_ascii(column)).all()
+    if is_ascii and not to_mask(compute.starts_with(column, "'")).any():
         return compute.ascii_trim_whitespace(column)
-    return mapped(column, lambda text: formed(unescaped_cell(text)))
+    return map_texts(column, lambda text: normalise_text(unescape_cell(text)))
 
 
-def mapped(column: Column, change: Callable[[str], str]) -> Column:
+def map_texts(column: Column, change: Callable[[str], str]) -> Column:
     """Apply a function to a column of text, once for each distinct value."""
     coded = column.dictionary_encode()
     words = text_array(map(change, coded.dictionary.to_pylist()))
     return words.take(coded.indices)
 
 
-def truths(column: Column) -> Truths:
+def to_mask(column: Column) -> BoolArray:
     """Return a boolean column as an array; a null is false."""
     return to_numpy(column, np.bool_)
 
 
-def filled(column: Column) -> Column:
+def fill_nulls(column: Column) -> Column:
     """Return a column of text with an empty cell for each null."""
     return column.fill_null(scalar_for(column, "")) if column.null_count else column
 
 
-def equals(column: Column, text: str) -> Truths:
+def equals(column: Column, text: str) -> BoolArray:
     """Return which cells of a column of text are this text."""
-    return truths(compute.equal(column, scalar_for(column, text)))
+    return to_mask(compute.equal(column, scalar_for(column, text)))

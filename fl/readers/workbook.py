@@ -17,12 +17,12 @@ import pyarrow as arrow
 from openpyxl.utils.exceptions import InvalidFileException
 
 from ..errors import DataError
-from ..text import listed
+from ..text import format_names
 from .files import FILE_BYTES_MAX
-from .header import ROWS_ABOVE_MAX, Row, name_in, read_header
-from .non_data_rows import tidied
-from .rules import Sign
-from .table import Column, Table, in_form
+from .header import ROWS_ABOVE_MAX, Row, clean_column_name, read_header
+from .non_data_rows import drop_non_data
+from .rules import DecimalSeparator
+from .table import Column, Table, normalise_column
 
 _ROWS_MIN: Final = 10
 """Rows of a sheet that holds a table, where nothing else tells it from notes."""
@@ -36,7 +36,7 @@ _DAMAGED: Final = (
 Cells = Sequence[Any]
 
 
-def read_workbook(path: Path, label: str, decimal: Sign | None = None) -> Table:
+def read_workbook(path: Path, label: str, decimal: DecimalSeparator | None = None) -> Table:
     """Read a workbook; numbers, booleans and dates keep their types.
 
     The `label` column, if given, identifies the sheet. `decimal` is the declared separator for
@@ -88,7 +88,7 @@ def _choose_sheet(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]],
             return candidates[0]
         if candidates:
             raise DataError(
-                f"{path}: the sheets {listed(candidates)} may contain the table; keep one of "
+                f"{path}: the sheets {format_names(candidates)} may contain the table; keep one of "
                 "them, or save it as CSV"
             )
     raise AssertionError(path)
@@ -97,12 +97,14 @@ def _choose_sheet(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]],
 def _has_label(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
     """Whether a sheet begins with a row that has the label column."""
     return bool(label) and any(
-        name_in(str(cell)) == label for _, cells in rows[:ROWS_ABOVE_MAX] for cell in cells
+        clean_column_name(str(cell)) == label
+        for _, cells in rows[:ROWS_ABOVE_MAX]
+        for cell in cells
     )
 
 
 def _table(
-    path: Path, rows: Sequence[tuple[int, Cells]], label: str, decimal: Sign | None
+    path: Path, rows: Sequence[tuple[int, Cells]], label: str, decimal: DecimalSeparator | None
 ) -> Table:
     columns = list(zip_longest(*(cells for _, cells in rows)))
     beginning = [
@@ -111,7 +113,7 @@ def _table(
     ]
     names, last, remarks = read_header(path, beginning, label)
     lines = [line for line, _ in rows[last + 1 :]]
-    return tidied(
+    return drop_non_data(
         Table(
             path=path,
             names=names,
@@ -131,7 +133,7 @@ def _column(cells: Cells) -> Column:
     if kinds in ({int}, {float}, {int, float}, {bool}, {datetime}):
         with suppress(arrow.ArrowInvalid, OverflowError):
             return arrow.array(cells)
-    return in_form(arrow.array(map(_format_cell, cells), arrow.string()))
+    return normalise_column(arrow.array(map(_format_cell, cells), arrow.string()))
 
 
 def _format_cell(cell: Any) -> str:

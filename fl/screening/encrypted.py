@@ -22,7 +22,7 @@ from tclearn.crypto.homomorphic.ckks import (
 
 from ..data.dataset import Features
 from ..errors import SpecError
-from .scorer import LIMIT, Scorer, with_one
+from .scorer import LIMIT, Scorer, clip_and_add_bias
 
 LINEAR: Final = CkksParameters(degree=4096, depth=1, scale_bits=30, integer_bits=9)
 """For a weighted sum: results below 256."""
@@ -66,7 +66,7 @@ class ScorerShape:
         return inside + _doubling(self.width, self.width * self.block_count)
 
 
-def form_of(scorer: Scorer) -> ScorerShape:
+def describe_scorer(scorer: Scorer) -> ScorerShape:
     """Return the public description of a scorer.
 
     Raises:
@@ -94,10 +94,10 @@ def form_of(scorer: Scorer) -> ScorerShape:
 
 def encrypt_model(form: ScorerShape, scorer: Scorer, public_key: bytes) -> bytes:
     """Encrypt a model for the patient who has the secret key: the researcher's part."""
-    return encrypt_to(form.parameters, public_key, packed_model(form, scorer))
+    return encrypt_to(form.parameters, public_key, pack_model(form, scorer))
 
 
-def packed_model(form: ScorerShape, scorer: Scorer) -> NDArray[np.float64]:
+def pack_model(form: ScorerShape, scorer: Scorer) -> NDArray[np.float64]:
     """Return the weights of a model, block by block."""
     blocks = np.zeros((form.block_count, form.width))
     if scorer.minus is None:
@@ -112,7 +112,7 @@ def packed_model(form: ScorerShape, scorer: Scorer) -> NDArray[np.float64]:
 def encrypt_record(form: ScorerShape, features: Features, key: CkksKey) -> bytes:
     """Encrypt one record, float32[d]: the patient's part."""
     block = np.zeros(form.width)
-    block[: form.feature_count + 1] = with_one(features[None])[0]
+    block[: form.feature_count + 1] = clip_and_add_bias(features[None])[0]
     return key.encrypt(np.tile(block, form.block_count))
 
 
@@ -145,7 +145,7 @@ def screen(
     return evaluator.write(evaluator.add_plain(ciphertext, _draw_mask(form.parameters, rng)))
 
 
-def opened(form: ScorerShape, key: CkksKey, result: bytes) -> float:
+def decrypt_score(form: ScorerShape, key: CkksKey, result: bytes) -> float:
     """Open a score: the patient's part.
 
     Raises:

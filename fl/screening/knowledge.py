@@ -17,7 +17,7 @@ TOLERANCE = 0.01
 """How near a decrypted number is to the true one."""
 
 
-def readable(
+def find_exposed(
     parameters: CkksParameters, held: Sequence[bytes], truths: Mapping[str, Floats]
 ) -> frozenset[str]:
     """Return the names of the truths that these pieces show.

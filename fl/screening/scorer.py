@@ -36,7 +36,7 @@ class Scorer:
     """float64[h, d + 1]: sums whose squares are subtracted; None for a weighted sum."""
 
 
-def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer:
+def build_scorer(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer:
     """Return a model in the form that is computed under encryption.
 
     Args:
@@ -61,12 +61,12 @@ def scorer_of(spec: ModelSpec, weights: Weights, volunteers: Features) -> Scorer
     last = (layers[-1][1] - layers[-1][0]).astype(np.float64)
     if not spec.hidden:
         return Scorer(last[None])
-    return _squares(layers[0].astype(np.float64), last, with_one(volunteers))
+    return _squares(layers[0].astype(np.float64), last, clip_and_add_bias(volunteers))
 
 
 def scores(scorer: Scorer, features: Features) -> Floats:
     """Return the scores of a screening, computed in plaintext: float64[n]."""
-    inputs = with_one(features)
+    inputs = clip_and_add_bias(features)
     if scorer.minus is None:
         linear: Floats = inputs @ scorer.plus[0]
         return linear
@@ -75,7 +75,7 @@ def scores(scorer: Scorer, features: Features) -> Floats:
     return difference
 
 
-def with_one(features: Features) -> Floats:
+def clip_and_add_bias(features: Features) -> Floats:
     """Return features as they are screened: cut to `LIMIT`, with a last column of ones."""
     cut = np.clip(features.astype(np.float64), -LIMIT, LIMIT)
     return np.column_stack([cut, np.ones(len(cut))])

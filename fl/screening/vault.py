@@ -46,7 +46,7 @@ ONE: Final = Term("one")
 Ciphertexts = tuple[tuple[Term, bytes], ...]
 
 
-def folded_weights(
+def fold_weights(
     weights: Sequence[float], bias: float, preprocessing: Mapping[str, Any]
 ) -> dict[Term, float]:
     """Return the weight of each term, for a linear score of features as in `fl.pipeline`.

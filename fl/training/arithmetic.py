@@ -17,7 +17,7 @@ _MODEL = ModelSpec("mlp", 256, 64, (256,))
 """Wide enough that the order of a sum shows in its last bits."""
 
 
-def arithmetic() -> dict[str, str]:
+def describe_arithmetic() -> dict[str, str]:
     """Describe this machine's kernels; equal models need equal descriptions."""
     pin()
     features = torch.rand((64, _MODEL.input_count), generator=torch.Generator().manual_seed(0))

@@ -13,7 +13,7 @@ from scipy.optimize import linear_sum_assignment
 from ..model import Weights
 
 
-def aligned(original: Weights, suspect: Weights) -> Weights:
+def align_units(original: Weights, suspect: Weights) -> Weights:
     """Return the suspect with its hidden units in the order and scale of the original.
 
     Args:

@@ -25,7 +25,7 @@ STRENGTH: Final = 0.1
 _PURPOSE: Final = "fingerprint"
 
 
-def fingerprinted(weights: Weights, key: bytes, member: NodeId) -> Weights:
+def add_fingerprint(weights: Weights, key: bytes, member: NodeId) -> Weights:
     """Return a member's copy of the recorded model; `key` is the distributor's secret."""
     names = sorted(weights)
     sizes = [weights[name].numel() for name in names]

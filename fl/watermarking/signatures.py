@@ -24,7 +24,7 @@ from tclearn.crypto.keys.envelope import sign_value, verify_value
 from tclearn.crypto.keys.signature import Algorithm, PrivateKey, PublicKey
 from tclearn.crypto.merkle import merkle_root
 
-from ..errors import SealError
+from ..errors import DataSignatureError
 from .images import Images
 
 ALGORITHM: Final = Algorithm.ED25519
@@ -38,7 +38,7 @@ _WHITE: Final = 255
 
 
 @dataclass(frozen=True, slots=True)
-class Seal:
+class DetachedSignature:
     """A detached signature."""
 
     leaves: tuple[Digest, ...]
@@ -47,12 +47,14 @@ class Seal:
     """The signature over their number and their Merkle root."""
 
 
-def sealed(leaves: Sequence[Digest], key: PrivateKey) -> Seal:
+def sign_rows(leaves: Sequence[Digest], key: PrivateKey) -> DetachedSignature:
     """Sign the rows of a data set, given by their leaf hashes."""
-    return Seal(tuple(leaves), sign_value(key, _DETACHED, _fields(leaves)))
+    return DetachedSignature(tuple(leaves), sign_value(key, _DETACHED, _fields(leaves)))
 
 
-def changed_rows(seal: Seal, leaves: Sequence[Digest], signer: PublicKey) -> tuple[int, ...]:
+def changed_rows(
+    seal: DetachedSignature, leaves: Sequence[Digest], signer: PublicKey
+) -> tuple[int, ...]:
     """Return the indices of changed rows; additional rows count as changed.
 
     Raises:
@@ -61,9 +63,11 @@ def changed_rows(seal: Seal, leaves: Sequence[Digest], signer: PublicKey) -> tup
     try:
         verify_value(signer, _DETACHED, _fields(seal.leaves), seal.signature)
     except SignatureError:
-        raise SealError(f"the seal is not signed by the {signer}") from None
+        raise DataSignatureError(f"the seal is not signed by the {signer}") from None
     if len(leaves) < len(seal.leaves):
-        raise SealError(f"{len(seal.leaves)} rows were sealed, and there are {len(leaves)}")
+        raise DataSignatureError(
+            f"{len(seal.leaves)} rows were sealed, and there are {len(leaves)}"
+        )
     return tuple(
         row
         for row, leaf in enumerate(leaves)
@@ -71,7 +75,7 @@ def changed_rows(seal: Seal, leaves: Sequence[Digest], signer: PublicKey) -> tup
     )
 
 
-def seal_inside(images: Images, key: PrivateKey) -> Images:
+def embed_signature(images: Images, key: PrivateKey) -> Images:
     """Return images that carry the signature of their originals.
 
     Raises:
@@ -80,18 +84,20 @@ def seal_inside(images: Images, key: PrivateKey) -> Images:
     return _embed(images, sign_value(key, _EMBEDDED, _content(images)))
 
 
-def unsealed(images: Images, signer: PublicKey) -> Images:
+def verify_and_restore(images: Images, signer: PublicKey) -> Images:
     """Return the originals of signed images, bit for bit.
 
     Raises:
         SealError: A pixel was changed, or the signer did not sign them.
     """
-    changed = SealError(f"the images have changed since the {signer} sealed them, or carry no seal")
+    changed = DataSignatureError(
+        f"the images have changed since the {signer} sealed them, or carry no seal"
+    )
     try:
         original, signature = _extract(images)
         verify_value(signer, _EMBEDDED, _content(original), signature)
         again = _embed(original, signature)
-    except (SignatureError, SealError):
+    except (SignatureError, DataSignatureError):
         raise changed from None
     # This comparison covers the pixels that carry no bit of the signature.
     if not np.array_equal(again, images):
@@ -118,7 +124,7 @@ def _embed(images: Images, signature: bytes) -> Images:
     bits = np.unpackbits(np.frombuffer(payload, dtype=np.uint8))
     room = int(carries.sum())
     if len(bits) > room:
-        raise SealError(
+        raise DataSignatureError(
             f"the images have room for {room} bits, and their seal has {len(bits)}; seal more "
             "images at once, or a detached seal"
         )
@@ -144,7 +150,7 @@ def _extract(images: Images) -> tuple[Images, bytes]:
         listed = unpacker.decompress(bits[_LENGTH_SIZE:size], right.size // 8 + 1)
         white = np.unpackbits(np.frombuffer(listed, dtype=np.uint8), count=right.size)
     except (zlib.error, ValueError):
-        raise SealError("the images carry no seal") from None
+        raise DataSignatureError("the images carry no seal") from None
     restored[white.reshape(right.shape) == 1] = _WHITE
     _pairs(original)[1][...] = restored
     return original, bits[size : size + _SIGNATURE_SIZE]

@@ -15,12 +15,12 @@ from tclearn.crypto.keys.signature import PrivateKey, PublicKey
 from tclearn.crypto.merkle import leaf_hash
 
 from ..data.arrays import read_arrays
-from ..errors import SealError
+from ..errors import DataSignatureError
 from ..readers.files import read_bytes
 from ..readers.suffixes import ARRAYS_SUFFIX, suffix_of
-from .signatures import ALGORITHM, Seal, changed_rows, sealed
+from .signatures import ALGORITHM, DetachedSignature, changed_rows, sign_rows
 
-SEAL_SUFFIX: Final = ".seal.json"
+SIGNATURE_SUFFIX: Final = ".seal.json"
 """The suffix of the signature, which is stored next to its file."""
 NAMED_ROWS_MAX: Final = 5
 """The most changed rows that a message names."""
@@ -52,18 +52,18 @@ def leaves(path: Path) -> Iterator[Leaf]:
             yield Leaf(f"{name}[{number}]", leaf_hash(np.ascontiguousarray(row).tobytes()))
 
 
-def seal_file(path: Path, key: PrivateKey) -> bytes:
+def sign_data_file(path: Path, key: PrivateKey) -> bytes:
     """Return the signature of a file.
 
     Raises:
         DataError: It cannot be read.
     """
-    seal = sealed([leaf.value for leaf in leaves(path)], key)
+    seal = sign_rows([leaf.value for leaf in leaves(path)], key)
     fields = {"leaves": [each.hex() for each in seal.leaves], "signature": seal.signature.hex()}
     return json.dumps(fields).encode() + b"\n"
 
 
-def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
+def find_changed_rows(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
     """Return the rows of a file that have changed since it was signed.
 
     Raises:
@@ -75,7 +75,7 @@ def changes(path: Path, seal: Path, signer: PublicKey) -> tuple[str, ...]:
     return tuple(current[row].name for row in changed)
 
 
-def check_sealed(path: Path, signer: str) -> None:
+def check_signed(path: Path, signer: str) -> None:
     """Check that a file is unchanged since the signer signed it, before training on it.
 
     Args:
@@ -86,20 +86,20 @@ def check_sealed(path: Path, signer: str) -> None:
         DataError: A file cannot be read.
         SealError: It was changed, or the signature is not that of the signer.
     """
-    changed = changes(path, seal_of(path), public_key(signer))
+    changed = find_changed_rows(path, signature_path(path), public_key(signer))
     if changed:
-        raise SealError(f"{path} has changed since it was sealed: {in_words(changed)}")
+        raise DataSignatureError(f"{path} has changed since it was sealed: {format_rows(changed)}")
 
 
-def in_words(changed: tuple[str, ...]) -> str:
+def format_rows(changed: tuple[str, ...]) -> str:
     """Name rows for a message, the first of them if they are many."""
     more = len(changed) - NAMED_ROWS_MAX
     return ", ".join(changed[:NAMED_ROWS_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
-def seal_of(path: Path) -> Path:
+def signature_path(path: Path) -> Path:
     """The path of a file's signature."""
-    return path.with_name(path.name + SEAL_SUFFIX)
+    return path.with_name(path.name + SIGNATURE_SUFFIX)
 
 
 def public_key(text: str) -> PublicKey:
@@ -111,16 +111,16 @@ def public_key(text: str) -> PublicKey:
     try:
         return PublicKey(ALGORITHM, bytes.fromhex(text))
     except (ValueError, SignatureError):
-        raise SealError(
+        raise DataSignatureError(
             "expected the 64 hexadecimal digits of a signer that tclearn data seal printed, found "
             f"{text[:64]!r}"
         ) from None
 
 
-def _read_seal(path: Path) -> Seal:
+def _read_seal(path: Path) -> DetachedSignature:
     try:
         fields = json.loads(read_bytes(path))
         rows = tuple(Digest(bytes.fromhex(each)) for each in fields["leaves"])
-        return Seal(rows, bytes.fromhex(fields["signature"]))
+        return DetachedSignature(rows, bytes.fromhex(fields["signature"]))
     except (ValueError, KeyError, TypeError, RecursionError):
-        raise SealError(f"{path} is not a tclearn seal") from None
+        raise DataSignatureError(f"{path} is not a tclearn seal") from None

@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.digest import digest
 from tclearn.crypto.encoding import Value
-from tclearn.crypto.prg import stretched
+from tclearn.crypto.prg import expand_seed
 
 KEY_SIZE: Final = 32
 """Bytes of the secret key of a mark."""
@@ -51,7 +51,7 @@ class Match:
 
 def fair_signs(key: bytes, purpose: str, *, count: int) -> Floats:
     """Return the signs that a key has for a purpose, float64[count] of -1 and 1."""
-    data = np.frombuffer(stretched(_seed(purpose, key), -(-count // 8)), dtype=np.uint8)
+    data = np.frombuffer(expand_seed(_seed(purpose, key), -(-count // 8)), dtype=np.uint8)
     return np.unpackbits(data, count=count).astype(np.float64) * 2 - 1
 
 
@@ -86,7 +86,7 @@ def match(name: str, values: Floats, key: bytes, purpose: str, searched: int = 1
     return Match(name, deviations, min(1.0, searched * float(np.exp(min(exponents)))))
 
 
-def named(matches: tuple[Match, ...]) -> tuple[str, ...]:
+def significant_matches(matches: tuple[Match, ...]) -> tuple[str, ...]:
     """Return the names whose match is significant."""
     return tuple(each.name for each in matches if each.p_value < ALPHA)
 
@@ -104,7 +104,7 @@ def _biases(key: bytes, purpose: str, count: int) -> Floats:
 
 
 def _uniform(seed: bytes, count: int) -> Floats:
-    drawn: Floats = np.frombuffer(stretched(seed, 4 * count), dtype="<u4") / 2.0**32
+    drawn: Floats = np.frombuffer(expand_seed(seed, 4 * count), dtype="<u4") / 2.0**32
     return drawn
 
 

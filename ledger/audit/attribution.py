@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 from .finding import EvidenceSource, Finding, RecordedFault
 
@@ -40,7 +40,7 @@ class ProvenFault:
     """The replica whose chain assigns keys to hospitals."""
 
 
-def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
+def group_by_cause(findings: Iterable[Finding]) -> list[FindingGroup]:
     """Group the findings of one rule that have the same culprits, or are in one replica."""
     groups: dict[tuple[str, object], list[Finding]] = {}
     for each in findings:
@@ -56,7 +56,9 @@ def grouped(findings: Iterable[Finding]) -> list[FindingGroup]:
     ]
 
 
-def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> list[ProvenFault]:
+def list_proven_faults(
+    findings: Iterable[Finding], recorded: Sequence[RecordedFault]
+) -> list[ProvenFault]:
     """The faults that findings and blocks prove, sorted by hospital; each rule once."""
     broken: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:
@@ -78,7 +80,9 @@ def charges(findings: Iterable[Finding], recorded: Sequence[RecordedFault]) -> l
         )
         for each in recorded
     ]
-    return sorted(faults, key=lambda charge: (natural(charge.node), charge.code, charge.heights))
+    return sorted(
+        faults, key=lambda charge: (natural_sort_key(charge.node), charge.code, charge.heights)
+    )
 
 
 def _height_range(heights: Iterable[int | None]) -> tuple[int, ...]:

@@ -114,7 +114,7 @@ class Chains:
         return [each for each in self.by_id.values() if anchored in (None, each.chain_id)]
 
 
-def chains_of(
+def group_by_genesis(
     ours: Sequence[ReplicaAudit],
     copies: Sequence[ReplicaAudit] = (),
     anchored: Digest | None = None,

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 from .. import chain
 from ..errors import StoreError, Violation
@@ -66,7 +66,7 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
     result, newest = ConsentCheck(not_ruled_out=list(NEED_DATA)), _newest_commitments(replica)
     opened: list[RecordList] = []
     closed: dict[str, list[str]] = {}
-    for node in sorted(newest, key=natural):
+    for node in sorted(newest, key=natural_sort_key):
         name, commitment = f"{HOSPITALS_FOLDER}/{node}/{RECORDS_FILE}", newest[node]
         try:
             listed = _read_records_behind(commitment, run / name)

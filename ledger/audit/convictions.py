@@ -12,8 +12,8 @@ from tclearn.crypto.keys.identity import NodeId
 from ..evidence.files import Evidence
 from .chains import Chains
 from .compare import Fork, compare_chains, compare_replicas
-from .equivocation import Contradictions, finding_of
-from .evidence_files import KeptEvidence
+from .equivocation import Contradictions, report_contradiction
+from .evidence_files import EvidenceFiles
 from .finding import EvidenceSource, Finding, Level, RecordedFault
 from .reading import ReplicaScan
 from .target import AuditTarget
@@ -52,9 +52,9 @@ class Convictions:
         return frozenset(by_findings | {each.node for each in self.recorded})
 
 
-def convictions_of(subject: AuditTarget, scan: ReplicaScan, level: Level) -> Convictions:
+def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -> Convictions:
     """Collect the convictions from the replicas of a run and from its evidence."""
-    chains, files = scan.chains, KeptEvidence(subject.root)
+    chains, files = scan.chains, EvidenceFiles(subject.root)
     other_chains = list(compare_chains(chains))
     forks = [
         _limit_culprits(fork, chains) for each in chains.counting for fork in compare_replicas(each)
@@ -108,7 +108,7 @@ def _report_equivocations(
         if node in convicted or not chains.scope.convicts(chain_id, node):
             continue
         for each in contradictions:
-            finding = finding_of(each)
+            finding = report_contradiction(each)
             name = each.name if each.name not in evidence else f"{each.name}-{chain_id.hex()}"
             evidence[name] = each.evidence
             findings.append(replace(finding, evidence=name))

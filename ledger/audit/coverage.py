@@ -8,17 +8,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from tclearn.consensus.proofs.certificate import OWN
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 from ..errors import StoreError, Violation
 from ..format.checkpoint import log_origin
 from ..format.genesis import KEYS_FROM_SEED
 from ..storage.segments import WITNESS_STATE_FILE
-from ..storage.sign_state import cosigned_heads
+from ..storage.sign_state import read_cosigned_sizes
 from ..transparency.anchor import Anchor
 from ..transparency.policy import Policy
 from .chains import Chains
-from .compare import unmet
+from .compare import find_policy_violation
 from .finding import Coverage, Level, ReplicaReport
 from .options import AuditOptions
 from .reading import ReplicaScan
@@ -68,10 +68,10 @@ _KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
     """Current and former members without a folder, sorted; a twin's folder does not count."""
     members = {node for each in chains.counting for node in each.members}
-    return tuple(sorted(members - {*folders}, key=natural))
+    return tuple(sorted(members - {*folders}, key=natural_sort_key))
 
 
-def cover(
+def measure_coverage(
     replica: ReplicaAudit, level: Level, anchor: Anchor | None, policy: Policy | None
 ) -> Coverage:
     """The number of a replica's blocks that each source covers; a contradiction is a finding."""
@@ -84,11 +84,13 @@ def cover(
         anchor=None
         if anchor is None
         else next((each.size for each in anchored if each.replica == replica.name), 0),
-        policy=None if policy is None or unmet(replica, policy) is not None else signed,
+        policy=None
+        if policy is None or find_policy_violation(replica, policy) is not None
+        else signed,
     )
 
 
-def gaps(
+def describe_gaps(
     reports: Sequence[ReplicaReport],
     missing: Sequence[NodeId],
     *,
@@ -178,7 +180,7 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         )
 
 
-def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
+def report_withheld_checkpoints(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
     """Yield a sentence for each log whose witnesses cosigned a later checkpoint than it has.
 
     An owner stores a checkpoint before it asks for cosignatures, and a witness notes what it
@@ -193,13 +195,13 @@ def withheld_heads(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
     later: dict[str, dict[NodeId, int]] = {}
     for each in replicas:
         with suppress(StoreError, Violation):  # it is absent, or its damage is a finding
-            for origin, size in cosigned_heads(each.directory / WITNESS_STATE_FILE).items():
+            for origin, size in read_cosigned_sizes(each.directory / WITNESS_STATE_FILE).items():
                 if origin in heads and size > heads[origin][1]:
                     later.setdefault(origin, {})[each.owner] = size
     for origin, sizes in sorted(later.items()):
         owner, size = heads[origin]
         yield (
             f"The newest checkpoint of {owner} covers {size} blocks, but "
-            f"{', '.join(sorted(sizes, key=natural))} noted cosigning one of "
+            f"{', '.join(sorted(sizes, key=natural_sort_key))} noted cosigning one of "
             f"{max(sizes.values())}. Later checkpoints may have been removed."
         )

@@ -27,7 +27,7 @@ EVIDENCE_BYTES_MAX: Final = 1024 * 1024 * 1024
 
 
 @dataclass(slots=True)
-class KeptEvidence:
+class EvidenceFiles:
     """The evidence files of a run, and the results of verifying them."""
 
     run: Path

@@ -14,7 +14,7 @@ from ..errors import Violation
 from ..format.block import Block, decode_block
 from ..format.checkpoint import Checkpoint, log_origin
 from ..format.genesis import Genesis
-from ..seal_verification import authority, check_genesis, check_seal, signature_count
+from ..seal_verification import build_seal_context, check_genesis, check_seal, signature_count
 from ..signatures import check_all
 from ..state import ChainState
 from ..transparency.policy import Policy
@@ -71,4 +71,4 @@ def _check_seal(block: Block, value: Digest, trusted: ChainState, owner: NodeId)
         raise Violation("BAD_PROPOSER", f"a member of slot {slot}", proposer)
     if isinstance(block.core.body, Genesis):
         check_all(check_genesis(block, trusted.genesis))
-    check_all(check_seal(block, value, authority(trusted, owner, slot), proposer or owner))
+    check_all(check_seal(block, value, build_seal_context(trusted, owner, slot), proposer or owner))

@@ -32,7 +32,7 @@ class Reference:
     """The folders that begin with another genesis: the run does not tell which one is right."""
 
 
-def reference_of(run: Path) -> Reference:
+def choose_reference(run: Path) -> Reference:
     """Choose the replica of a run to show; the first one if no genesis can be read.
 
     Raises:
@@ -60,7 +60,7 @@ def undisputed_replica(run: Path) -> Path:
     Raises:
         StoreError: When ``run`` is not a run directory, or contains several chains.
     """
-    reference = reference_of(run)
+    reference = choose_reference(run)
     if reference.others:
         raise StoreError(
             f"{run}: {reference.directory.name} and {reference.others[0]} have different genesis "

@@ -5,7 +5,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 
 from ..errors import StoreError
 from ..storage.blobs import BlobStore
@@ -39,7 +39,7 @@ class AuditTarget:
         return BlobStore(self.root / BLOBS_FOLDER).locked
 
 
-def subject_of(path: Path) -> AuditTarget:
+def identify_target(path: Path) -> AuditTarget:
     """Identify the run or replica at a path that a user names.
 
     Raises:
@@ -69,7 +69,7 @@ def replica_directories(run: Path) -> list[Path]:
         raise StoreError(f"{run} is not a run: cannot read {ledger}: {error.strerror}") from None
     if not replicas:
         raise StoreError(f"{run} is not a run: {ledger} contains no replica")
-    return sorted(replicas, key=lambda path: natural(path.name))
+    return sorted(replicas, key=lambda path: natural_sort_key(path.name))
 
 
 def _is_replica(path: Path) -> bool:

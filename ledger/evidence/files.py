@@ -191,9 +191,9 @@ class FalseShares:
     """The share of each holder."""
 
 
-Opening = FalseOpening | FalseClaim | FalseSum | FalseShares
+UnmaskingEvidence = FalseOpening | FalseClaim | FalseSum | FalseShares
 """The kinds of evidence that a failed recovery of a sum can yield."""
-Evidence = Equivocation | ForkEvidence | FalseProof | FalseRowCount | TwoUpdates | Opening
+Evidence = Equivocation | ForkEvidence | FalseProof | FalseRowCount | TwoUpdates | UnmaskingEvidence
 _KINDS: dict[str, type[Evidence]] = {
     Misconduct.EQUIVOCATION: Equivocation,
     Misconduct.FORK: ForkEvidence,
@@ -239,7 +239,7 @@ def chain_of(evidence: Evidence) -> Digest:
             return evidence.collection.core.chain
 
 
-def attested(update: SignedUpdate) -> Attestation:
+def attestation_of(update: SignedUpdate) -> Attestation:
     """The content that the signature of an update covers."""
     place = update.slot, update.parent, update.base
     return update_attestation(update.chain_id, *place, update.entry)
@@ -274,7 +274,7 @@ def evidence_subject(evidence: Evidence) -> Digest:
         case SignedUpdate(chain_id=chain_id, entry=entry):
             about = [chain_id, evidence.slot, evidence.parent, evidence.base, _UPDATE.write(entry)]
         case TwoUpdates(first=first, second=second):
-            pair = (attested(each) for each in (first, second))
+            pair = (attestation_of(each) for each in (first, second))
             signed = sorted(preimage(each.label, each.fields) for each in pair)
             about = [first.chain_id, first.entry.author, *signed]
         case FalseOpening(collection=block, answer=answer):

@@ -27,19 +27,19 @@ from ..format.collection import (
     check_pledge,
 )
 from ..format.genesis import Genesis
-from ..format.norm import NormRule, decode_proof_file, params_of
+from ..format.norm import NormRule, decode_proof_file, derive_proof_params
 from ..membership import Membership, threshold_of
-from .files import FalseClaim, FalseOpening, FalseShares, FalseSum, Opening
-from .seeds import check_pair_seed, check_share, dealt_seed
+from .files import FalseClaim, FalseOpening, FalseShares, FalseSum, UnmaskingEvidence
+from .seeds import check_pair_seed, check_share, rebuild_dealt_seed
 
 if TYPE_CHECKING:
-    from tclearn.crypto.masking import Functional, Shown, Values, Words
+    from tclearn.crypto.masking import Functional, RevealedValues, Values, Words
 
 _FUNCTIONAL_LABEL = "tclearn/dispute/v1"
 
 
-def convicted(
-    evidence: Opening, genesis: Genesis, chain_id: Digest, members: Membership
+def verify_unmasking_evidence(
+    evidence: UnmaskingEvidence, genesis: Genesis, chain_id: Digest, members: Membership
 ) -> tuple[NodeId, str]:
     """Verify evidence about the recovery of a sum.
 
@@ -93,10 +93,10 @@ def author_functional(
     if sha256(proof_file) != entry.proof:
         raise Violation("BAD_PROOF_FILE", f"the proof file of {entry.author}", "another")
     seed = digest(_FUNCTIONAL_LABEL, [collection, entry.author, entry.update, entry.proof])
-    return functional(params_of(rule), seed, decode_proof_file(proof_file).proof)
+    return functional(derive_proof_params(rule), seed, decode_proof_file(proof_file).proof)
 
 
-def shown_by(
+def collect_revealed_values(
     rule: NormRule,
     masking: "Words",
     response: "Words",
@@ -104,17 +104,17 @@ def shown_by(
     proof_file: bytes,
     answer: Answer,
     function: "Functional",
-) -> "Shown":
+) -> "RevealedValues":
     """The values that an author revealed, in the form that `crypto.masking` checks."""
-    from tclearn.crypto.masking import Claims, Mask, Shown
+    from tclearn.crypto.masking import Claims, Mask, RevealedValues
     from tclearn.crypto.norm_proof.wire import decode_proof
 
-    proof = decode_proof(params_of(rule), decode_proof_file(proof_file).proof)
+    proof = decode_proof(derive_proof_params(rule), decode_proof_file(proof_file).proof)
     own: dict[str, Values] = {name: _read_values(data) for name, data in answer.own}
     others: dict[str, Values] = {name: _read_values(data) for name, data in answer.others}
     claims = Claims(own, others)
     z = proof.z[: function.params.payload]
-    return Shown(function, z, Mask(masking, response), own_seed, claims)
+    return RevealedValues(function, z, Mask(masking, response), own_seed, claims)
 
 
 def masked_payload(rule: NormRule, data: bytes, expected: Digest) -> "Words":
@@ -125,7 +125,7 @@ def masked_payload(rule: NormRule, data: bytes, expected: Digest) -> "Words":
     """
     from tclearn.crypto.masking import payload_count
 
-    return _read_vector(data, payload_count(params_of(rule)), expected)
+    return _read_vector(data, payload_count(derive_proof_params(rule)), expected)
 
 
 def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
@@ -138,7 +138,7 @@ def masked_response(rule: NormRule, data: bytes, proof_file: bytes) -> "Words":
     from tclearn.crypto.masking import response_count
     from tclearn.crypto.norm_proof.wire import decode_proof
 
-    params = params_of(rule)
+    params = derive_proof_params(rule)
     mask_digest = decode_proof(params, decode_proof_file(proof_file).proof).mask_digest
     return _read_vector(data, response_count(params), Digest(mask_digest))
 
@@ -180,7 +180,7 @@ def _verify_false_opening(
     if partners != tuple(name for name, _ in pledge.packets):
         raise Violation("BAD_ANSWER", "a claim for each mask", ", ".join(partners))
     revealed = (payload, response, evidence.own_seed, evidence.proof, answer, function)
-    if is_proven(shown_by(rule, *revealed)):
+    if is_proven(collect_revealed_values(rule, *revealed)):
         raise Violation(
             "NO_CONTRADICTION",
             "a masked update that differs from the proven one",
@@ -215,7 +215,7 @@ def _verify_false_claim(
 def _verify_false_sum(
     evidence: FalseSum, rule: NormRule, members: Membership
 ) -> tuple[NodeId, str]:
-    from tclearn.crypto.masking import added, word_bytes
+    from tclearn.crypto.masking import add_words, word_bytes
 
     value, candidate = _read_collection(evidence.collection)
     proposer = _verify_proposer(evidence.collection, value, members)
@@ -233,7 +233,7 @@ def _verify_false_sum(
     ]
     if sha256(evidence.masked) != candidate.masked:
         raise Violation("BAD_PAYLOAD", f"the sum {candidate.masked.hex()}", "another")
-    if word_bytes(added(vectors)) == evidence.masked:
+    if word_bytes(add_words(vectors)) == evidence.masked:
         raise Violation("NO_CONTRADICTION", "a sum that is not that of the updates", "their sum")
     return proposer, f"{proposer} signed a false sum of the masked updates"
 
@@ -251,7 +251,7 @@ def _verify_false_shares(evidence: FalseShares, members: Membership) -> tuple[No
         raise Violation("BAD_SEED", f"{needed} shares", str(len(shares)))
     slot = evidence.collection.core.slot
     try:
-        dealt_seed(epoch, author, slot, pledge, evidence.number, shares)
+        rebuild_dealt_seed(epoch, author, slot, pledge, evidence.number, shares)
     except MaskingError:
         return author, f"{author} dealt shares of a seed that it had not committed to"
     raise Violation(
@@ -261,7 +261,7 @@ def _verify_false_shares(evidence: FalseShares, members: Membership) -> tuple[No
     )
 
 
-def _check_epoch(evidence: Opening) -> None:
+def _check_epoch(evidence: UnmaskingEvidence) -> None:
     """Check that the given keys are those that the collection names."""
     _, candidate = _read_collection(evidence.collection)
     actual = candidate_digest(evidence.epoch)

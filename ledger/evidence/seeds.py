@@ -41,7 +41,7 @@ def check_pair_seed(
     check_seed(_seed_opening(seed, path), *place)
 
 
-def dealt_seed(
+def rebuild_dealt_seed(
     epoch: EpochCandidate,
     author: NodeId,
     slot: int,
@@ -60,10 +60,10 @@ def dealt_seed(
     Raises:
         MaskingError: It is not the seed that the author pledged, which proves the author faulty.
     """
-    from tclearn.crypto.masking import rebuilt
+    from tclearn.crypto.masking import reconstruct_secret
 
     members = epoch.members
-    seed = rebuilt({members.index(holder): share for holder, share in shares.items()})
+    seed = reconstruct_secret({members.index(holder): share for holder, share in shares.items()})
     if number == OWN:
         if sha256(seed) != pledge.own_seed:
             raise MaskingError(f"own seed of {author}: expected the committed one")

@@ -26,13 +26,13 @@ from ..format.genesis import KEYS_FROM_SEED
 from ..format.norm import check_committed, check_update_proof
 from ..format.notice import EvidenceNotice, Misconduct
 from ..format.seal import check_vote_kind
-from ..membership import Membership, deciding, founding, names
+from ..membership import Membership, founding_membership, membership_at, names
 from ..seal_verification import (
     SealContext,
     check_possessions,
     check_votes,
+    extract_votes,
     signature_check,
-    votes_of,
 )
 from ..signatures import SignatureCheck, check_all
 from .describe import describe, short
@@ -42,17 +42,17 @@ from .files import (
     FalseProof,
     FalseRowCount,
     ForkEvidence,
-    Opening,
     SignedUpdate,
     TwoUpdates,
-    attested,
+    UnmaskingEvidence,
+    attestation_of,
     decode_evidence,
     encode_evidence,
     evidence_subject,
     misconduct_of,
     slot_of,
 )
-from .opening import convicted
+from .opening import verify_unmasking_evidence
 
 __all__ = [
     "Equivocation",
@@ -96,7 +96,7 @@ class Conviction:
         return self.misconduct.name
 
 
-def notice_of(
+def build_evidence_notice(
     evidence: Evidence, genesis: Block, history: Sequence[Membership] = ()
 ) -> EvidenceNotice:
     """The notice that records evidence on the chain.
@@ -121,7 +121,7 @@ def check_exhibit(
     Raises:
         Violation: It does not.
     """
-    proven = notice_of(decode_evidence(file), genesis, history)
+    proven = build_evidence_notice(decode_evidence(file), genesis, history)
     if proven != notice:
         expected = f"evidence against {names(notice.culprits)} of {short(notice.subject)}"
         actual = f"against {names(proven.culprits)} of {short(proven.subject)}"
@@ -142,8 +142,10 @@ def check_evidence(
         Violation: It proves nothing; the error names the rule, and the expected and found values.
     """
     context = _build_context(genesis, history, slot_of(evidence))
-    if isinstance(evidence, Opening):
-        culprit, why = convicted(evidence, context.genesis, context.chain_id, context.members)
+    if isinstance(evidence, UnmaskingEvidence):
+        culprit, why = verify_unmasking_evidence(
+            evidence, context.genesis, context.chain_id, context.members
+        )
         explanation = f"in slot {slot_of(evidence)} {why}{_key_caveat(context)}"
         return Conviction(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
     match evidence:
@@ -165,7 +167,9 @@ def _build_context(block: Block, history: Sequence[Membership], slot: int) -> Se
     genesis = chain.start(block, value).genesis
     # A key convicts a node only if the node has proven possession of it.
     check_all(check_possessions(block.seal.possessions, genesis.nodes, genesis.run))
-    return SealContext(genesis, value, None, deciding(history or (founding(genesis),), slot))
+    return SealContext(
+        genesis, value, None, membership_at(history or (founding_membership(genesis),), slot)
+    )
 
 
 def _key_caveat(context: SealContext) -> str:
@@ -257,7 +261,7 @@ def _check_certificate(
     for seal in block.seal.votes:
         check_vote_kind(seal, context.genesis.protocol)
     check_all(check_votes(block, value, context, "BAD_SIGNATURE"))
-    return votes_of(block, value, context)
+    return extract_votes(block, value, context)
 
 
 def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
@@ -267,7 +271,7 @@ def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
     key = context.members.nodes.get(author)
     if key is None:
         raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", author)
-    signed = attested(evidence)
+    signed = attestation_of(evidence)
     place = (author, key, signed.label, signed.fields)
     check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
 
@@ -292,7 +296,7 @@ def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction
     _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
     _check_same("TWO_SLOTS", "a second update of slot", str(slot), str(pair[1].slot))
     # Compare the signed content: without a proof, a signature does not cover the parent.
-    if attested(pair[0]) == attested(pair[1]):
+    if attestation_of(pair[0]) == attestation_of(pair[1]):
         raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
     for each in pair:
         _check_update_signed(each, context)

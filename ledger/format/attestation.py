@@ -49,7 +49,7 @@ class Attestation:
     """The signed fields."""
 
 
-def attestations(
+def required_attestations(
     body: Body, chain_id: Digest, slot: int, parent: Digest, by: Format = CURRENT
 ) -> tuple[Attestation, ...]:
     """The signatures that a candidate needs, sorted by node.

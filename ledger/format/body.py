@@ -11,7 +11,7 @@ from typing import Annotated, Any
 
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
-from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.identity_cache import cache_by_identity
 
 from .candidate import EndCandidate, ModelCandidate
 from .codec import codec, union
@@ -57,7 +57,7 @@ class _Voted:
 _VOTED = codec(_Voted)
 
 
-@once_per_object(8)
+@cache_by_identity(8)
 def candidate_digest(candidate: Candidate) -> Digest:
     """The digest that a verdict signs."""
     return digest("tclearn/candidate/v1", CANDIDATE.write(candidate))

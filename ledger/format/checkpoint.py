@@ -34,7 +34,7 @@ from .note_fields import (
     parse_base64,
     parse_decimal,
     parse_digest,
-    shown,
+    quote_untrusted,
 )
 from .verifier_key import KEY_ID_SIZE, VerifierKey, key_id
 
@@ -200,7 +200,7 @@ def verify_cosignature(
         verify(public_key, cosignature.signature, message)
     except SignatureError as error:
         raise CheckpointError(
-            f"a cosignature by {shown(name)} of {_describe(checkpoint)}", str(error)
+            f"a cosignature by {quote_untrusted(name)} of {_describe(checkpoint)}", str(error)
         ) from None
 
 
@@ -215,14 +215,15 @@ def verify_ed25519(key: VerifierKey, note: Note) -> None:
     lines = [each for each in note.signatures if _signer(each) == (key.name, key.key_id)]
     if not lines:
         raise CheckpointError(
-            f"a signature by {shown(key.name)} with key id {key.key_id.hex()}", "none"
+            f"a signature by {quote_untrusted(key.name)} with key id {key.key_id.hex()}", "none"
         )
     for line in lines:
         try:
             verify(key.public_key, line.body, note_text(note), context=None)
         except SignatureError as error:
             raise CheckpointError(
-                f"a signature by {shown(key.name)} of {_describe(note.checkpoint)}", str(error)
+                f"a signature by {quote_untrusted(key.name)} of {_describe(note.checkpoint)}",
+                str(error),
             ) from None
 
 
@@ -281,8 +282,10 @@ def parse_note(data: bytes) -> Note:
 def _parse_signature(line: bytes) -> Cosignature | OtherSignature:
     name, separator, encoded = line.removeprefix(_DASH).decode().partition(" ")
     if not line.startswith(_DASH) or not separator:
-        raise CheckpointError("a signature line: em dash, name, base64", shown(line.decode()))
-    value = parse_base64(encoded, f"a signature of {shown(name)}")
+        raise CheckpointError(
+            "a signature line: em dash, name, base64", quote_untrusted(line.decode())
+        )
+    value = parse_base64(encoded, f"a signature of {quote_untrusted(name)}")
     signer, body = value[:KEY_ID_SIZE], value[KEY_ID_SIZE:]
     if len(body) != _COSIGNATURE_SIZE:
         return OtherSignature(name, signer, body)
@@ -325,9 +328,11 @@ def _check_cosigning(public_key: PublicKey) -> None:
 
 def _check_known(name: str, known_id: bytes, cosignature: Cosignature) -> None:
     if cosignature.name != name:
-        raise CheckpointError(f"a cosignature by {shown(name)}", shown(cosignature.name))
+        raise CheckpointError(
+            f"a cosignature by {quote_untrusted(name)}", quote_untrusted(cosignature.name)
+        )
     if cosignature.key_id != known_id:
-        expected = f"the key id {known_id.hex()} of {shown(name)}"
+        expected = f"the key id {known_id.hex()} of {quote_untrusted(name)}"
         raise CheckpointError(expected, cosignature.key_id.hex())
 
 
@@ -338,4 +343,7 @@ def _check_signer(name: str, signer: bytes) -> None:
 
 
 def _describe(checkpoint: Checkpoint) -> str:
-    return f"{shown(checkpoint.origin)} at size {checkpoint.size} with root {checkpoint.root.hex()}"
+    return (
+        f"{quote_untrusted(checkpoint.origin)} at size {checkpoint.size} with root "
+        f"{checkpoint.root.hex()}"
+    )

@@ -23,7 +23,7 @@ from tclearn.crypto.errors import EncodingError, ProofError
 
 from ..errors import Violation
 from .candidate import UpdateEntry
-from .codec import checked, codec
+from .codec import codec, with_check
 from .scalars import IMPLIED, TEXT_SIZE_MAX, Positive
 from .update_rules import DIRECTION_NORM_MAX, AdaptiveRule, SearchRule
 
@@ -76,12 +76,12 @@ class ProofFile:
 
 def _check_rule(rule: NormRule) -> None:
     try:
-        params_of(rule)
+        derive_proof_params(rule)
     except ProofError as error:
         raise Violation("BAD_SCHEMA", "a rule that can be proven", str(error)) from None
 
 
-RULE = checked(codec(NormRule), _check_rule)
+RULE = with_check(codec(NormRule), _check_rule)
 _PROOF_FILE = codec(ProofFile)
 
 
@@ -147,7 +147,7 @@ def check_update_proof(
     context = proof_context(rule, entry, slot, parent, base)
     try:
         within = half_spaces(rule, file.direction)
-        verify(params_of(rule), file.commitment, file.proof, context, within=within)
+        verify(derive_proof_params(rule), file.commitment, file.proof, context, within=within)
     except ProofError as error:
         expected = f"a proof by {entry.author} that the norm is at most {rule.bound}"
         raise Violation("BAD_PROOF", expected, str(error)) from None
@@ -202,7 +202,7 @@ def short_count_in(rule: NormRule, total: bytes) -> int | None:
         return None
     from tclearn.crypto.norm_proof import commitment, decode_payload
 
-    params = params_of(rule)
+    params = derive_proof_params(rule)
     return int(commitment.collect(params, decode_payload(params, total))[-1])
 
 
@@ -234,7 +234,7 @@ def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "
 def _open_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "Ints":
     from tclearn.crypto.norm_proof import check_sum, decode_payload
 
-    params = params_of(rule)
+    params = derive_proof_params(rule)
     try:
         return check_sum(params, commitments, decode_payload(params, total))
     except ProofError as error:
@@ -242,7 +242,7 @@ def _open_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "
 
 
 @lru_cache(8)
-def params_of(rule: NormRule) -> "Params":
+def derive_proof_params(rule: NormRule) -> "Params":
     """The parameters of a coalition's proofs.
 
     Raises:
@@ -272,7 +272,7 @@ def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", .
 
     if direction is not None and (rule.search is None or len(direction) != rule.length):
         raise ProofError(f"expected no direction of {len(direction)} values")
-    params, constraints = params_of(rule), []
+    params, constraints = derive_proof_params(rule), []
     if rule.adaptive is not None:  # an integer of norm at most 1 that is not negative is 0 or 1
         last = decode_normal(params, bytes(rule.length) + b"\1")
         constraints.append(half_space(params, last, 0))

@@ -47,7 +47,7 @@ def parse_decimal(text: str, what: str) -> int:
         CheckpointError: It is malformed.
     """
     if _DECIMAL.fullmatch(text) is None or int(text) > UINT64_MAX:
-        raise CheckpointError(f"{what} in decimal, at most {UINT64_MAX}", shown(text))
+        raise CheckpointError(f"{what} in decimal, at most {UINT64_MAX}", quote_untrusted(text))
     return int(text)
 
 
@@ -75,11 +75,11 @@ def parse_base64(text: str, what: str) -> bytes:
         data = b""
     last_group = data[-(len(data) % 3 or 3) :]  # only it can have spare bits or padding
     if not data or len(text) != (len(data) + 2) // 3 * 4 or format_base64(last_group) != text[-4:]:
-        raise CheckpointError(f"{what} in base64", shown(text))
+        raise CheckpointError(f"{what} in base64", quote_untrusted(text))
     return data
 
 
-def shown(text: str) -> str:
+def quote_untrusted(text: str) -> str:
     """Prepare untrusted text for a message, without characters that move a cursor."""
     cut = text[:_SHOWN_MAX]
     return cut if cut and cut.isprintable() else repr(cut)
@@ -94,7 +94,9 @@ def check_name(name: str) -> None:
     """
     check_line(name, "a signer's name", NAME_SIZE_MAX)
     if "+" in name or any(map(str.isspace, name)):
-        raise CheckpointError("a signer's name without spaces and plus signs", shown(name))
+        raise CheckpointError(
+            "a signer's name without spaces and plus signs", quote_untrusted(name)
+        )
 
 
 def check_line(text: str, what: str, size_max: int) -> None:
@@ -106,11 +108,11 @@ def check_line(text: str, what: str, size_max: int) -> None:
     try:
         size = len(text.encode())
     except UnicodeEncodeError:
-        raise CheckpointError(f"{what} that UTF-8 can write", shown(text)) from None
+        raise CheckpointError(f"{what} that UTF-8 can write", quote_untrusted(text)) from None
     if not 1 <= size <= size_max:
         raise CheckpointError(f"{what} of 1 to {size_max} bytes", str(size))
     if min(text) < " ":
-        raise CheckpointError(f"{what} without control characters", shown(text))
+        raise CheckpointError(f"{what} without control characters", quote_untrusted(text))
 
 
 def check_count(what: str, count: int, least: int, most: int) -> None:

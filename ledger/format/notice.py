@@ -87,7 +87,7 @@ class MembershipNotice:
     node: NodeId
     """The member that it affects."""
     subject: Digest
-    """Its subject: see `subject_of`; for withdrawn data, their digest."""
+    """Its subject: see `membership_subject`; for withdrawn data, their digest."""
     reason: str
     """The reason, as free text."""
     member: Annotated[Member, MEMBER] | None = None
@@ -150,7 +150,9 @@ SIGNED_WITH_NEW_KEY = frozenset({Action.JOIN, Action.REPLACE})
 """The requester of these has no key that the members know, and signs with its new one."""
 
 
-def subject_of(member: Member | None, quorum_sets: Mapping[NodeId, QuorumSet] | None) -> Digest:
+def membership_subject(
+    member: Member | None, quorum_sets: Mapping[NodeId, QuorumSet] | None
+) -> Digest:
     """The digest of the keys and quorum sets that a notice brings, which its author signs.
 
     Zeros if it brings none.
@@ -170,7 +172,7 @@ def membership(
     quorum_sets: Mapping[NodeId, QuorumSet] | None = None,
 ) -> MembershipNotice:
     """A notice of membership, with the subject that its parts have."""
-    subject = subject_of(member, quorum_sets)
+    subject = membership_subject(member, quorum_sets)
     return MembershipNotice(action, node, subject, reason, member, quorum_sets)
 
 

@@ -24,7 +24,9 @@ class OpenCollection:
     """Its content."""
 
 
-def open_after(before: OpenCollection | None, core: Core, value: Digest) -> OpenCollection | None:
+def open_collection_after(
+    before: OpenCollection | None, core: Core, value: Digest
+) -> OpenCollection | None:
     """The collection that waits for its model after a record.
 
     Any following block closes a collection, except one slot without a candidate. That slot's leader

@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Annotated, Final
 
-from .codec import checked, codec
-from .scalars import Positive, misfit
+from .codec import codec, with_check
+from .scalars import Positive, schema_violation
 
 TRIGGER_VALUE_MAX: Final = 10**12
 """The largest magnitude of a trigger's value, in millionths."""
@@ -62,12 +62,14 @@ class RecallEvidence:
 
 def _check_parts(evidence: RecallEvidence) -> None:
     if (evidence.trigger is not None) is not (evidence.ground is RecallGround.BACKDOOR):
-        raise misfit("a trigger with a backdoor, and only there", evidence.ground.value)
+        raise schema_violation("a trigger with a backdoor, and only there", evidence.ground.value)
     if (evidence.measured is None) is not (evidence.ground is RecallGround.LEAKED_KEY):
-        raise misfit("measurements with every ground but a leaked key", evidence.ground.value)
+        raise schema_violation(
+            "measurements with every ground but a leaked key", evidence.ground.value
+        )
 
 
-RECALL_EVIDENCE = checked(codec(RecallEvidence), _check_parts)
+RECALL_EVIDENCE = with_check(codec(RecallEvidence), _check_parts)
 
 CHECKED: Final = "checked"
 """The score of a verdict whose signer confirmed a recall by its own measurement."""

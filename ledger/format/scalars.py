@@ -36,7 +36,7 @@ class SchemaViolation(Violation):
     """``BAD_SCHEMA``, raised by code that does not know the field's name."""
 
 
-def misfit(expected: str, value: Any) -> SchemaViolation:
+def schema_violation(expected: str, value: Any) -> SchemaViolation:
     """The violation for a value of an unexpected form."""
     sized = isinstance(value, bytes | list | dict)
     actual = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
@@ -76,7 +76,7 @@ def integer(limits: range) -> Codec[int]:
 
     def read(value: Any) -> int:
         if type(value) is not int or not least <= value <= most:
-            raise misfit(f"an integer of {least} to {most}", value)
+            raise schema_violation(f"an integer of {least} to {most}", value)
         return value
 
     return Codec(read)
@@ -88,7 +88,7 @@ def text(sizes: range) -> Codec[str]:
 
     def read(value: Any) -> str:
         if type(value) is not str or not least <= len(value) <= most:
-            raise misfit(f"a text of {least} to {most} characters", value)
+            raise schema_violation(f"a text of {least} to {most} characters", value)
         return value
 
     return Codec(read)
@@ -100,7 +100,7 @@ def octets(sizes: range) -> Codec[bytes]:
 
     def read(value: Any) -> bytes:
         if type(value) is not bytes or not least <= len(value) <= most:
-            raise misfit(f"{least} to {most} bytes", value)
+            raise schema_violation(f"{least} to {most} bytes", value)
         return value
 
     return Codec(read)
@@ -111,7 +111,7 @@ def one_of(choices: Mapping[str, T]) -> Codec[T]:
 
     def read(value: Any) -> T:
         if type(value) is not str or value not in choices:
-            raise misfit(f"one of {', '.join(choices)}", value)
+            raise schema_violation(f"one of {', '.join(choices)}", value)
         return choices[value]
 
     return Codec(read)
@@ -126,19 +126,19 @@ class Implied:
 
 def _read_implied(value: Any) -> Any:
     if not isinstance(value, Implied):
-        raise misfit("nothing", value)
+        raise schema_violation("nothing", value)
     return value.value
 
 
 def _read_boolean(value: Any) -> bool:
     if type(value) is not bool:
-        raise misfit("true or false", value)
+        raise schema_violation("true or false", value)
     return value
 
 
 def _read_digest(value: Any) -> Digest:
     if type(value) is not bytes or len(value) != DIGEST_SIZE:
-        raise misfit(f"{DIGEST_SIZE} bytes", value)
+        raise schema_violation(f"{DIGEST_SIZE} bytes", value)
     return Digest(value)
 
 
@@ -148,17 +148,19 @@ def _read_node(value: Any) -> NodeId:
             return _node(value)
     except IdentityError:
         pass
-    raise misfit("the name of a node", value)
+    raise schema_violation("the name of a node", value)
 
 
 def _read_atoms(value: Any) -> tuple[int | str | bytes, ...]:
     if type(value) is not list or len(value) > ITEM_COUNT_MAX:
-        raise misfit(f"an array of at most {ITEM_COUNT_MAX} numbers, texts and bytes", value)
+        raise schema_violation(
+            f"an array of at most {ITEM_COUNT_MAX} numbers, texts and bytes", value
+        )
     return tuple(_ATOM.get(type(each), _NO_ATOM).read(each) for each in value)
 
 
 def _read_no_atom(value: Any) -> Any:
-    raise misfit("a number, a text or bytes", value)
+    raise schema_violation("a number, a text or bytes", value)
 
 
 _node = lru_cache(NODES_REMEMBERED_MAX)(node_id)

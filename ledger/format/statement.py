@@ -11,11 +11,11 @@ from typing import Annotated
 from tclearn.consensus.statements import KINDS, REASON_SOUND, Statement, Verdict, ViewChange
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
-from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX, once_per_object
+from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX, cache_by_identity
 from tclearn.crypto.keys.envelope import Signed
 
 from ..errors import Violation
-from .codec import checked, codec, union
+from .codec import codec, union, with_check
 from .scalars import Codec
 from .seal import VerdictSeal
 
@@ -29,11 +29,11 @@ def _check_claim(statement: Statement) -> None:
 
 
 _KINDS: Codec[Statement] = union({kind: cls for cls, kind in KINDS.items()}, "a statement")
-STATEMENT = checked(_KINDS, _check_claim)
+STATEMENT = with_check(_KINDS, _check_claim)
 SIGNED: Codec[Signed[Statement]] = codec(Signed[Annotated[Statement, STATEMENT]])
 
 
-@once_per_object(SEAL_ENTRIES_MAX)  # the signer checks it, and then the receivers
+@cache_by_identity(SEAL_ENTRIES_MAX)  # the signer checks it, and then the receivers
 def check_recordable(statement: Statement) -> None:
     """Check that a statement fits a ledger's limits, before it is counted and recorded.
 

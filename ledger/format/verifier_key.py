@@ -17,7 +17,7 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.pair import PublicKey
 
-from .note_fields import CheckpointError, check_name, format_base64, parse_base64, shown
+from .note_fields import CheckpointError, check_name, format_base64, parse_base64, quote_untrusted
 
 KEY_ID_SIZE: Final = 4
 """Bytes of a key id."""
@@ -72,7 +72,7 @@ def parse_vkey(text: str) -> VerifierKey:
     """
     parts = text.split("+", 2)
     if len(parts) != 3:
-        raise CheckpointError("a verifier key: name+key id+key", shown(text))
+        raise CheckpointError("a verifier key: name+key id+key", quote_untrusted(text))
     name, stated, encoded = parts
     typed = parse_base64(encoded, "a verifier key")
     algorithm = next(
@@ -86,7 +86,9 @@ def parse_vkey(text: str) -> VerifierKey:
     except SignatureError as error:
         raise CheckpointError(f"a public key of {algorithm}", str(error)) from None
     if stated != key.key_id.hex():
-        raise CheckpointError(f"the key id {key.key_id.hex()} of {shown(name)}", shown(stated))
+        raise CheckpointError(
+            f"the key id {key.key_id.hex()} of {quote_untrusted(name)}", quote_untrusted(stated)
+        )
     return key
 
 

@@ -19,21 +19,21 @@ from tclearn.crypto.masking import (
     Blame,
     Functional,
     PairName,
+    RevealedValues,
     SeedOpening,
-    Shown,
     blame,
-    claims_of,
-    drawn_pairs,
+    compute_claims,
+    draw_pairs,
     pair_of,
 )
 
 from ..errors import Violation
-from ..evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
+from ..evidence.files import FalseClaim, FalseOpening, FalseSum, UnmaskingEvidence
 from ..evidence.opening import (
     author_functional,
+    collect_revealed_values,
     masked_payload,
     masked_response,
-    shown_by,
     values_bytes,
 )
 from ..format.collection import Answer
@@ -61,7 +61,7 @@ class Dispute:
         self._answers: dict[NodeId, AnswerMessage] = {}
         self._vectors: dict[NodeId, DisputeVectors] = {}
         self._seeds: dict[PairName, SeedOpening] = {}
-        self._revealed: dict[str, Shown] = {}
+        self._revealed: dict[str, RevealedValues] = {}
         self._functionals: dict[NodeId, Functional] = {}
 
     # Answers and revealed values
@@ -73,7 +73,9 @@ class Dispute:
             raise Violation("BAD_ANSWER", "an author of the collection", "one without keys")
         node = keys.node
         seeds = {str(each): s for each, s in keys.pair_seeds(self._sum.slot).items()}
-        claims = claims_of(node, seeds, {str(k): f for k, f in self._all_functionals().items()})
+        claims = compute_claims(
+            node, seeds, {str(k): f for k, f in self._all_functionals().items()}
+        )
         own = tuple((NodeId(k), values_bytes(v)) for k, v in sorted(claims.own.items()))
         others = tuple((NodeId(k), values_bytes(v)) for k, v in sorted(claims.others.items()))
         return Answer(self._sum.collection.value, node, own, others)
@@ -159,7 +161,7 @@ class Dispute:
 
     def evidence(
         self, culprits: Blame, own: Mapping[NodeId, bytes], outside: Seeds
-    ) -> Iterator[Opening]:
+    ) -> Iterator[UnmaskingEvidence]:
         """Yield the evidence against the culprits; see `judge`."""
         block, files = self._sum.block, self._sum.files
         for name in culprits.masks:
@@ -209,7 +211,7 @@ class Dispute:
         """The pairs that reveal their seeds because no culprit was identified."""
         responses = {str(each): self._vectors[each].response for each in self._sum.authors}
         members, threshold = len(self._sum.members), self._sum.epoch.threshold
-        return drawn_pairs(responses, self._sum.collection.value, members, threshold)
+        return draw_pairs(responses, self._sum.collection.value, members, threshold)
 
     def _all_functionals(self) -> Mapping[NodeId, Functional]:
         if not self._functionals:
@@ -220,9 +222,11 @@ class Dispute:
             }
         return self._functionals
 
-    def _collect_revealed(self, author: NodeId, own_seed: bytes, function: Functional) -> Shown:
+    def _collect_revealed(
+        self, author: NodeId, own_seed: bytes, function: Functional
+    ) -> RevealedValues:
         rule, proof, vectors = self._sum.norm, self._sum.files.proofs[author], self._vectors[author]
         payload = masked_payload(rule, vectors.payload, self._sum.pledge(author).payload)
         response = masked_response(rule, vectors.response, proof)
         answer = self._answers[author].answer
-        return shown_by(rule, payload, response, own_seed, proof, answer, function)
+        return collect_revealed_values(rule, payload, response, own_seed, proof, answer, function)

@@ -17,12 +17,12 @@ from dataclasses import dataclass, field
 from itertools import combinations
 from typing import Final
 
-from tclearn.crypto.channel import KemPublicKey, Suite, kem_key, open_sealed, seal
+from tclearn.crypto.channel import KemPublicKey, Suite, hpke_decrypt, hpke_encrypt, kem_key
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.errors import ChannelError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import derived, seed_commitment
+from tclearn.crypto.masking import derive_secret, seed_commitment
 
 from ..errors import Violation
 from ..format.epoch import EpochCandidate
@@ -169,7 +169,7 @@ class KeyExchange:
             body = self._parts[self._node]
             if self._node < author:
                 body += self._derive("root", author)
-            self._ciphertexts[author] = seal(public, self._info(self._node, author), body)
+            self._ciphertexts[author] = hpke_encrypt(public, self._info(self._node, author), body)
         self._cards[author] = card
         ciphertext = dict(card.sealed).get(self._node)
         if ciphertext is not None and author not in self._roots:
@@ -177,7 +177,7 @@ class KeyExchange:
 
     def _decrypt(self, author: NodeId, ciphertext: bytes, part: Digest) -> None:
         """Decrypt the secrets that another member has sent to this one."""
-        body = open_sealed(self._key, self._info(author, self._node), ciphertext)
+        body = hpke_decrypt(self._key, self._info(author, self._node), ciphertext)
         received_part, root = body[:DIGEST_SIZE], body[DIGEST_SIZE:]
         if self._node < author:
             root += self._derive("root", author)
@@ -215,7 +215,7 @@ class KeyExchange:
         return EpochCandidate(number, self._slot + 1, self._slot_count, members, pairs, files)
 
     def _derive(self, *purpose: str) -> bytes:
-        return derived(self._secret, _DERIVATION_LABEL, self._slot, *purpose)
+        return derive_secret(self._secret, _DERIVATION_LABEL, self._slot, *purpose)
 
     def _info(self, sender: NodeId, receiver: NodeId) -> list[Value]:
         return [_ENCRYPTION_LABEL, self._chain_id, self._slot, sender, receiver]
@@ -223,7 +223,7 @@ class KeyExchange:
 
 def next_secret(secret: bytes, slot: int) -> bytes:
     """The secret that replaces a hospital's current one after agreement; this is one-way."""
-    return derived(secret, _DERIVATION_LABEL, slot, "next")
+    return derive_secret(secret, _DERIVATION_LABEL, slot, "next")
 
 
 def files_key(slot: int, parts: Mapping[NodeId, bytes], members: Iterable[NodeId]) -> Digest:
@@ -253,7 +253,7 @@ def agreed_keys(
     )
     if not same or epoch.files != _name_key(files):
         return None
-    own = derived(secret, _DERIVATION_LABEL, slot, "own")
+    own = derive_secret(secret, _DERIVATION_LABEL, slot, "own")
     return EpochKeys(node, epoch.since, epoch.slot_count, own, pairs, files)
 
 

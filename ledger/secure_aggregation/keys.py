@@ -6,7 +6,7 @@ from typing import Annotated
 
 from tclearn.crypto.digest import DIGEST_SIZE
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import SeedOpening, derived, open_seed, slot_seeds
+from tclearn.crypto.masking import SeedOpening, derive_secret, open_seed, slot_seeds
 
 from ..format.protection import MEMBERS_MAX
 from ..format.scalars import Positive
@@ -37,11 +37,11 @@ class EpochKeys:
 
     def own_seed(self, slot: int) -> bytes:
         """Its own seed of a slot: the same after a crash."""
-        return derived(self.own, _SLOT_LABEL, slot)
+        return derive_secret(self.own, _SLOT_LABEL, slot)
 
     def dealing_seed(self, slot: int) -> bytes:
         """The seed of the shares of a slot."""
-        return derived(self.own, _DEALING_LABEL, slot)
+        return derive_secret(self.own, _DEALING_LABEL, slot)
 
     def pair_seeds(self, slot: int) -> Mapping[NodeId, bytes]:
         """By partner, the seed that both have for a slot."""

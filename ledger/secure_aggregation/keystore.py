@@ -37,7 +37,7 @@ class _StoredKeys:
 _STORED_KEYS = codec(_StoredKeys)
 
 
-class KeptKeys(Guard):
+class EpochKeyStore(Guard):
     """Stores the keys, and follows the chain."""
 
     def __init__(

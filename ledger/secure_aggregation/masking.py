@@ -12,15 +12,15 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import (
-    added,
+    add_words,
+    apply_mask,
     check_packet,
     deal,
-    mask_of,
-    masked,
-    open_packet,
+    decrypt_packet,
+    derive_mask,
+    encrypt_packet,
     payload_count,
     read_words,
-    seal_packet,
     word_bytes,
 )
 from tclearn.crypto.norm_proof import Opening, commit, prove
@@ -39,9 +39,9 @@ from ..format.collection import (
 from ..format.norm import (
     NormRule,
     ProofFile,
+    derive_proof_params,
     encode_proof_file,
     half_spaces,
-    params_of,
     proof_context,
 )
 from ..state import ChainState, epoch_of
@@ -79,7 +79,7 @@ class UpdateContext:
     """The direction that the update must not oppose, int8[d]; None if the search requires none."""
 
 
-def hide(
+def mask_update(
     rule: NormRule,
     threshold: int,
     values: Ints,
@@ -97,13 +97,13 @@ def hide(
         keys: The author's keys.
         secrets: Randomness of the commitment and of the proof.
     """
-    params, author, slot = params_of(rule), keys.node, place.slot
+    params, author, slot = derive_proof_params(rule), keys.node, place.slot
     pairs = keys.pair_seeds(slot)
-    mask = mask_of(
+    mask = derive_mask(
         params, author, keys.own_seed(slot), {str(each): seed for each, seed in pairs.items()}
     )
     opening = commit(params, values, secrets[0])
-    payload = word_bytes(masked(opening.payload, mask.payload))
+    payload = word_bytes(apply_mask(opening.payload, mask.payload))
     pledge = encode_pledge(_make_pledge(keys, slot, threshold, sha256(payload)))
     entry = UpdateEntry(author, sha256(pledge), sample_count)
     context = proof_context(rule, entry, slot, place.parent, place.base)
@@ -111,7 +111,7 @@ def hide(
 
     def hide_response(values: Ints) -> bytes:
         nonlocal response
-        response = word_bytes(masked(values, mask.response))
+        response = word_bytes(apply_mask(values, mask.response))
         return sha256(response)
 
     def proven(opening: Opening) -> bytes:
@@ -134,7 +134,7 @@ def _make_pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) ->
     secrets = [own_seed, *(pairs[partner] for partner in members if partner != keys.node)]
     dealing = deal(secrets, len(members), threshold, keys.dealing_seed(slot))
     packets = tuple(
-        (holder, seal_packet(keys.pairs[holder], slot, keys.node, body))
+        (holder, encrypt_packet(keys.pairs[holder], slot, keys.node, body))
         for holder, body in zip(members, dealing.bodies, strict=True)
         if holder != keys.node
     )
@@ -144,7 +144,7 @@ def _make_pledge(keys: EpochKeys, slot: int, threshold: int, payload: Digest) ->
     return Pledge(payload, sha256(own_seed), dealing.digests, paths, packets)
 
 
-def check_hidden(
+def check_masked_update(
     rule: NormRule, entry: UpdateEntry, pledge: bytes, payload: bytes, state: ChainState
 ) -> None:
     """Check that a masked vector is the one that its author pledged.
@@ -156,7 +156,7 @@ def check_hidden(
     masked_payload(rule, payload, pledged.payload)
 
 
-def collected(
+def build_collection(
     entries: tuple[UpdateEntry, ...],
     payloads: Sequence[bytes],
     state: ChainState,
@@ -175,9 +175,9 @@ def collected(
     rule, epoch = state.genesis.norm, epoch_of(state)
     if rule is None:
         raise Violation("BAD_NORM", "a coalition that proves norms", "another")
-    count = payload_count(params_of(rule))
+    count = payload_count(derive_proof_params(rule))
     vectors = [read_words(payload, count) for payload in payloads]
-    total = word_bytes(added(each for each in vectors if each is not None))
+    total = word_bytes(add_words(each for each in vectors if each is not None))
     candidate = CollectionCandidate(
         base=state.model.tensors,
         epoch=epoch.value,
@@ -197,7 +197,7 @@ def check_masked_sum(rule: NormRule, candidate: CollectionCandidate, content: by
     masked_payload(rule, content, candidate.masked)
 
 
-def packet_of(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> bytes:
+def read_packet(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> bytes:
     """The shares that an author dealt to the owner of some keys.
 
     Raises:
@@ -207,7 +207,7 @@ def packet_of(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> byt
     packet, root = dict(pledge.packets).get(keys.node), keys.pairs.get(author)
     if packet is None or root is None:
         raise MaskingError(f"packet of {author}: expected one for {keys.node}")
-    body = open_packet(root, slot, author, packet)
+    body = decrypt_packet(root, slot, author, packet)
     check_packet(body, pledge.shares, len(members), members.index(keys.node))
     return body
 
@@ -219,7 +219,7 @@ def holds_packets(
     try:
         for entry, content in zip(candidate.updates, pledges, strict=True):
             if entry.author != keys.node:
-                packet_of(decode_pledge(content), entry.author, keys, slot)
+                read_packet(decode_pledge(content), entry.author, keys, slot)
     except (MaskingError, Violation):
         return False
     return True

@@ -11,22 +11,22 @@ from collections.abc import Iterator, Mapping
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.errors import MaskingError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import Blame, PairName, SeedOpening, pair_of, shares_in, unmasked
+from tclearn.crypto.masking import Blame, PairName, SeedOpening, pair_of, remove_mask, shares_in
 from tclearn.crypto.norm_proof import encode_payload
 
 from ..errors import Violation
-from ..evidence.files import FalseShares, Opening
-from ..evidence.seeds import check_pair_seed, check_share, dealt_seed
+from ..evidence.files import FalseShares, UnmaskingEvidence
+from ..evidence.seeds import check_pair_seed, check_share, rebuild_dealt_seed
 from ..format.collection import OWN
-from ..format.norm import check_total, params_of
+from ..format.norm import check_total, derive_proof_params
 from .dispute import Dispute
 from .keys import EpochKeys
-from .masking import packet_of
+from .masking import read_packet
 from .messages import SeedMessage
 from .unmasking_state import CollectedSum
 
 
-class CollectionOpening:
+class CollectionUnmasking:
     """One hospital's state in the unmasking of one collection."""
 
     def __init__(self, summed: CollectedSum, keys: EpochKeys | None) -> None:
@@ -84,7 +84,7 @@ class CollectionOpening:
             if not closed or author == keys.node:
                 continue
             try:
-                body = packet_of(self.summed.pledge(author), author, keys, slot)
+                body = read_packet(self.summed.pledge(author), author, keys, slot)
             except MaskingError:
                 continue  # the hospitals that voted for the collection have their shares
             shares = shares_in(body)
@@ -149,7 +149,7 @@ class CollectionOpening:
         summed = self.summed
         place = (summed.epoch.candidate, author, summed.slot)
         try:
-            opening = dealt_seed(*place, summed.pledge(author), number, shares)
+            opening = rebuild_dealt_seed(*place, summed.pledge(author), number, shares)
         except MaskingError:
             dealt, pledge = tuple(sorted(shares.items())), summed.files.pledges[author]
             evidence = FalseShares(
@@ -191,8 +191,8 @@ class CollectionOpening:
             for author in self.summed.authors
             for gone in self.summed.outside
         }
-        params = params_of(self.summed.norm)
-        total = encode_payload(unmasked(params, self.summed.masked, self._own.values(), absent))
+        params = derive_proof_params(self.summed.norm)
+        total = encode_payload(remove_mask(params, self.summed.masked, self._own.values(), absent))
         try:
             check_total(self.summed.norm, self.summed.files.commitments, total)
         except Violation:
@@ -208,7 +208,7 @@ class CollectionOpening:
             return None
         return self.dispute.judge(self._own, self._pairs)
 
-    def evidence(self, culprits: Blame | None) -> Iterator[Opening]:
+    def evidence(self, culprits: Blame | None) -> Iterator[UnmaskingEvidence]:
         """Yield evidence against members that corrupted the sum or dealt false shares."""
         yield from self._false_shares.values()
         if culprits is not None:

@@ -9,7 +9,7 @@ from tclearn.crypto.masking import Words, payload_count, read_words
 from ..epochs import Epoch
 from ..format.block import Block
 from ..format.collection import Pledge, decode_pledge
-from ..format.norm import NormRule, params_of
+from ..format.norm import NormRule, derive_proof_params
 from ..format.open_collection import OpenCollection
 from .messages import CollectionFiles
 
@@ -53,7 +53,7 @@ class CollectedSum:
     @property
     def masked(self) -> Words:
         """The masked sum."""
-        words = read_words(self.files.masked, payload_count(params_of(self.norm)))
+        words = read_words(self.files.masked, payload_count(derive_proof_params(self.norm)))
         if words is None:
             raise MaskingError("masked sum: expected words")
         return words

@@ -14,8 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, sha256
-from tclearn.crypto.encrypted_file import KEY_SIZE, open_file, seal_file
-from tclearn.crypto.errors import SealedFileError
+from tclearn.crypto.encrypted_file import KEY_SIZE, decrypt_file, encrypt_file
+from tclearn.crypto.errors import EncryptedFileError
 
 from ..errors import BlobError, StoreError
 from .durability import open_regular, read_regular, replace_file, without_leftover
@@ -83,7 +83,7 @@ class BlobStore:
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
             if self._key is not None:
-                content = seal_file(self._key, name, content)
+                content = encrypt_file(self._key, name, content)
             replace_file(path, content, mode=0o444)
         except OSError as error:
             raise StoreError(f"cannot write the blob {path}: {error.strerror}") from None
@@ -114,8 +114,8 @@ class BlobStore:
         """Decrypt a file with the matching key; other writers may have added newer keys."""
         tried = self._keys
         for key in reversed(tried):
-            with suppress(SealedFileError):
-                return open_file(key, name, ciphertext)
+            with suppress(EncryptedFileError):
+                return decrypt_file(key, name, ciphertext)
         self._keys = _read_keys(self._directory)
         if len(self._keys) > len(tried):
             return self._decrypt(name, ciphertext)
@@ -156,7 +156,7 @@ class BlobStore:
             yield from sorted(path for path in self._root.rglob("*") if not path.is_dir())
 
 
-def seal_store(directory: Path, key: bytes) -> None:
+def encrypt_store(directory: Path, key: bytes) -> None:
     """Make an empty store encrypt its files; its key is stored next to it.
 
     Raises:

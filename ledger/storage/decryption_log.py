@@ -47,7 +47,7 @@ class _Asked:
 _OPENED, _ASKED = codec(_Opened), codec(_Asked)
 
 
-class SumState(Guard):
+class DecryptionLog(Guard):
     """The guard of one holder of a joint key. Use as a context manager; there is one at a time.
 
     As `SignState`, it is closed by any error while writing.

@@ -33,7 +33,7 @@ from ..format.codec import codec
 from ..format.scalars import INTEGER, INTEGER_MAX, SIGNATURE, TEXT, integer
 from ..format.statement import STATEMENT, check_recordable
 from .frames import StoredRecord, read_frames
-from .journal import CONTENT_SIZE_MAX, Journal, decoded
+from .journal import CONTENT_SIZE_MAX, Journal, decode_journal_record
 from .stores import MemoryJournal
 
 ENTRY_COUNT_MAX = 10_000
@@ -412,7 +412,7 @@ class WitnessState(Guard):
         self._heads[head.origin] = head
 
 
-def cosigned_heads(path: Path) -> Mapping[str, int]:
+def read_cosigned_sizes(path: Path) -> Mapping[str, int]:
     """The size of the last checkpoint of each log that a witness cosigned, from its guard.
 
     The file is unsigned, so it convicts no hospital.
@@ -424,7 +424,7 @@ def cosigned_heads(path: Path) -> Mapping[str, int]:
     sizes: dict[str, int] = {}
     for record in islice(read_frames(path), 1, None):
         if isinstance(record, StoredRecord):
-            head = _COSIGNED_HEAD.read(decoded(record.payload))
+            head = _COSIGNED_HEAD.read(decode_journal_record(record.payload))
             sizes[head.origin] = head.size
     return sizes
 

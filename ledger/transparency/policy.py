@@ -23,7 +23,7 @@ from tclearn.crypto.keys.pair import PublicKey
 
 from ..errors import LedgerError
 from ..format.checkpoint import Checkpoint, Cosignature, log_origin, verify_cosignature
-from ..format.note_fields import CheckpointError, shown
+from ..format.note_fields import CheckpointError, quote_untrusted
 from ..format.verifier_key import VerifierKey, format_vkey, parse_vkey
 from ..state import ChainState
 
@@ -142,9 +142,9 @@ def check_policy(
     _check_log(policy, checkpoint, signed)
     present = frozenset(each.name for each in policy.witnesses if each.key in signed)
     if not is_quorum(policy, present):
-        witnesses = sorted(witnesses_of(policy))
+        witnesses = sorted(find_quorum_witnesses(policy))
         raise CheckpointError(
-            f"cosignatures that make the quorum {shown(policy.quorum or _NONE)}",
+            f"cosignatures that make the quorum {quote_untrusted(policy.quorum or _NONE)}",
             f"those of {_join_names(each for each in witnesses if each in present)}; missing: "
             f"{_join_names(each for each in witnesses if each not in present)}",
         )
@@ -161,7 +161,7 @@ def is_quorum(policy: Policy, witnesses: Set[str]) -> bool:
     return policy.quorum is None or policy.quorum in witnessing
 
 
-def witnesses_of(policy: Policy) -> frozenset[str]:
+def find_quorum_witnesses(policy: Policy) -> frozenset[str]:
     """The witnesses that can contribute to the quorum, by their names in the policy."""
     reachable = {policy.quorum}
     for group in reversed(policy.groups):
@@ -245,7 +245,7 @@ def _read_line(draft: _Draft, line: bytes) -> None:
     keyword, *items = _SPACE.split(text)
     read = _READERS.get(keyword)
     if read is None:
-        raise _LineError(f"one of {', '.join(_READERS)}", shown(keyword))
+        raise _LineError(f"one of {', '.join(_READERS)}", quote_untrusted(keyword))
     read(draft, items)
 
 
@@ -270,9 +270,9 @@ def _read_group(draft: _Draft, items: list[str]) -> None:
     name, threshold, *members = items
     for member in members:
         if member not in draft.names:
-            raise _LineError("members defined on preceding lines", shown(member))
+            raise _LineError("members defined on preceding lines", quote_untrusted(member))
         if member in draft.members:
-            raise _LineError("each name as a member once", f"{shown(member)} again")
+            raise _LineError("each name as a member once", f"{quote_untrusted(member)} again")
         draft.members.add(member)
     # Defined after its members are read: a group is not a member of itself.
     group = WitnessGroup(
@@ -287,7 +287,7 @@ def _read_quorum(draft: _Draft, items: list[str]) -> None:
         raise _LineError("one quorum line", "another")
     (name,) = items
     if name != _NONE and name not in draft.names:
-        raise _LineError("a witness or group of a preceding line, or none", shown(name))
+        raise _LineError("a witness or group of a preceding line, or none", quote_untrusted(name))
     draft.quorum = None if name == _NONE else name
     draft.has_quorum = True
 
@@ -304,13 +304,13 @@ def _read_threshold(text: str, count: int) -> int:
     if text in ("any", "all"):
         return 1 if text == "any" else count
     if _THRESHOLD.fullmatch(text) is None or int(text) > count:
-        raise _LineError(f"any, all or a threshold of 1 to {count}", shown(text))
+        raise _LineError(f"any, all or a threshold of 1 to {count}", quote_untrusted(text))
     return int(text)
 
 
 def _define(draft: _Draft, name: str) -> str:
     if name == _NONE or name in draft.names:
-        raise _LineError("a name that is not taken", shown(name))
+        raise _LineError("a name that is not taken", quote_untrusted(name))
     draft.names.add(name)
     return name
 
@@ -324,7 +324,7 @@ def _read_key(draft: _Draft, text: str, used_keys: set[PublicKey], what: str) ->
     used_keys.add(key.public_key)
     # An attacker can search for a second key with the name and the 4-byte id of a first one.
     if draft.signers.setdefault((key.name, key.key_id), key.public_key) != key.public_key:
-        raise _LineError("one key for a name and key id", f"two for {shown(key.name)}")
+        raise _LineError("one key for a name and key id", f"two for {quote_untrusted(key.name)}")
     return key
 
 
@@ -352,12 +352,16 @@ def _check_log(policy: Policy, checkpoint: Checkpoint, signed: Set[VerifierKey])
     listed = [each.key for each in policy.logs if each.key.name == checkpoint.origin]
     if not listed:
         origins = _join_names(each.key.name for each in policy.logs)
-        raise CheckpointError(f"a checkpoint of {origins}", f"one of {shown(checkpoint.origin)}")
+        raise CheckpointError(
+            f"a checkpoint of {origins}", f"one of {quote_untrusted(checkpoint.origin)}"
+        )
     if signed.isdisjoint(listed):
-        raise CheckpointError(f"a signature by the log {shown(checkpoint.origin)}", "none")
+        raise CheckpointError(
+            f"a signature by the log {quote_untrusted(checkpoint.origin)}", "none"
+        )
 
 
 def _join_names(names: Iterable[str]) -> str:
-    listed = list(map(shown, names))
+    listed = list(map(quote_untrusted, names))
     more = f" and {len(listed) - _NAMED_MAX} more" if len(listed) > _NAMED_MAX else ""
     return (", ".join(listed[:_NAMED_MAX]) or "nobody") + more

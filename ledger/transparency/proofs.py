@@ -33,7 +33,13 @@ from tclearn.crypto.merkle import (
 
 from ..errors import StoreError
 from ..format.checkpoint import NOTE_SIZE_MAX, Checkpoint, Note, format_note, parse_note
-from ..format.note_fields import CheckpointError, parse_base64, parse_decimal, parse_digest, shown
+from ..format.note_fields import (
+    CheckpointError,
+    parse_base64,
+    parse_decimal,
+    parse_digest,
+    quote_untrusted,
+)
 from ..storage.frames import StoredRecord
 from ..storage.segments import read_records
 from .policy import Policy, check_policy
@@ -125,7 +131,7 @@ def head(directory: Path, origin: str, size: int | None = None) -> Checkpoint:
     return Checkpoint(origin, len(leaves), merkle_root(leaves))
 
 
-def inclusion(directory: Path, height: int, size: int | None = None) -> InclusionProof:
+def prove_inclusion(directory: Path, height: int, size: int | None = None) -> InclusionProof:
     """Prove that a record is in a replica, at a given size or at the current one.
 
     Raises:
@@ -141,7 +147,7 @@ def inclusion(directory: Path, height: int, size: int | None = None) -> Inclusio
     return InclusionProof(height, len(leaves), leaves[height], proof)
 
 
-def consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
+def prove_consistency(directory: Path, size1: int, size2: int) -> tuple[Digest, ...]:
     """Prove that a replica of ``size2`` records extends its state at ``size1``.
 
     Raises:
@@ -181,7 +187,9 @@ def verify_proof(file: LogProofFile, payload: bytes, origin: str, policy: Policy
     """
     checkpoint = file.note.checkpoint
     if checkpoint.origin != origin:
-        raise LogProofError(f"a checkpoint of {origin}", f"one of {shown(checkpoint.origin)}")
+        raise LogProofError(
+            f"a checkpoint of {origin}", f"one of {quote_untrusted(checkpoint.origin)}"
+        )
     check_policy(policy, checkpoint, file.note.cosignatures)
     _check_inclusion(file, leaf_hash(payload))
 
@@ -237,7 +245,7 @@ def _check_inclusion(file: LogProofFile, leaf: Digest) -> None:
     try:
         verify_inclusion(leaf, file.index, checkpoint.size, file.proof, checkpoint.root)
     except MerkleError as error:
-        expected = f"the block with leaf hash {leaf.hex()} in {shown(checkpoint.origin)}"
+        expected = f"the block with leaf hash {leaf.hex()} in {quote_untrusted(checkpoint.origin)}"
         raise LogProofError(expected, str(error)) from None
 
 

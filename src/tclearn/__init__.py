@@ -107,13 +107,13 @@ def run(
         StoreError: The run cannot be written.
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
-    from tclearn.api.running import run_given
+    from tclearn.api.running import run_from_source
     from tclearn.config.permission import code_allowed
 
     roles = {"label": label, "site": site, "patient": patient}
     with code_allowed(allow_code):
         place = None if out is None else Path(out)
-        return run_given(scenario, place, settings, seed, data, roles)
+        return run_from_source(scenario, place, settings, seed, data, roles)
 
 
 def check(
@@ -135,9 +135,11 @@ def check(
         DataError: The data cannot be read.
         ScenarioError: The scenario is invalid, or there is no such column.
     """
-    from tclearn.reports.data_dictionary import DataDictionary, check_of
+    from tclearn.reports.data_dictionary import DataDictionary, check_data_source
 
-    return DataDictionary(check_of(data, {"label": label, "site": site, "patient": patient}))
+    return DataDictionary(
+        check_data_source(data, {"label": label, "site": site, "patient": patient})
+    )
 
 
 def study(
@@ -163,11 +165,13 @@ def study(
         ScenarioError: The study is invalid.
         StudyError: The directory contains another study.
     """
-    from tclearn.api.running import study_given
+    from tclearn.api.running import run_study_from_source
     from tclearn.config.permission import code_allowed
 
     with code_allowed(allow_code):
-        return study_given(name, None if out is None else Path(out), settings, seed, workers)
+        return run_study_from_source(
+            name, None if out is None else Path(out), settings, seed, workers
+        )
 
 
 def load_run(directory: str | Path) -> "RunResult":
@@ -201,9 +205,9 @@ def audit(directory: "RunResult | str | Path") -> "AuditReport":
     Raises:
         StoreError: There is no ledger.
     """
-    from tclearn.api.analyses import audited
+    from tclearn.api.analyses import audit_directory
 
-    return audited(directory)
+    return audit_directory(directory)
 
 
 def compare(*runs: "RunResult | str | Path") -> "Comparison":
@@ -212,9 +216,9 @@ def compare(*runs: "RunResult | str | Path") -> "Comparison":
     Raises:
         ReportError: One of them is not a run, or there are too few or too many.
     """
-    from tclearn.api.analyses import compared
+    from tclearn.api.analyses import compare_results
 
-    return compared(runs)
+    return compare_results(runs)
 
 
 def quorums(
@@ -235,9 +239,9 @@ def quorums(
     Raises:
         ScenarioError: The file is invalid, or a name matches no node.
     """
-    from tclearn.api.analyses import quorums_of
+    from tclearn.api.analyses import analyse_quorums
 
-    return quorums_of(source, merge_by, without, limit)
+    return analyse_quorums(source, merge_by, without, limit)
 
 
 def main() -> Never:

@@ -11,7 +11,7 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.config.data import divided
+from tclearn.config.data import split_cohort
 from tclearn.simulation.runs.results import RunResult
 
 SMALL: dict[str, Any] = {
@@ -123,7 +123,7 @@ def test_the_trained_model_takes_patients_as_they_were_measured() -> None:
     found = model(model.tensor(frame)).argmax(1).numpy()
     told = np.array(model.classes)[found]
     assert (told == frame["ill"]).mean() > 0.75
-    cohort = divided(run.scenario)
+    cohort = split_cohort(run.scenario)
     ready = model.model(torch.tensor(cohort.test_set.features)).argmax(1).numpy()
     assert (ready == cohort.test_set.labels).mean() == pytest.approx(
         run.summary["test_score"]["coalition"] / 1e6, abs=1e-6

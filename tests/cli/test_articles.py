@@ -8,7 +8,7 @@ import pytest
 
 from tclearn import load_run
 from tclearn.analysis.run_measurements import measure
-from tclearn.analysis.security_scores import dimensions
+from tclearn.analysis.security_scores import score_security
 from tclearn.crypto.pki import ClassicalSuite
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.runs.summary import WireBytes
@@ -59,11 +59,11 @@ def test_a_joint_key_is_never_shown_without_its_limit(tmp_path) -> None:
     assert "not hidden from a malicious member" in tclearn("principles", "r", cwd=tmp_path).stdout
 
     measured = replace(measure(load_run(tmp_path / "r")), wire=WireBytes(100, 25, 50))
-    found = {each.name: each for each in dimensions(measured)}
+    found = {each.name: each for each in score_security(measured)}
     assert "a malicious member can decrypt" in found["gradient privacy"].sentence
     assert found["channel confidentiality"].value == 0.75, "the wire counts, and not the setting"
     assert found["long-term security"].value == 0.5
-    assert "did not measure" in dimensions(replace(measured, wire=None))[-1].sentence
+    assert "did not measure" in score_security(replace(measured, wire=None))[-1].sentence
 
 
 def test_a_study_says_who_reads_what(tmp_path) -> None:

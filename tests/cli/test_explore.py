@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.osutil.signals import say
+from tclearn.osutil.signals import write_stderr
 from tests.support.program import environment, one_object, tclearn
 
 BROKEN = "l0/t1/AAABBB/000111"
@@ -109,10 +109,10 @@ def test_a_sound_case_can_be_played(tmp_path: Path) -> None:
 
 def case_of(values: str) -> str:
     """A case of the quickstart, whatever its protocol."""
-    from tclearn.analysis.exploration.system import system_of
+    from tclearn.analysis.exploration.system import build_system
     from tclearn.config.load import load
 
-    return f"l{int(system_of(load('quickstart')).led)}/t0/{values}"
+    return f"l{int(build_system(load('quickstart')).led)}/t0/{values}"
 
 
 @pytest.mark.parametrize(
@@ -141,11 +141,11 @@ def test_ctrl_c_says_what_was_covered_so_far(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def interrupted(line: str) -> None:
-        say(line)
+        write_stderr(line)
         signal.raise_signal(signal.SIGINT)
 
     monkeypatch.setattr("tclearn.cli.bar.SILENCE_MAX_S", 0)
-    monkeypatch.setattr("tclearn.cli.bar.say", interrupted)
+    monkeypatch.setattr("tclearn.cli.bar.write_stderr", interrupted)
     (tmp_path / "small.yaml").write_text(SMALL)
     words = ("--span", "1", "--rounds", "6", "--limit", "5 min")
     done = tclearn("explore", "small.yaml", *words, cwd=tmp_path)

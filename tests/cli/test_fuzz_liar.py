@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from tclearn.config.load import library
-from tclearn.crypto.keys.identity import natural
-from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.runs.results import load_run
 from tests.support.lying_member import WAYS, Rewritten, another_coalition
 from tests.support.places import CAMPAIGN
@@ -35,8 +35,10 @@ def test_what_one_hospital_writes_convicts_no_other(
     done = tclearn("run", name, *words, "--quiet", "--out", "run", cwd=tmp_path)
     assert done.returncode in (0, 3), done.stderr
     scenario = load_run(tmp_path / "run").scenario
-    lying = lying_hospitals(expanded(scenario).faults)
-    honest = sorted((each for each in scenario.hospitals if each not in lying), key=natural)
+    lying = lying_hospitals(expand_faults(scenario).faults)
+    honest = sorted(
+        (each for each in scenario.hospitals if each not in lying), key=natural_sort_key
+    )
     revalidated = one_object(
         tclearn("audit", "run", "--level", "L4", "--json", cwd=tmp_path).stdout
     )

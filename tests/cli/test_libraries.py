@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.cli.doctor import PARTS, _packages
-from tclearn.cli.libraries import MODULES, failures, unloadable
+from tclearn.cli.libraries import MODULES, explain_import_failure, find_import_failures
 from tests.support.places import ROOT
 from tests.support.program import environment, one_object, tclearn
 
@@ -26,17 +26,17 @@ def test_a_library_that_cannot_be_loaded_is_named(
     monkeypatch.syspath_prepend(tmp_path)
     with pytest.raises(Exception, match=MISSING) as raised:
         import_module(name)
-    assert unloadable(raised.value) == f"{name} cannot be loaded: {MISSING}"
+    assert explain_import_failure(raised.value) == f"{name} cannot be loaded: {MISSING}"
 
 
 def test_a_library_that_is_missing_is_named_and_a_fault_of_ours_is_not() -> None:
     with pytest.raises(ImportError) as missing:
         import_module("nothing_of_this_name.inside")
-    assert str(unloadable(missing.value)).startswith(
+    assert str(explain_import_failure(missing.value)).startswith(
         "nothing_of_this_name cannot be loaded: No mod"
     )
     for ours in (ImportError("of a worker", name="tclearn.nothing"), ValueError("a mistake")):
-        assert unloadable(ours) is None
+        assert explain_import_failure(ours) is None
 
 
 def test_libraries_are_loaded_by_another_process_even_if_they_kill_it(
@@ -45,7 +45,7 @@ def test_libraries_are_loaded_by_another_process_even_if_they_kill_it(
     (tmp_path / "broken.py").write_text(f"print('[]')\nraise ImportError({MISSING!r})")
     (tmp_path / "deadly.py").write_text("import os\nos._exit(7)")
     monkeypatch.setenv("PYTHONPATH", f"{tmp_path}{os.pathsep}{ROOT}")
-    found = failures(["json", "broken", "deadly", "csv"])
+    found = find_import_failures(["json", "broken", "deadly", "csv"])
     assert found == {"broken": MISSING, "deadly": "its process ended with status 7"}
 
 

@@ -8,7 +8,7 @@ import pytest
 from tclearn.config.load import load
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
-from tclearn.reports.blocks import excluded, read_replica
+from tclearn.reports.blocks import find_excluded, read_replica
 from tests.corpus.attacks import put_blob
 from tests.support.forge import Forge, model_bytes
 from tests.support.interruption import stopped_after
@@ -97,7 +97,7 @@ def test_no_command_believes_a_rewritten_replica(untouched, tmp_path, lie):
     audited = tclearn("audit", run, "--level", "L5", "--json")
     assert audited.returncode in (1, 3)
     assert one_object(audited.stdout)["culprits"] == []
-    assert excluded(read_replica(run)) == ({}, {})
+    assert find_excluded(read_replica(run)) == ({}, {})
     for line in READERS:  # a crash is raised here
         assert tclearn(*line.split(), cwd=tmp_path).returncode <= 3, line
     log, true_log = (tclearn("ledger", "log", "run", cwd=each) for each in (tmp_path, untouched))

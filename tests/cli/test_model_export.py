@@ -14,14 +14,21 @@ from hypothesis import strategies as st
 from safetensors.torch import load_file, save
 
 import tclearn
-from tclearn.config.data import fitted_by
+from tclearn.config.data import fit_scenario_preprocessing
 from tclearn.config.load import load
 from tclearn.fl.data.arrays import read_npz
-from tclearn.fl.data.preprocessing import BY_G, fitted
+from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION, fit_preprocessing
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import ModelSpec, flatten, from_bytes, initial_weights, scores, spec_of
-from tclearn.fl.pipeline import Prepared
-from tclearn.fl.weight_import import foreign_weights
+from tclearn.fl.model import (
+    ModelSpec,
+    flatten,
+    from_bytes,
+    initial_weights,
+    read_model_spec,
+    scores,
+)
+from tclearn.fl.pipeline import PreprocessingModel
+from tclearn.fl.weight_import import import_weights
 from tests.support.program import called, one_object
 
 SCENARIO = """
@@ -58,7 +65,7 @@ def place(tmp_path_factory):
 
 def prepared_in_the_run(place):
     scenario = load(place / "mine.yaml")
-    fit = fitted_by(scenario)
+    fit = fit_scenario_preprocessing(scenario)
     return torch.tensor(fit.features(np.arange(300)))
 
 
@@ -69,7 +76,9 @@ def test_onnx_scores_measured_patients_as_the_run_scores_prepared_ones(place):
     table = pd.read_csv(place / "clinic.csv")[[each["name"] for each in metadata["columns"]]]
     table["ward"] = table["ward"].map(metadata["columns"][1]["categories"])
     file = (place / "copy.safetensors").read_bytes()
-    expected = scores(spec_of(file), from_bytes(spec_of(file), file), prepared_in_the_run(place))
+    expected = scores(
+        read_model_spec(file), from_bytes(read_model_spec(file), file), prepared_in_the_run(place)
+    )
     for count in (300, 1):
         (found,) = session.run(None, {"features": table.to_numpy("f4")[:count]})
         np.testing.assert_allclose(found, expected[:count], atol=1e-4)
@@ -122,12 +131,12 @@ def test_a_copy_is_traced_however_it_was_saved(place, form):
 @pytest.mark.parametrize("names", [("0", "2", "10", "12"), ("input", "h1", "h2", "classifier")])
 def test_layers_are_ordered_by_shape_and_then_by_name(names):
     weights = initial_weights(ModelSpec("mlp", 5, 2, (8, 8, 8)), 1)
-    assert flatten(foreign_weights(save(renamed(weights, *names)))).equal(flatten(weights))
+    assert flatten(import_weights(save(renamed(weights, *names)))).equal(flatten(weights))
 
 
 def test_python_objects_in_a_checkpoint_are_not_loaded():
     with pytest.raises(WeightsError, match="Python objects, which are never loaded"):
-        foreign_weights(checkpoint(torch.nn.Linear(2, 2)))
+        import_weights(checkpoint(torch.nn.Linear(2, 2)))
 
 
 @settings(max_examples=60, deadline=None)
@@ -135,7 +144,7 @@ def test_python_objects_in_a_checkpoint_are_not_loaded():
 def test_a_damaged_model_is_read_or_refused_in_one_line(form, at, damage):
     data = RESAVED[form](dict(initial_weights(ModelSpec("mlp", 3, 2, (4,)), 1)))
     try:
-        said = str(sorted(foreign_weights(data[:at] + damage + data[at + 2 :])))
+        said = str(sorted(import_weights(data[:at] + damage + data[at + 2 :])))
     except WeightsError as error:
         said = str(error)
     assert "\n" not in said
@@ -173,7 +182,9 @@ def test_errors_of_a_users_module_name_its_line(tmp_path, monkeypatch):
 def test_images_may_have_their_colours_first_or_last(tmp_path):
     images = np.random.default_rng(0).integers(0, 256, (20, 5, 6, 3), np.uint8)
     np.savez(tmp_path / "x.npz", train_images=images, train_labels=np.arange(20) % 2)
-    fit = fitted(read_npz({"": tmp_path / "x.npz"}, "x"), [np.arange(20)], BY_G)
-    model, pixels = Prepared(fit, torch.nn.Identity()), torch.tensor(images)
+    fit = fit_preprocessing(
+        read_npz({"": tmp_path / "x.npz"}, "x"), [np.arange(20)], DEFAULT_PREPARATION
+    )
+    model, pixels = PreprocessingModel(fit, torch.nn.Identity()), torch.tensor(images)
     for batch in (pixels, pixels.movedim(-1, 1)):
         np.testing.assert_allclose(model(batch), fit.features(np.arange(20)))

@@ -9,7 +9,7 @@ def test_without_a_terminal_there_is_a_line_now_and_then(monkeypatch: pytest.Mon
     now_s = 0.0
     said: list[str] = []
     monkeypatch.setattr(bar, "monotonic", lambda: now_s)
-    monkeypatch.setattr(bar, "say", said.append)
+    monkeypatch.setattr(bar, "write_stderr", said.append)
     for hidden in (False, True):
         with bar.progress_bar(hidden=hidden) as progress:
             task = progress.add_task("auditing", total=200)

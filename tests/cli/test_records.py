@@ -6,7 +6,7 @@ import shutil
 import numpy as np
 import pytest
 
-from tclearn.config.data import timeline_of
+from tclearn.config.data import load_timeline
 from tclearn.config.load import load, scenario_digest
 from tests.support.program import tclearn
 
@@ -50,7 +50,7 @@ def folder(tmp_path_factory):
 
 
 def test_dates_make_the_blocks_and_a_file_withdraws_every_visit_of_its_patients(folder):
-    timeline = timeline_of(load(folder / "visits.yaml"), 1)
+    timeline = load_timeline(load(folder / "visits.yaml"), 1)
     sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)
     assert timeline.first.feature_names == ("value",)
     assert np.bincount(np.concatenate([each.blocks for each in sets])).tolist() == [150] * 3

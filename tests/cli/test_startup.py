@@ -7,7 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tclearn.cli.app import app
-from tclearn.cli.startup import SHORTCUTS, app_for
+from tclearn.cli.startup import SHORTCUTS, build_app_for
 from tclearn.osutil.gc_tuning import THRESHOLDS
 from tests.support.program import called, one_object
 
@@ -15,8 +15,8 @@ from tests.support.program import called, one_object
 @pytest.mark.parametrize("name", SHORTCUTS)
 def test_a_shortcut_answers_as_the_whole_program_does(name):
     for words in ([name, "-h"], [name, "--unknown"]):
-        part, whole = (CliRunner().invoke(each, words) for each in (app_for(words), app))
-        assert app_for(words) is not app
+        part, whole = (CliRunner().invoke(each, words) for each in (build_app_for(words), app))
+        assert build_app_for(words) is not app
         assert (part.exit_code, part.output) == (whole.exit_code, whole.output)
 
 
@@ -73,7 +73,7 @@ print(frozen > 10_000, alive())
 
 
 def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):
-    monkeypatch.setattr("tclearn.cli.doctor.failures", lambda _: {"torch": "broken"})
+    monkeypatch.setattr("tclearn.cli.doctor.find_import_failures", lambda _: {"torch": "broken"})
     status, text, _ = called("doctor")
     advice = " ".join(text.partition("torch cannot be loaded")[2].partition("\n\n")[0].split())
     assert (status, '"Get Started"' in advice, "://" in advice) == (2, True, False)

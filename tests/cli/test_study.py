@@ -302,7 +302,7 @@ def test_to_go_on_is_advised_only_where_it_can_help(
     def fail(*_: object) -> bool:
         raise error
 
-    monkeypatch.setattr(running, "carry_out", fail)
+    monkeypatch.setattr(running, "execute_plan", fail)
     for error, advised in ((SimulationError("never"), False), (OSError(28, "full"), True)):
         with pytest.raises(type(error)) as raised:
             study("replications=1", resume=Path("s").exists())

@@ -259,7 +259,9 @@ def test_a_pipe_gets_no_escape_codes(
 def test_doctor_says_when_no_library_would_sign(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("tclearn.cli.doctor.failures", lambda _: {})  # loads every library
+    monkeypatch.setattr(
+        "tclearn.cli.doctor.find_import_failures", lambda _: {}
+    )  # loads every library
     done = tclearn("doctor", "--json", cwd=tmp_path, variables={"TCLEARN_SIGNATURES": "nonsense"})
     assert (done.returncode, done.stderr) == (2, "")
     report = one_object(done.stdout)

@@ -16,7 +16,7 @@ import pytest
 
 import tclearn
 from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.knowledge import readable
+from tclearn.fl.screening.knowledge import find_exposed
 from tclearn.fl.screening.vault import PARAMETERS, plaintexts
 from tclearn.simulation.screening.vault import files
 from tclearn.simulation.screening.vault.owner import VaultOwner
@@ -104,8 +104,8 @@ def test_neither_researcher_nor_cloud_holds_record_score_or_key(world):
         "record": np.array(plaintexts(263358.5, 0)[:1]),
         "score": np.array(VaultOwner(world / "anna/key").log_odds(result)),
     }
-    assert readable(PARAMETERS, held, truths) == set()
-    assert readable(PARAMETERS, [*held, secret], truths) == {"record", "score"}
+    assert find_exposed(PARAMETERS, held, truths) == set()
+    assert find_exposed(PARAMETERS, [*held, secret], truths) == {"record", "score"}
     assert (world / "anna/key").stat().st_mode & 0o077 == 0
 
 

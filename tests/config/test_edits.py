@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.config.errors import LeftOutWarning, ScenarioError
+from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.load import library, load, parse, resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.studies.plan import plan
@@ -27,7 +27,7 @@ def loaded(*settings: str, text: str | None = None, name: str = "x") -> tuple[Sc
     with warnings.catch_warnings(record=True) as said:
         warnings.simplefilter("always")
         found = load(name, settings) if text is None else parse(text, "x.yaml", Path(), settings)
-    assert {each.category for each in said} <= {LeftOutWarning}
+    assert {each.category for each in said} <= {DroppedSettingWarning}
     return found, [str(each.message) for each in said]
 
 

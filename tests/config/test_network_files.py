@@ -15,11 +15,11 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load, parse, resolved_yaml, scenario_digest
 from tclearn.config.network import Constant, Lognormal
 from tclearn.config.network_files import read_graph
-from tclearn.config.region_presets import PRESETS, region_preset, regions_of
+from tclearn.config.region_presets import PRESETS, assign_regions, region_preset
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.engine.network.delays import Sample, draw, mean_us, sampled
-from tclearn.simulation.engine.network.topology import Routes, build
+from tclearn.simulation.engine.network.delays import Sample, draw, load_latency, mean_us
+from tclearn.simulation.engine.network.topology import Routes, build_graph
 from tests.support.places import ROOT
 
 HOSPITALS = ("ghent", "leuven", "liege")
@@ -185,7 +185,7 @@ def test_a_graph_file_becomes_the_graph_of_the_network(tmp_path: Path) -> None:
         "scenario: x\nhospitals: [ghent, leuven, liege]\nnetwork: {graph: links.graphml, loss: 2 %}"
     )
     scenario = parse(text, "x.yaml", tmp_path)
-    graph = build(scenario.network, scenario.hospitals, 1)
+    graph = build_graph(scenario.network, scenario.hospitals, 1)
     assert graph.edges["ghent", "leuven"]["loss_ppm"] == 10_000
     assert graph.edges["leuven", "liege"]["loss_ppm"] == 20_000
     assert graph.edges["leuven", "liege"]["bandwidth_bits_per_s"] == 20_000_000
@@ -281,7 +281,7 @@ network:
     )
     scenario = load(path)
     assert resolved_yaml(scenario).count(f"file: {here / 'ping.txt'}") == 4
-    for _, _, data in build(scenario.network, scenario.hospitals, 1).edges(data=True):
+    for _, _, data in build_graph(scenario.network, scenario.hospitals, 1).edges(data=True):
         assert isinstance(data["latency"], Sample)
         assert data["latency"].mean_us == 5_000
     before = scenario_digest(scenario)
@@ -299,9 +299,9 @@ network:
 
 def test_a_latency_that_is_not_empirical_is_left_as_it_is() -> None:
     latency = empirical(delays=["1 ms"]).model_copy(update={"loss_ppm": 0}).latency
-    assert isinstance(sampled(latency), Sample)
+    assert isinstance(load_latency(latency), Sample)
     plain = Scenario.model_validate({"scenario": "x"}).network.latency
-    assert sampled(plain) is plain
+    assert load_latency(plain) is plain
 
 
 # Regions
@@ -332,7 +332,7 @@ def test_a_delay_is_half_the_published_round_trip() -> None:
 def test_hospitals_stand_in_region_after_region_unless_they_are_placed() -> None:
     preset = region_preset("world")
     hospitals = [str(number) for number in range(14)]
-    places = regions_of(preset, {"1": "tokyo"}, hospitals)
+    places = assign_regions(preset, {"1": "tokyo"}, hospitals)
     assert places["0"] == places["12"] == "virginia"
     assert places["1"] == "tokyo"
     assert places["2"] == "toronto"
@@ -341,21 +341,21 @@ def test_hospitals_stand_in_region_after_region_unless_they_are_placed() -> None
 
 def test_links_between_regions_have_their_delay_and_jitter() -> None:
     scenario = world(places={"hospital-1": "tokyo", "hospital-2": "frankfurt"}, jitter="20 %")
-    graph = build(scenario.network, scenario.hospitals, 1)
+    graph = build_graph(scenario.network, scenario.hospitals, 1)
     latency = graph.edges["hospital-1", "hospital-2"]["latency"]
     assert isinstance(latency, Lognormal)
     assert (latency.mean_us, latency.deviation_us) == (108_500, 21_700)
 
 
 def test_without_jitter_the_delays_between_regions_are_constant() -> None:
-    graph = build(world(jitter="0 %").network, world().hospitals, 1)
+    graph = build_graph(world(jitter="0 %").network, world().hospitals, 1)
     assert isinstance(graph.edges["hospital-1", "hospital-2"]["latency"], Constant)
 
 
 def test_in_a_complete_graph_no_hospital_carries_the_messages_of_others() -> None:
     """The delays of the world break the triangle inequality, and still there is no detour."""
     scenario = world(12)
-    graph = build(scenario.network, scenario.hospitals, 1)
+    graph = build_graph(scenario.network, scenario.hospitals, 1)
     routes = Routes(graph)
     assert all(routes.between(a, b) == ((a, b),) for a in graph for b in graph if a != b)
     graph.graph["direct"] = False
@@ -386,6 +386,6 @@ def test_an_edge_with_a_latency_of_its_own_does_not_ask_the_regions() -> None:
     scenario = Scenario.model_validate(
         {"scenario": "x", "hospitals": ["a", "b", "c"]} | {"network": network}
     )
-    graph = build(scenario.network, scenario.hospitals, 1)
+    graph = build_graph(scenario.network, scenario.hospitals, 1)
     assert mean_us(graph.edges["a", "b"]["latency"]) == 1_000
     assert mean_us(graph.edges["b", "c"]["latency"]) == 14_000

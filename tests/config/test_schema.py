@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 
-from tclearn.config.error_messages import sentences
+from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
 from tclearn.config.load import json_schema, parse
@@ -587,7 +587,9 @@ def sentences_about(fields: dict[str, Any]) -> list[str]:
     """Return the sentences about a scenario, without their places."""
     with pytest.raises(ValidationError) as caught:
         scenario(**fields)
-    return [f"{dotted(path)}: {said}" for path, said in sentences(caught.value, json_schema())]
+    return [
+        f"{dotted(path)}: {said}" for path, said in describe_errors(caught.value, json_schema())
+    ]
 
 
 @pytest.mark.parametrize(

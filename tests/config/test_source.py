@@ -18,7 +18,14 @@ from tclearn.config import document
 from tclearn.config.document import DOCUMENT_SIZE_MAX
 from tclearn.config.errors import ScenarioError
 from tclearn.config.fields import PART_MAX_PPM
-from tclearn.config.load import library, load, parse, resolved, resolved_yaml, scenario_digest
+from tclearn.config.load import (
+    library,
+    load,
+    parse,
+    resolve_scenario,
+    resolved_yaml,
+    scenario_digest,
+)
 from tclearn.config.network import Constant
 from tclearn.config.scenario import Scenario
 from tclearn.config.source import open_document
@@ -415,9 +422,9 @@ def test_a_scenario_can_be_read_as_its_author_wrote_it() -> None:
 
 def test_what_is_unlimited_or_never_is_resolved_to_that_word() -> None:
     scenario = load("majority-twin", ["faults.1.heal=never"])
-    assert resolved(scenario)["network"]["bandwidth"] == "unlimited"
-    assert resolved(scenario)["faults"][1]["heal"] == "never"
-    assert "degree" not in resolved(scenario)["network"]
+    assert resolve_scenario(scenario)["network"]["bandwidth"] == "unlimited"
+    assert resolve_scenario(scenario)["faults"][1]["heal"] == "never"
+    assert "degree" not in resolve_scenario(scenario)["network"]
 
 
 def test_the_library_has_the_scenarios_that_the_documentation_names() -> None:
@@ -599,7 +606,7 @@ def test_a_resolved_scenario_is_the_same_to_readers_of_yaml_1_1() -> None:
         update={"training": scenario.training.model_copy(update={"learning_rate": 1e-05})}
     )
     text = resolved_yaml(scenario)
-    assert older.safe_load(text) == resolved(scenario)
+    assert older.safe_load(text) == resolve_scenario(scenario)
     assert parse(text, "resolved.yaml") == scenario
 
 

@@ -11,7 +11,7 @@ from tclearn.config.load import parse, resolved_yaml
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries import expand_faults
 
 TAGGED = """\
 scenario: x
@@ -44,7 +44,7 @@ def test_a_tag_names_all_its_hospitals() -> None:
 
 def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
     walls = [
-        each for each in expanded(parse(TAGGED, "x.yaml")).faults if isinstance(each, Firewall)
+        each for each in expand_faults(parse(TAGGED, "x.yaml")).faults if isinstance(each, Firewall)
     ]
     assert {(len(each.senders), len(each.receivers)) for each in walls} == {(2, 3), (3, 2)}
     assert {(each.from_round, each.until_round, each.drop) for each in walls} == {(2, 2, False)}

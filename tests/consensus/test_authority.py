@@ -16,10 +16,10 @@ from tclearn.consensus.messages import (
     Reject,
 )
 from tclearn.consensus.proofs.forensics import convict
-from tclearn.consensus.protocols.authority import AuthorityNode, trusting_only
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.authority import AuthorityNode, authority_quorum_sets
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import PrePrepare, Verdict, Vote
-from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.parliament import Parliament, Seat
@@ -29,7 +29,7 @@ A, B, C, D, E = NODES
 AUTHORITY = C
 X, Y, ABSENT = (Digest(bytes([n]) * 32) for n in (1, 2, 3))
 OPEN = Begin(1, A, ABSENT, ABSENT)
-TRUST = Trust(trusting_only(AUTHORITY, NODES))
+TRUST = CompiledQuorumSets(authority_quorum_sets(AUTHORITY, NODES))
 
 
 def node(name: NodeId) -> AuthorityNode:
@@ -84,10 +84,10 @@ def test_an_authority_is_one_of_the_nodes() -> None:
         AuthorityNode(A, TRUST, NodeId("nobody"))
 
 
-def judging(name: NodeId) -> JudgingNode:
+def judging(name: NodeId) -> ValidatingNode:
     """A hospital that leaves the judgement of candidates to the authority as well."""
     agreement = AuthorityNode(name, TRUST, AUTHORITY)
-    return JudgingNode(name, TRUST, Timeouts(1_000_000, 1_000_000), agreement)
+    return ValidatingNode(name, TRUST, Timeouts(1_000_000, 1_000_000), agreement)
 
 
 def coalition(accepts: bool) -> Parliament:

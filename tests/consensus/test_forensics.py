@@ -17,11 +17,11 @@ from tclearn.consensus.proofs.forensics import (
     fork_culprits,
     least_overlap,
 )
-from tclearn.consensus.protocols.authority import AuthorityNode, trusting_only
+from tclearn.consensus.protocols.authority import AuthorityNode, authority_quorum_sets
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import (
     QuorumSet,
     QuorumSets,
@@ -46,7 +46,7 @@ from tclearn.consensus.statements import (
     ViewPrepare,
     Vote,
 )
-from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.parliament import Parliament, Seat
@@ -141,12 +141,12 @@ def test_the_first_contradicting_pair_in_the_order_given_is_kept() -> None:
 # Whole executions
 
 
-Build = Callable[[Trust, NodeId], Agreement]
+Build = Callable[[CompiledQuorumSets, NodeId], Agreement]
 
 PROTOCOLS: Mapping[str, Build] = {
     "majority": lambda trust, node: MajorityNode(node, trust),
     "authority": lambda trust, node: AuthorityNode(
-        node, Trust(trusting_only(trust.nodes[0], trust.nodes)), trust.nodes[0]
+        node, CompiledQuorumSets(authority_quorum_sets(trust.nodes[0], trust.nodes)), trust.nodes[0]
     ),
     "pbft": lambda trust, node: PbftNode(node, trust, PbftTimeouts(400_000, 5_000_000)),
     "scp": lambda trust, node: ScpNode(
@@ -162,7 +162,7 @@ def storm(protocol: str, seed: int, twin_count: int) -> tuple[Parliament, set[No
     dice = random.Random(seed)
     size = dice.choice([4, 5])
     nodes = [NodeId(name) for name in "abcde"[:size]]
-    trust = Trust(dict.fromkeys(nodes, two_thirds_of(nodes)))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, two_thirds_of(nodes)))
     twins = dice.sample(nodes, twin_count)
     seats = [Seat(node, face) for node in nodes for face in (0, 1)]
     sides = [{seat: dice.random() < 0.5 for seat in seats} for _ in range(8)]
@@ -222,13 +222,13 @@ def test_the_accusations_of_nodes_are_convictions(protocol: str) -> None:
             assert both <= set(house.signed)
 
 
-def judging(trust: Trust, node: NodeId) -> Agreement:
+def judging(trust: CompiledQuorumSets, node: NodeId) -> Agreement:
     agreement = PROTOCOLS["pbft"](trust, node)
-    return JudgingNode(node, trust, Timeouts(1_000_000, 1_000_000), agreement)
+    return ValidatingNode(node, trust, Timeouts(1_000_000, 1_000_000), agreement)
 
 
 def test_no_honest_hospital_is_convicted_for_its_judgements() -> None:
-    trust = Trust(dict.fromkeys(NODES, two_thirds_of(NODES)))
+    trust = CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES)))
     for seed in SEEDS:
         dice = random.Random(seed)
         house = Parliament(
@@ -278,7 +278,7 @@ def two_camps(case: Case, seed: int) -> tuple[Parliament, set[NodeId], QuorumSet
     dice = random.Random(seed)
     nodes = case.quorum_set.validators
     sets = dict.fromkeys(nodes, case.quorum_set)
-    trust = Trust(sets)
+    trust = CompiledQuorumSets(sets)
     twins = set(dice.sample(nodes, case.twin_count))
     camp = {node: number % 2 for number, node in enumerate(n for n in nodes if n not in twins)}
     leak = dice.choice([0.0, 0.0, 0.05])

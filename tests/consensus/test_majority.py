@@ -28,7 +28,7 @@ from tclearn.consensus.proofs.certificate import (
     check_voters,
 )
 from tclearn.consensus.protocols.majority import VALUES_MAX, MajorityNode
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, majority_of, two_thirds_of
 from tclearn.consensus.statements import Statement, Verdict, Vote
 from tclearn.crypto.digest import Digest
@@ -45,7 +45,7 @@ MAY_ACCEPT = Justified(1, ACCEPTED)
 
 def node(name: NodeId = B, sets: QuorumSets | None = None) -> MajorityNode:
     claimed = dict.fromkeys(NODES, two_thirds_of(NODES)) if sets is None else sets
-    machine = MajorityNode(name, Trust(claimed))
+    machine = MajorityNode(name, CompiledQuorumSets(claimed))
     assert machine.step(OPEN) == ()
     return machine
 
@@ -147,7 +147,7 @@ def test_what_does_not_belong_here_is_refused_with_a_reason(event: Receive) -> N
 
 
 def test_driving_a_node_out_of_turn_is_the_shell_s_mistake() -> None:
-    machine = MajorityNode(B, Trust(dict.fromkeys(NODES, majority_of(NODES))))
+    machine = MajorityNode(B, CompiledQuorumSets(dict.fromkeys(NODES, majority_of(NODES))))
     with pytest.raises(ProtocolError, match="Begin"):
         machine.step(MAY_ACCEPT)
     machine.step(Begin(3, A, ABSENT, ABSENT))
@@ -172,7 +172,7 @@ def votes_of(
     A liar tells each honest node something else: any vote, at random.
     """
     rng = random.Random(seed)
-    trust = Trust(sets)
+    trust = CompiledQuorumSets(sets)
     house = Parliament(lambda name: MajorityNode(name, trust), sets, seed=seed)
     for liar in sorted(set(sets) - set(may)):
         house.crash(liar, 0)

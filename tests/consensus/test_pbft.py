@@ -30,7 +30,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.protocols.pbft import VIEW_TIMER, PbftNode, PbftTimeouts, contradicts
 from tclearn.consensus.protocols.pbft.node import FACES_MAX, VIEWS_AHEAD_MAX
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.consensus.statements import (
     NewView,
@@ -55,7 +55,9 @@ MAY_X = Justified(1, X)
 
 
 def replica(name: NodeId = B, *events: AgreementInput) -> PbftNode:
-    machine = PbftNode(name, Trust(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS)
+    machine = PbftNode(
+        name, CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS
+    )
     machine.step(OPEN)
     drive(machine, *events)
     return machine
@@ -112,7 +114,7 @@ def test_the_primary_multicasts_a_pre_prepare_for_the_first_value_it_may_decide(
 
 
 def test_who_is_excluded_leads_no_view() -> None:
-    machine = PbftNode(B, Trust(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS)
+    machine = PbftNode(B, CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS)
     drive(machine, replace(OPEN, leader=B, excluded=frozenset((A,))))
     (refused,) = drive(machine, *by(pre_prepare(Y), A))
     assert refused == Reject(A, "b leads view 0, not a")
@@ -163,7 +165,7 @@ def test_commits_alone_decide_at_a_node_that_missed_everything_else() -> None:
 
 
 def test_a_coalition_of_one_decides_by_itself() -> None:
-    machine = PbftNode(A, Trust({A: two_thirds_of([A])}), TIMEOUTS)
+    machine = PbftNode(A, CompiledQuorumSets({A: two_thirds_of([A])}), TIMEOUTS)
     machine.step(OPEN)
     outputs = drive(machine, MAY_X)
     assert said(outputs) == [pre_prepare(), commit()]
@@ -174,7 +176,7 @@ def test_declared_quorum_sets_decide_not_a_count() -> None:
     """B believes only D: A and C count for nothing without it."""
     sets = {**dict.fromkeys(NODES, two_thirds_of(NODES)), B: QuorumSet(2, (B, D))}
     sets[D] = QuorumSet(1, (D,))
-    machine = PbftNode(B, Trust(sets), TIMEOUTS)
+    machine = PbftNode(B, CompiledQuorumSets(sets), TIMEOUTS)
     drive(machine, OPEN, MAY_X, *by(pre_prepare(), A))
     assert drive(machine, *by(prepare(), C), *by(commit(), A, C)) == []
     assert said(drive(machine, *by(prepare(), D))) == [commit()]
@@ -435,7 +437,7 @@ def test_what_does_not_belong_here_is_refused_with_a_reason(
 
 
 def test_driving_a_replica_out_of_turn_is_the_shell_s_mistake() -> None:
-    machine = PbftNode(B, Trust(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS)
+    machine = PbftNode(B, CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES))), TIMEOUTS)
     with pytest.raises(ProtocolError, match="Begin"):
         machine.step(MAY_X)
     machine.step(OPEN)
@@ -510,7 +512,7 @@ def weather(seed: int, storm: Storm) -> Parliament:
     """A coalition in a storm, at the end of it: partitions, loss, duplicates, faults, all drawn."""
     dice = random.Random(seed)
     nodes = [NodeId(name) for name in "abcdefg"[: storm.size]]
-    trust = Trust(dict.fromkeys(nodes, two_thirds_of(nodes)))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, two_thirds_of(nodes)))
     faulty = dice.sample(nodes, storm.twins + storm.silent)
     twins, silent = faulty[: storm.twins], faulty[storm.twins :]
     seats = [Seat(node, face) for node in nodes for face in (0, 1)]
@@ -575,7 +577,7 @@ def test_up_to_f_faults_neither_split_nor_stop_a_coalition(name: str) -> None:
 
 def two_camps(twins: Sequence[NodeId], seed: int) -> Parliament:
     """Two camps that see only one face each of every twin, with different values to decide."""
-    trust = Trust(dict.fromkeys(NODES, two_thirds_of(NODES)))
+    trust = CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES)))
     honest = [node for node in NODES if node not in twins]
     camp = {node: number % 2 for number, node in enumerate(honest)}
 

@@ -30,7 +30,7 @@ import pytest
 from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import Begin, Broadcast, Externalize, Justified, Output, Receive
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -62,7 +62,7 @@ def one_run(count: int, seed: int) -> tuple[float, int]:
     dice = random.Random(seed)
     nodes = [NodeId(f"n{number:03}") for number in range(count)]
     faults = (count - 1) // 3
-    trust = Trust(dict.fromkeys(nodes, QuorumSet(2 * faults + 1, tuple(nodes))))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, QuorumSet(2 * faults + 1, tuple(nodes))))
     timeouts = PbftTimeouts(request_us=9_000_000, cap_us=60_000_000)
     machines = {node: PbftNode(node, trust, timeouts) for node in nodes}
     queue: list[tuple[float, int, NodeId, Receive]] = []

@@ -18,12 +18,12 @@ from tclearn.consensus.quorums.analysis import (
     Fbas,
     SolverMissingError,
     UndecidedError,
+    analyse_groups,
     closed_form,
     disjoint_quorums,
     engine,
     flat,
     intact,
-    merged,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
@@ -36,7 +36,7 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.analysis import fbas as trust
 from tclearn.consensus.quorums.analysis.deadline import Deadline, after
-from tclearn.consensus.quorums.analysis.fbas import Level, satisfied
+from tclearn.consensus.quorums.analysis.fbas import Level, is_satisfied
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
@@ -113,11 +113,11 @@ def test_millions_of_sets_are_counted_without_being_listed() -> None:
 
 def test_interchangeable_groups_are_counted_without_being_listed() -> None:
     alone = same_for_all(QuorumSet(27, nodes(40)))
-    found = merged(alone, {node: str(node) for node in alone.nodes})
+    found = analyse_groups(alone, {node: str(node) for node in alone.nodes})
     assert (len(found.blocking.orbits), found.blocking.count) == (1, comb(40, 14))
     assert (len(found.splitting.orbits), found.splitting.count) == (1, comb(40, 14))
     owned = same_for_all(organisations(10, 7, 3, 2))
-    found = merged(owned, {node: node.partition("-")[0] for node in owned.nodes})
+    found = analyse_groups(owned, {node: node.partition("-")[0] for node in owned.nodes})
     assert (found.blocking.count, found.splitting.count) == (comb(10, 4), comb(10, 4))
 
 
@@ -174,9 +174,9 @@ def looks(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
     def counting(level: Level, members: int) -> bool:
         counted.append(1)
-        return satisfied(level, members)
+        return is_satisfied(level, members)
 
-    monkeypatch.setattr(trust, "satisfied", counting)
+    monkeypatch.setattr(trust, "is_satisfied", counting)
     return counted
 
 
@@ -231,7 +231,7 @@ def test_a_deadline_may_end_the_search_by_raising() -> None:
     with pytest.raises(StopError):
         minimal_quorums(lopsided(4), stop)
     with pytest.raises(StopError):
-        merged(lopsided(4), dict.fromkeys(lopsided(4).nodes, "one"), stop)
+        analyse_groups(lopsided(4), dict.fromkeys(lopsided(4).nodes, "one"), stop)
 
 
 def test_unknown_nodes_and_deep_quorum_sets_are_refused() -> None:

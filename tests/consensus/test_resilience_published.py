@@ -18,17 +18,17 @@ from tclearn.consensus.quorums.analysis import (
     Family,
     Fbas,
     all_quorums,
+    analyse_groups,
     core,
     disjoint_quorums,
     dispensable_sets,
-    merged,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
     minimum_blocking_set,
     minimum_quorum,
     minimum_splitting_set,
-    restricted,
+    restrict_fbas,
     satisfiable,
     symmetric_clusters,
     top_tier,
@@ -262,7 +262,7 @@ def test_organisations_are_as_published(expected: Expected) -> None:
 
 def merged_by(file: str, organisations: str, attribute: str) -> Any:
     claimed = graph(file).with_organisations(read_organisations(DATA / organisations))
-    return merged(claimed.fbas(), claimed.groups(attribute))
+    return analyse_groups(claimed.fbas(), claimed.groups(attribute))
 
 
 @pytest.mark.parametrize("expected", named("countries"))
@@ -270,7 +270,7 @@ def test_countries_are_as_published(expected: Expected) -> None:
     stated, claimed = expected["countries"], graph(expected["file"])
     countries = claimed.groups("country")
     assert {countries[node] for node in top_tier(claimed.fbas())} == set(stated["top_tier"])
-    found = merged(claimed.fbas(), countries)
+    found = analyse_groups(claimed.fbas(), countries)
     assert sizes(found.quorums) == tuple(stated["mq"])
     assert sizes(found.blocking) == tuple(stated["mbs"])
     assert sizes(found.splitting) == tuple(stated["mss"])
@@ -283,17 +283,22 @@ def test_a_published_analysis_with_failed_nodes_is_repeated(expected: Expected) 
     claimed = claimed.with_organisations(read_organisations(DATA / stated["organizations_file"]))
     fbas, owners = claimed.fbas(), claimed.groups(ORGANISATION)
     assert minimal_blocking_sets(fbas).count == stated["n_mbs"]
-    found = merged(fbas, owners)
+    found = analyse_groups(fbas, owners)
     assert (found.blocking.count, found.splitting.count) == (35, 35)
     assert found.blocking.count == stated["n_org_mbs"]
     assert found.splitting.count == stated["n_org_mss"]
-    assert merged(fbas, claimed.groups("country")).blocking.size_min == stated["country_min_mbs"]
-    assert merged(fbas, claimed.groups("country")).splitting.count == stated["n_country_mss"]
-    left = restricted(fbas, fbas.trust.members & ~fbas.mask(stated["faulty"]))
+    assert (
+        analyse_groups(fbas, claimed.groups("country")).blocking.size_min
+        == stated["country_min_mbs"]
+    )
+    assert (
+        analyse_groups(fbas, claimed.groups("country")).splitting.count == stated["n_country_mss"]
+    )
+    left = restrict_fbas(fbas, fbas.trust.members & ~fbas.mask(stated["faulty"]))
     blocking = minimal_blocking_sets(left)
     assert blocking.count == stated["n_mbs_faulty_filtered"]
     assert blocking.size_min == stated["min_mbs_faulty_filtered"]
-    organisations = merged(left, owners).blocking
+    organisations = analyse_groups(left, owners).blocking
     assert organisations.count == stated["n_org_mbs_faulty_filtered"]
     assert organisations.size_min == stated["min_org_mbs_faulty_filtered"]
 
@@ -308,7 +313,7 @@ def test_the_published_row_of_the_day_is_agreed_with(day: str, file: str) -> Non
     candidates = [claimed.fbas()]
     entries = json.loads((DATA / "stellar" / file).read_text("utf-8"))
     active = [NodeId(each["publicKey"]) for each in entries if each.get("active")]
-    candidates.append(restricted(candidates[0], candidates[0].mask(active)))
+    candidates.append(restrict_fbas(candidates[0], candidates[0].mask(active)))
     assert any(agrees(row, fbas) for fbas in candidates)
 
 

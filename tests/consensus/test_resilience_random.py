@@ -10,13 +10,13 @@ from tclearn.consensus.quorums.analysis import (
     Fbas,
     Minimum,
     all_quorums,
+    analyse_groups,
     befouled,
     core,
     disjoint_quorums,
     dispensable_sets,
     intact,
     intertwined,
-    merged,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
@@ -160,7 +160,7 @@ def test_groups_do_what_some_of_their_nodes_do(batch: int) -> None:
         left = {node: claimed[node] for node in claimed if node in kept}
         groups = {node: f"group-{number % 3}" for number, node in enumerate(claimed)}
         true = truth(left)
-        found = merged(Fbas(claimed), groups)
+        found = analyse_groups(Fbas(claimed), groups)
         for family, sets in (
             (found.quorums, true.minimal_quorums),
             (found.blocking, true.minimal_blocking),

@@ -22,7 +22,7 @@ from tclearn.consensus.messages import (
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode
 from tclearn.consensus.protocols.scp.phases import Phase, check_invariants
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.consensus.statements import Ballot, Confirm, Externalized, Nominate, Prepare, Vote
 from tclearn.crypto.digest import Digest
@@ -42,7 +42,7 @@ def prepare(b: Ballot, p: Ballot | None = None, low: int = 0, high: int = 0) -> 
 
 
 def open_node(slot: int = 1) -> ScpNode:
-    node = ScpNode(ME, Trust(dict.fromkeys(NODES, OWN_SET)))
+    node = ScpNode(ME, CompiledQuorumSets(dict.fromkeys(NODES, OWN_SET)))
     assert node.step(begin(slot)) == ()
     return node
 
@@ -58,7 +58,7 @@ def refused(outputs: tuple[Output, ...]) -> str:
 
 
 def test_nothing_is_taken_before_a_slot_is_open() -> None:
-    node = ScpNode(ME, Trust(dict.fromkeys(NODES, OWN_SET)))
+    node = ScpNode(ME, CompiledQuorumSets(dict.fromkeys(NODES, OWN_SET)))
     for event in (Receive(V1, prepare(X1)), Justified(1, X), TimerExpired(1, BALLOT_TIMER)):
         with pytest.raises(ProtocolError, match="expected Begin"):
             node.step(event)
@@ -176,7 +176,7 @@ def test_a_decision_is_given_out_once_and_ends_the_timers() -> None:
 
 
 def test_a_node_alone_decides_its_own_value_in_one_step() -> None:
-    node = ScpNode(ME, Trust({ME: QuorumSet(1, (ME,))}))
+    node = ScpNode(ME, CompiledQuorumSets({ME: QuorumSet(1, (ME,))}))
     node.step(begin(1))
     outputs = node.step(Justified(1, X))
     assert outputs[-1] == Externalize(1, X)
@@ -199,7 +199,7 @@ def test_nothing_is_recalled_once_the_node_has_spoken() -> None:
 
 def test_a_node_without_a_quorum_set_is_no_node() -> None:
     with pytest.raises(ProtocolError, match="found stranger"):
-        ScpNode(NodeId("stranger"), Trust(dict.fromkeys(NODES, OWN_SET)))
+        ScpNode(NodeId("stranger"), CompiledQuorumSets(dict.fromkeys(NODES, OWN_SET)))
 
 
 def test_a_recalled_decision_is_given_out_again() -> None:
@@ -216,7 +216,7 @@ def test_a_recalled_statement_of_another_slot_or_protocol_is_nothing() -> None:
 def test_accepting_a_commit_against_what_was_accepted_as_prepared_states_only_what_holds() -> None:
     """Beyond what the quorum sets tolerate: stellar-core would state nP = 5 for the other value."""
     five = (*NODES, NodeId("v4"))
-    trust = Trust(dict.fromkeys(five, QuorumSet(4, five)))
+    trust = CompiledQuorumSets(dict.fromkeys(five, QuorumSet(4, five)))
     claim, node = trust.digests[ME], ScpNode(ME, trust)
     node.step(begin(1))
     other, committed = Ballot(5, Y), Ballot(2, X)

@@ -19,14 +19,14 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.scp import NOMINATION_TIMER, ScpNode, ScpTimeouts, leaders
 from tclearn.consensus.protocols.scp.leaders import (
     WEIGHT_MAX,
-    Electorate,
+    LeaderWeights,
     Tag,
+    compute_leader_weights,
     draw,
-    electorate_of,
+    exclude_node,
     weight,
-    without,
 )
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.consensus.statements import Nominate, Prepare
 from tclearn.crypto.digest import Digest, digest
@@ -39,8 +39,8 @@ X, Y, Z = (Digest(bytes([number]) * 32) for number in (1, 2, 3))
 SLOTS = range(1, 2001)
 
 
-def trust_in(quorum_set: QuorumSet) -> Trust:
-    return Trust(dict.fromkeys(NODES, quorum_set))
+def trust_in(quorum_set: QuorumSet) -> CompiledQuorumSets:
+    return CompiledQuorumSets(dict.fromkeys(NODES, quorum_set))
 
 
 def share(quorum_set: QuorumSet, node: NodeId) -> float:
@@ -75,7 +75,7 @@ def test_a_weight_is_rounded_up_and_an_integer() -> None:
 
 
 def test_a_node_weighs_others_as_if_it_were_always_there_itself() -> None:
-    electorate = Electorate.of(NODES[0], trust_in(QuorumSet(3, NODES[:4])))
+    electorate = LeaderWeights.of(NODES[0], trust_in(QuorumSet(3, NODES[:4])))
     shares = {node: found / WEIGHT_MAX for node, found in electorate.weights}
     assert shares[NODES[0]] == 1
     assert shares[NODES[1]] == pytest.approx(2 / 3, abs=1e-15)
@@ -84,7 +84,7 @@ def test_a_node_weighs_others_as_if_it_were_always_there_itself() -> None:
 
 def test_leaving_a_node_out_lowers_the_threshold_where_it_stood() -> None:
     trust = trust_in(QuorumSet(2, NODES[:2], (QuorumSet(2, NODES[2:5]),)))
-    mask = without(trust.mask_of(NODES[0]), trust.bits[NODES[3]])
+    mask = exclude_node(trust.mask_of(NODES[0]), trust.bits[NODES[3]])
     assert (mask.threshold, mask.inner_sets[0].threshold) == (2, 1)
     assert weight(mask, trust.bits[NODES[2]]) == -(-(-(-WEIGHT_MAX // 2) * 2) // 3)
     assert weight(mask, trust.bits[NODES[3]]) == 0
@@ -92,7 +92,7 @@ def test_leaving_a_node_out_lowers_the_threshold_where_it_stood() -> None:
 
 def test_strangers_share_the_weight_but_never_lead() -> None:
     strangers = (NodeId("s0"), NodeId("s1"))
-    electorate = Electorate.of(NODES[0], trust_in(QuorumSet(2, (*NODES[:2], *strangers))))
+    electorate = LeaderWeights.of(NODES[0], trust_in(QuorumSet(2, (*NODES[:2], *strangers))))
     assert dict(electorate.weights).keys() == set(NODES[:2])
     assert dict(electorate.weights)[NODES[1]] / WEIGHT_MAX == pytest.approx(1 / 3, abs=1e-15)
 
@@ -100,7 +100,7 @@ def test_strangers_share_the_weight_but_never_lead() -> None:
 def test_who_is_excluded_is_drawn_by_nobody_else() -> None:
     trust = trust_in(two_thirds_of(NODES))
     for kept in (NODES[2:], NODES[:4]):
-        electorate = electorate_of(NODES[0], trust, frozenset(NODES) - set(kept))
+        electorate = compute_leader_weights(NODES[0], trust, frozenset(NODES) - set(kept))
         drawn = [electorate.leaders(slot, PREVIOUS, 1) for slot in SLOTS[:200]]
         assert frozenset().union(*drawn) == {NODES[0], *kept}
 
@@ -129,7 +129,7 @@ def test_all_nodes_of_a_flat_coalition_lead_equally_often() -> None:
 
     The node itself is always a neighbour, so its own share is larger: it is left out.
     """
-    electorate = Electorate.of(NODES[0], trust_in(two_thirds_of(NODES)))
+    electorate = LeaderWeights.of(NODES[0], trust_in(two_thirds_of(NODES)))
     wins = Counter(node for slot in SLOTS for node in electorate.leaders(slot, PREVIOUS, 1))
     others = [wins[node] for node in NODES[1:]]
     mean = sum(others) / len(others)
@@ -147,7 +147,7 @@ def test_a_neighbour_is_drawn_as_often_as_its_weight() -> None:
 def test_two_nodes_with_the_same_quorum_set_mostly_follow_a_common_leader() -> None:
     """In the first round at least half of the slots; after five rounds at least 95 %."""
     trust = trust_in(QuorumSet(3, NODES[:5]))
-    pair = [Electorate.of(node, trust) for node in NODES[:2]]
+    pair = [LeaderWeights.of(node, trust) for node in NODES[:2]]
     for rounds, least in ((1, 0.5), (5, 0.95)):
         common = 0
         for slot in SLOTS[:500]:
@@ -177,8 +177,8 @@ def node(monkeypatch: pytest.MonkeyPatch) -> ScpNode:
         return 1 + (subject == NODES[1]) if tag == Tag.PRIORITY else 0
 
     monkeypatch.setattr(leaders, "draw", by_hand)
-    monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
-    made = ScpNode(NODES[0], Trust(dict.fromkeys(NODES[:4], QuorumSet(3, NODES[:4]))))
+    monkeypatch.setattr(leaders, "elect_leaders", leaders.LeaderWeights.leaders)  # not cached
+    made = ScpNode(NODES[0], CompiledQuorumSets(dict.fromkeys(NODES[:4], QuorumSet(3, NODES[:4]))))
     made.step(Begin(1, NODES[0], Z, PREVIOUS))
     return made
 
@@ -232,7 +232,7 @@ def test_a_round_that_draws_no_new_leader_is_over_at_once(
         return 1 + (subject == top) if tag == Tag.PRIORITY else 0
 
     monkeypatch.setattr(leaders, "draw", later)
-    monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
+    monkeypatch.setattr(leaders, "elect_leaders", leaders.LeaderWeights.leaders)  # not cached
     assert node.step(TimerExpired(1, NOMINATION_TIMER)) == (
         SetTimer(1, NOMINATION_TIMER, 10_000_000),
     )

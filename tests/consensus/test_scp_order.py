@@ -19,8 +19,8 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import ScpNode
-from tclearn.consensus.protocols.scp.order import NOMINATED_MAX, contradicts, is_newer, malformed
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp.order import NOMINATED_MAX, contradicts, find_defect, is_newer
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     COUNTER_MAX,
@@ -119,12 +119,12 @@ INSANE: dict[str, ScpStatement] = {
 
 @pytest.mark.parametrize("name", SANE)
 def test_a_sane_statement_is_taken(name: str) -> None:
-    assert malformed(SANE[name]) is None
+    assert find_defect(SANE[name]) is None
 
 
 @pytest.mark.parametrize("name", INSANE)
 def test_an_insane_statement_is_refused_with_a_reason(name: str) -> None:
-    reason = malformed(INSANE[name])
+    reason = find_defect(INSANE[name])
     assert reason is not None
     assert reason.startswith("expected ")
 
@@ -214,8 +214,8 @@ CONTRADICTIONS: dict[str, tuple[ScpStatement, ScpStatement]] = {
 @pytest.mark.parametrize("name", CONTRADICTIONS)
 def test_two_statements_that_no_honest_node_signs_contradict(name: str) -> None:
     first, second = CONTRADICTIONS[name]
-    assert malformed(first) is None
-    assert malformed(second) is None
+    assert find_defect(first) is None
+    assert find_defect(second) is None
     assert contradicts(first, second)
     assert contradicts(second, first)
 
@@ -255,7 +255,9 @@ class Hostile:
         self.chance = random.Random(seed)
         nodes = tuple(NodeId(f"n{number}") for number in range(self.chance.choice((1, 2, 3, 4, 5))))
         size = len(nodes)
-        self.trust = Trust({node: QuorumSet(self.chance.randint(1, size), nodes) for node in nodes})
+        self.trust = CompiledQuorumSets(
+            {node: QuorumSet(self.chance.randint(1, size), nodes) for node in nodes}
+        )
         self.me, self.others = nodes[0], nodes[1:]
         self.said: list[Statement] = []
         self.justified: list[Digest] = []

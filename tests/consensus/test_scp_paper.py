@@ -20,7 +20,7 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode, leaders
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     COUNTER_MAX,
@@ -36,7 +36,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 NODES = tuple(NodeId(f"v{number}") for number in range(5))
 V0, V1, V2, V3, V4 = NODES
-TRUST = Trust(dict.fromkeys(NODES, QuorumSet(4, NODES)))
+TRUST = CompiledQuorumSets(dict.fromkeys(NODES, QuorumSet(4, NODES)))
 CLAIM = TRUST.digests[V0]
 X, Y, Z = (Digest(bytes([number]) * 32) for number in (1, 2, 3))
 
@@ -49,7 +49,7 @@ class Node:
             return 1 + (subject == self.leader) if tag == leaders.Tag.PRIORITY else 0
 
         monkeypatch.setattr(leaders, "draw", by_hand)
-        monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
+        monkeypatch.setattr(leaders, "elect_leaders", leaders.LeaderWeights.leaders)  # not cached
         self.leader = leader
         self.machine = ScpNode(V0, TRUST)
         self.said: list[ScpStatement] = []

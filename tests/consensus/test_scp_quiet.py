@@ -19,7 +19,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode
 from tclearn.consensus.protocols.scp.order import contradicts, is_newer, move
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.bitsets import Trust, names_each_once
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets, names_each_once
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Nominate, ScpStatement
 from tclearn.crypto.digest import Digest, sha256
@@ -45,7 +45,7 @@ class Restless(ScpNode):
 class Both(ScpNode):
     """A node, and a restless one that has to do the same in every step."""
 
-    def __init__(self, node: NodeId, trust: Trust) -> None:
+    def __init__(self, node: NodeId, trust: CompiledQuorumSets) -> None:
         super().__init__(node, trust)
         self.restless = Restless(node, trust)
 
@@ -86,7 +86,7 @@ def some_event(chance: random.Random, claims: list[Digest]) -> AgreementInput:
 def test_whatever_is_said_it_does_the_same(seed: int) -> None:
     chance = random.Random(seed)
     sets = [tree(chance, depth=2) for _ in range(3)]
-    trust = Trust({node: chance.choice(sets) for node in NODES})
+    trust = CompiledQuorumSets({node: chance.choice(sets) for node in NODES})
     node = Both(NODES[0], trust)
     node.step(BEGIN)
     for _ in range(60):
@@ -118,7 +118,7 @@ def test_a_set_that_names_a_node_twice_may_lack_fewer_nodes_than_entries() -> No
     a, b, c = NODES[:3]
     inner = tuple(QuorumSet(1, (node,)) for node in (b, c))
     once, twice = QuorumSet(2, (a,), inner), QuorumSet(2, (a,), (QuorumSet(1, (b,)),) * 2)
-    trust = Trust({a: once, b: twice, c: once})
+    trust = CompiledQuorumSets({a: once, b: twice, c: once})
     assert names_each_once(trust.mask_of(a))
     assert not names_each_once(trust.mask_of(b))
 

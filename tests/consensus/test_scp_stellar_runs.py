@@ -22,7 +22,7 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Ballot, Confirm, Externalized, Nominate, Prepare
 from tclearn.crypto.digest import Digest
@@ -64,7 +64,9 @@ class Play:
     """A node in one run."""
 
     def __init__(self, run: Said) -> None:
-        trust = Trust({NodeId(name): quorum_set(each) for name, each in run["sets"].items()})
+        trust = CompiledQuorumSets(
+            {NodeId(name): quorum_set(each) for name, each in run["sets"].items()}
+        )
         self.me, self.claims = NodeId(run["node"]), trust.digests
         self.only_ballots = run["kind"] == "ballots"
         self.chosen: Digest | None = None

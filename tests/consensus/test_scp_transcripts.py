@@ -43,7 +43,7 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import BALLOT_TIMER, NOMINATION_TIMER, ScpNode, leaders
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
     COUNTER_MAX,
@@ -139,7 +139,7 @@ class Play:
         voters = tuple(NodeId(f"v{number}") for number in range(count))
         self.me = NodeId("w") if self.watcher else voters[0]
         quorum_set = QuorumSet(setting["threshold"], voters)
-        self.trust = Trust(dict.fromkeys({*voters, self.me}, quorum_set))
+        self.trust = CompiledQuorumSets(dict.fromkeys({*voters, self.me}, quorum_set))
         self.others = [voter for voter in voters if voter != self.me]
         self.words = Words(setting["values"], self.trust.digests[self.me])
         self.top = self.me
@@ -148,7 +148,7 @@ class Play:
         self.running: set[str] = set()
         self.decided: list[Digest] = []
         monkeypatch.setattr(leaders, "draw", self.draw)
-        monkeypatch.setattr(leaders, "leaders_of", leaders.Electorate.leaders)  # not cached
+        monkeypatch.setattr(leaders, "elect_leaders", leaders.LeaderWeights.leaders)  # not cached
         self.node = ScpNode(self.me, self.trust, combine=lambda named: self.choice or max(named))
         self.node.step(Begin(SLOT, self.me, NOTHING, NOTHING))
 

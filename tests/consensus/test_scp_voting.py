@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from tclearn.consensus.protocols.scp.predicates import Pledge, read
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import (
     QuorumSet,
     greatest_quorum,
@@ -83,7 +83,7 @@ def test_grouped_voting_agrees_with_its_plain_twin(seed: int) -> None:
     chance = random.Random(seed)
     sets = [tree(chance, depth=2) for _ in range(3)]
     declared = {node: chance.choice(sets) for node in NODES}
-    trust = Trust(declared)
+    trust = CompiledQuorumSets(declared)
     known = {quorum_set_digest(each): each for each in sets}
     own = declared[chance.choice(NODES)]
     masks = {name: trust.compile(each) for name, each in known.items()}
@@ -106,7 +106,7 @@ def test_grouped_voting_agrees_with_its_plain_twin(seed: int) -> None:
 
 def test_an_externalize_sender_counts_whatever_quorum_set_it_claims() -> None:
     nodes = NODES[:3]
-    trust = Trust(dict.fromkeys(nodes, QuorumSet(2, nodes)))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, QuorumSet(2, nodes)))
     tally: Tally[BallotStatement, Pledge] = Tally(trust.mask_of(nodes[0]), dict(trust.masks), read)
     unknown = Externalized(1, Digest(b"?" * 32), Ballot(1, VALUES[0]), 1)
     for node in nodes[1:]:
@@ -117,7 +117,7 @@ def test_an_externalize_sender_counts_whatever_quorum_set_it_claims() -> None:
 def test_a_sender_whose_claimed_slice_is_missing_does_not_count() -> None:
     nodes = NODES[:3]
     lonely = QuorumSet(3, nodes)
-    trust = Trust(dict.fromkeys(nodes, QuorumSet(2, nodes)))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, QuorumSet(2, nodes)))
     known = {**trust.masks, quorum_set_digest(lonely): trust.compile(lonely)}
     tally: Tally[BallotStatement, Pledge] = Tally(trust.mask_of(nodes[0]), known, read)
     claims = {nodes[0]: trust.digests[nodes[0]], nodes[1]: quorum_set_digest(lonely)}

@@ -31,7 +31,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import (
     KINDS,
@@ -59,8 +59,8 @@ from tclearn.consensus.validity import (
     FACES_MAX,
     PROPOSAL_TIMER,
     VERDICT_TIMER,
-    JudgingNode,
     Timeouts,
+    ValidatingNode,
 )
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import encode
@@ -75,7 +75,7 @@ OPEN = Begin(1, A, ABSENT, PREVIOUS)
 PROPOSAL = Proposal(1, CANDIDATE, ACCEPTED, REJECTED)
 PROPOSE = Propose(1, CANDIDATE, ACCEPTED, REJECTED)
 TIMEOUTS = Timeouts(1_000, 2_000)
-TRUST = Trust(dict.fromkeys(NODES, two_thirds_of(NODES)))
+TRUST = CompiledQuorumSets(dict.fromkeys(NODES, two_thirds_of(NODES)))
 
 
 class Told:
@@ -93,9 +93,9 @@ class Told:
         return [event.value for event in self.events if isinstance(event, Justified)]
 
 
-def hospital(name: NodeId = B, *events: Input) -> tuple[JudgingNode, Told]:
+def hospital(name: NodeId = B, *events: Input) -> tuple[ValidatingNode, Told]:
     told = Told()
-    machine = JudgingNode(name, TRUST, TIMEOUTS, told)
+    machine = ValidatingNode(name, TRUST, TIMEOUTS, told)
     assert machine.step(OPEN) == (SetTimer(1, PROPOSAL_TIMER, 1_000),)
     drive(machine, *events)
     return machine, told
@@ -308,7 +308,7 @@ def test_what_is_not_about_the_candidate_is_the_agreement_s() -> None:
 
 
 def test_driving_a_node_out_of_turn_is_the_shell_s_mistake() -> None:
-    machine = JudgingNode(B, TRUST, TIMEOUTS, Told())
+    machine = ValidatingNode(B, TRUST, TIMEOUTS, Told())
     with pytest.raises(ProtocolError, match="Begin"):
         machine.step(TimerExpired(1, VERDICT_TIMER))
     machine.step(OPEN)
@@ -349,7 +349,7 @@ def test_a_recalled_candidate_without_a_verdict_is_validated_again() -> None:
 def test_what_a_recalled_verdict_justifies_is_told_at_once() -> None:
     """Else nothing would tell it before the deadline, and an accepted candidate would be lost."""
     told = Told()
-    machine = JudgingNode(A, Trust({A: QuorumSet(1, (A,))}), TIMEOUTS, told)
+    machine = ValidatingNode(A, CompiledQuorumSets({A: QuorumSet(1, (A,))}), TIMEOUTS, told)
     drive(machine, OPEN, Recall((PROPOSAL, verdict(True))))
     assert told.justified == [ACCEPTED]
 
@@ -370,7 +370,7 @@ def test_what_enough_hospitals_accept_is_decided_by_every_agreement(name: str) -
         dice = random.Random(seed)
         accepts = {node: dice.random() < 0.6 for node in NODES}
         house = Parliament(
-            lambda node: JudgingNode(
+            lambda node: ValidatingNode(
                 node, TRUST, Timeouts(5_000_000, 5_000_000), AGREEMENTS[name](node)
             ),
             NODES,
@@ -395,7 +395,7 @@ def test_a_leader_of_as_many_faces_as_hospitals_stalls_nobody(name: str, count: 
     """Each hospital can justify records that no other one counts; what it is about is no matter."""
     nodes = tuple(NodeId(f"h{number}") for number in range(count))
     liars, honest = nodes[: (count - 1) // 3], nodes[(count - 1) // 3 :]
-    trust = Trust(dict.fromkeys(nodes, two_thirds_of(nodes)))
+    trust = CompiledQuorumSets(dict.fromkeys(nodes, two_thirds_of(nodes)))
     machines: Mapping[str, Callable[[NodeId], Agreement]] = {
         "pbft": lambda node: PbftNode(node, trust, PbftTimeouts(2_000_000, 20_000_000)),
         "scp": lambda node: ScpNode(node, trust),
@@ -403,7 +403,7 @@ def test_a_leader_of_as_many_faces_as_hospitals_stalls_nobody(name: str, count: 
     machine = machines[name]
     for seed, faces in enumerate((2, FACES_MAX, 2 * FACES_MAX)):
         house = Parliament(
-            lambda node: JudgingNode(node, trust, Timeouts(1_000_000, 1_000_000), machine(node)),
+            lambda node: ValidatingNode(node, trust, Timeouts(1_000_000, 1_000_000), machine(node)),
             nodes,
             seed=seed,
         )
@@ -424,7 +424,7 @@ def test_a_leader_of_as_many_faces_as_hospitals_stalls_nobody(name: str, count: 
 
 def test_a_silent_leader_costs_the_turn_and_nothing_else() -> None:
     house = Parliament(
-        lambda node: JudgingNode(node, TRUST, TIMEOUTS, MajorityNode(node, TRUST)),
+        lambda node: ValidatingNode(node, TRUST, TIMEOUTS, MajorityNode(node, TRUST)),
         NODES,
         seed=1,
         delay_us=(1, 100),
@@ -436,10 +436,12 @@ def test_a_silent_leader_costs_the_turn_and_nothing_else() -> None:
 
 
 def test_the_vote_is_cast_and_the_slot_decided_in_one_go() -> None:
-    machine = JudgingNode(A, Trust({A: QuorumSet(1, (A,))}), TIMEOUTS, MajorityNode(A, TRUST))
+    machine = ValidatingNode(
+        A, CompiledQuorumSets({A: QuorumSet(1, (A,))}), TIMEOUTS, MajorityNode(A, TRUST)
+    )
     assert Externalize(1, ACCEPTED) not in drive(machine, OPEN, PROPOSE)
-    alone = Trust({A: QuorumSet(1, (A,))})
-    machine = JudgingNode(A, alone, TIMEOUTS, MajorityNode(A, alone))
+    alone = CompiledQuorumSets({A: QuorumSet(1, (A,))})
+    machine = ValidatingNode(A, alone, TIMEOUTS, MajorityNode(A, alone))
     assert drive(machine, OPEN, PROPOSE, JUDGED)[-1] == Externalize(1, ACCEPTED)
 
 

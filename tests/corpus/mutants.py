@@ -69,14 +69,14 @@ SECONDS_MAX = 20
 _CALLS = ("check", "_check", "add", "_add", "report", "_tear", "_settle", "append", "finish")
 _CHOSEN = (
     "ledger/format/codec",  # puts codecs together
-    "ledger/format/block:files_of",  # for who appends, as is the next
-    "ledger/seal_verification:violation_in",
+    "ledger/format/block:list_block_files",  # for who appends, as is the next
+    "ledger/seal_verification:find_seal_violation",
     # What counts towards a quarantine takes many blocks: tests.ledger.test_notice has them.
     "ledger/reputation:rejections_after",
     "ledger/reputation:left_out_after",
     "ledger/reputation:_left_out_of",
     "ledger/reputation:_refusers",
-    "ledger/audit/coverage:cover",  # an anchor of replicas of unlike length: test_attack_coverage
+    "ledger/audit/coverage:measure_coverage",  # unlike lengths: test_attack_coverage
     "ledger/audit/run:_recorded",  # evidence beside a first replica that cannot be read
 )
 """Where the conditions of comprehensions choose what no case of the corpus has."""

@@ -17,11 +17,11 @@ from tclearn.crypto.channel import (
     accept,
     answer,
     handshake,
+    hpke_decrypt,
+    hpke_encrypt,
     kem_key,
     offer,
-    open_sealed,
     records,
-    seal,
 )
 from tclearn.crypto.digest import digest_encoded, sha256
 from tclearn.crypto.encoding import Value, decode, encode
@@ -53,8 +53,8 @@ def session(link: Link = LINK, secret: bytes = SECRET) -> SessionKeys:
 @each_suite
 def test_a_message_opens_only_whole_with_its_key_and_for_its_purpose(suite: Suite) -> None:
     key = kem_key(suite, SEED)
-    sealed = seal(key.public_key, INFO, b"secret")
-    assert open_sealed(key, INFO, sealed) == b"secret"
+    sealed = hpke_encrypt(key.public_key, INFO, b"secret")
+    assert hpke_decrypt(key, INFO, sealed) == b"secret"
     assert len(sealed) == len(b"secret") + suite.overhead
     refused = [(key, ("tclearn/test/v1", 2), sealed), (kem_key(suite, SECRET), INFO, sealed)]
     refused += [(key, INFO, sealed[:size]) for size in (0, 31, len(sealed) - 1)]
@@ -63,7 +63,7 @@ def test_a_message_opens_only_whole_with_its_key_and_for_its_purpose(suite: Suit
         refused.append((key, INFO, flipped))
     for case in refused:
         with pytest.raises(ChannelError, match="fails to decrypt"):
-            open_sealed(*case)
+            hpke_decrypt(*case)
 
 
 @pytest.mark.parametrize(
@@ -79,7 +79,7 @@ def test_a_message_opens_only_whole_with_its_key_and_for_its_purpose(suite: Suit
 )
 def test_what_is_no_key_is_refused(key: KemPublicKey) -> None:
     with pytest.raises(ChannelError, match="key"):
-        seal(key, INFO, b"secret")
+        hpke_encrypt(key, INFO, b"secret")
 
 
 @each_suite
@@ -93,7 +93,7 @@ def test_keys_follow_from_the_secret_and_not_from_what_everybody_hears(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Two sessions whose messages are the same, byte for byte."""
-    monkeypatch.setattr(handshake, "seal", lambda *_: b"sealed")
+    monkeypatch.setattr(handshake, "hpke_encrypt", lambda *_: b"sealed")
     offered = begin().message
     (first, keys), (second, others) = (
         answer(LINK, offered, secret, SIGNERS[B], KEYS[A]) for secret in (SECRET, SEED)
@@ -150,7 +150,7 @@ def test_what_a_member_signs_is_still_no_message_if_it_is_malformed() -> None:
         with pytest.raises(ChannelError, match="expected an answer"):
             accept(pending, signed(B, handshake.ANSWER_LABEL, fields), KEYS[B])
     fresh = kem_key(LINK.suite, SEED).public_key
-    short = seal(fresh, [handshake.ANSWER_LABEL, about], SECRET[1:])
+    short = hpke_encrypt(fresh, [handshake.ANSWER_LABEL, about], SECRET[1:])
     with pytest.raises(ChannelError, match="a secret of 32 bytes"):
         accept(pending, signed(B, handshake.ANSWER_LABEL, [about, short]), KEYS[B])
 

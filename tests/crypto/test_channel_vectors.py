@@ -18,9 +18,9 @@ from tclearn.crypto.channel import (
     ChannelError,
     KemPublicKey,
     Suite,
+    hpke_decrypt,
+    hpke_encrypt,
     kem_key,
-    open_sealed,
-    seal,
     x_wing,
 )
 from tclearn.crypto.encoding import encode
@@ -77,7 +77,7 @@ def test_the_hybrid_suite_is_x_wing(vector: dict[str, str]) -> None:
     info = ["tclearn/test/v1"]
     secret, nonce = key_schedule(bytes.fromhex(vector["ss"]), encode(info))
     sealed = ChaCha20Poly1305(secret).encrypt(nonce, b"by hand", b"")
-    assert open_sealed(key, info, bytes.fromhex(vector["ct"]) + sealed) == b"by hand"
+    assert hpke_decrypt(key, info, bytes.fromhex(vector["ct"]) + sealed) == b"by hand"
 
 
 def key_schedule(shared: bytes, info: bytes) -> tuple[bytes, bytes]:
@@ -104,10 +104,10 @@ def test_wycheproof_keys_that_are_not_reduced_are_refused() -> None:
         key = KemPublicKey(Suite.HYBRID, bytes.fromhex(vector["ek"]) + curve)
         verdicts[vector["result"]] += 1
         if vector["result"] == "valid":
-            seal(key, ["tclearn/test/v1"], b"")
+            hpke_encrypt(key, ["tclearn/test/v1"], b"")
         else:
             with pytest.raises(ChannelError, match="key"):
-                seal(key, ["tclearn/test/v1"], b"")
+                hpke_encrypt(key, ["tclearn/test/v1"], b"")
     assert all(verdicts.values())
 
 
@@ -140,8 +140,8 @@ def test_our_hpke_and_that_of_cryptography_decrypt_each_other(monkeypatch) -> No
     monkeypatch.setenv("TCLEARN_SIGNATURES", "openssl")
     key, info = kem_key(Suite.HYBRID, bytes(32)), ["tclearn/test/v1"]
     ours = x_wing.encrypt(OpensslKem(), key.public_key.raw, encode(info), b"ours")
-    assert open_sealed(key, info, ours) == b"ours"
-    theirs = seal(key.public_key, info, b"theirs")
+    assert hpke_decrypt(key, info, ours) == b"ours"
+    theirs = hpke_encrypt(key.public_key, info, b"theirs")
     assert x_wing.decrypt(OpensslKem(), key.secret, encode(info), theirs) == b"theirs"
 
 
@@ -151,6 +151,6 @@ def test_liboqs_and_openssl_decrypt_each_other(sender, receiver, monkeypatch) ->
     key, info = kem_key(Suite.HYBRID, bytes(32)), ["tclearn/test/v1"]
     monkeypatch.setenv("TCLEARN_SIGNATURES", sender)
     assert (liboqs_ml_kem() is not None) == (sender == "liboqs")
-    sealed = seal(key.public_key, info, b"secret")
+    sealed = hpke_encrypt(key.public_key, info, b"secret")
     monkeypatch.setenv("TCLEARN_SIGNATURES", receiver)
-    assert open_sealed(key, info, sealed) == b"secret"
+    assert hpke_decrypt(key, info, sealed) == b"secret"

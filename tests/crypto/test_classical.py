@@ -13,8 +13,8 @@ from tclearn.crypto.pki import (
     StepError,
     certified_key,
     check_model,
+    create_authority,
     deliver,
-    found_authority,
     issue,
     receive,
     sign_model,
@@ -45,8 +45,8 @@ def identity(authority: Authority, name: str) -> Identity:
 @pytest.fixture(scope="module", params=list(ClassicalSuite))
 def cast(request: pytest.FixtureRequest) -> Cast:
     suite: ClassicalSuite = request.param
-    authority = found_authority(suite, sha256(b"authority"), NOW)
-    opener = suite.sealing_key(sha256(b"learner"))
+    authority = create_authority(suite, sha256(b"authority"), NOW)
+    opener = suite.derive_decryption_key(sha256(b"learner"))
     certificate = issue(authority, "learner", opener.public_key(), NOW)
     people = (identity(authority, name) for name in ("learner", "source"))
     learner, source = people
@@ -80,7 +80,7 @@ def test_six_steps_bring_records_to_the_learner_and_a_model_back(cast: Cast) -> 
 
 def test_a_certificate_serves_its_name_for_its_time_by_its_authority(cast: Cast) -> None:
     root, certificate = cast.authority.identity.certificate, cast.source.certificate
-    other = found_authority(cast.suite, sha256(b"another"), NOW).identity.certificate
+    other = create_authority(cast.suite, sha256(b"another"), NOW).identity.certificate
     by_leaf = issue(Authority(cast.suite, cast.source), "learner", cast.opener.public_key(), NOW)
     late = NOW + timedelta(days=366)
     for reason, case in {

@@ -13,9 +13,9 @@ from tclearn.crypto.homomorphic.negacyclic import (
     DEGREE,
     Ints,
     multiply,
+    multiply_elementwise,
     multiply_short,
     seal_transform,
-    times,
 )
 from tclearn.crypto.homomorphic.threshold import (
     KeyShare,
@@ -29,7 +29,7 @@ from tclearn.crypto.homomorphic.threshold import (
     member_key,
     open_sum,
     packing_for,
-    paired,
+    pair_members,
     partial_decryption,
     whole_shares,
 )
@@ -59,18 +59,18 @@ def members() -> Members:
     values[:, :2] = 2**14, -(2**14)
     sent = [bfv.write(bfv.encrypt(public_key, PACKING, vector)) for vector in values]
     sealed = [bfv.read(each, PACKING, COUNT) for each in sent]
-    return Members(keys, public_key, values, bfv.added(sealed))
+    return Members(keys, public_key, values, bfv.add_ciphertexts(sealed))
 
 
 def dealt(keys: list[MemberKey]) -> list[KeyShare]:
     deals = [deal(key, MEMBERS, THRESHOLD, sha256(b"deal%d" % i)) for i, key in enumerate(keys)]
     received = [[each[holder] for each in deals] for holder in range(MEMBERS)]
     shares = [dealt_share(i, THRESHOLD, each) for i, each in enumerate(received, start=1)]
-    return list(paired(shares, sha256(b"pairs")))
+    return list(pair_members(shares, sha256(b"pairs")))
 
 
 def whole(keys: list[MemberKey]) -> list[KeyShare]:
-    return list(paired(whole_shares(keys), sha256(b"pairs")))
+    return list(pair_members(whole_shares(keys), sha256(b"pairs")))
 
 
 def opened(total: Ints, shares: list[KeyShare]) -> Ints:
@@ -94,7 +94,7 @@ def test_products_of_polynomials_are_those_of_plain_integers() -> None:
                 plain = sum(int(x) * int(y) for x, y in zip(a, turned, strict=True))
                 assert product[place] == plain % q
             values = [seal_transform(polynomial % q, q) for polynomial in (a, other, product)]
-            assert (times(values[0], values[1], q) == values[2]).all()
+            assert (multiply_elementwise(values[0], values[1], q) == values[2]).all()
 
 
 def test_all_members_open_the_exact_sum_and_fewer_open_nothing(members: Members) -> None:
@@ -249,7 +249,10 @@ def test_the_largest_sums_are_exact() -> None:
         for _ in range(member_count):
             values = chance.choice(ends, count)
             term = bfv.encrypt(public_key, packing, values)
-            total, sealed = total + values, term if sealed is None else bfv.added([sealed, term])
+            total, sealed = (
+                total + values,
+                term if sealed is None else bfv.add_ciphertexts([sealed, term]),
+            )
         assert sealed is not None
         parts = (
             partial_decryption(sealed, share, numbers, exponent, SUM, sha256(b"%d" % share.number))
@@ -265,7 +268,7 @@ def test_a_malformed_ciphertext_gives_the_joint_key_away(members: Members) -> No
     """Why `he-threshold` hides updates only from members that follow the protocol."""
     sent = np.zeros_like(members.total)
     sent[0, 1, :, 0] = [2**100 % q for q in bfv.primes()]
-    total = bfv.added([members.total, sent])
+    total = bfv.add_ciphertexts([members.total, sent])
     shares = whole(members.keys)
     parts = [
         partial_decryption(total, each, [1, 2, 3, 4], WIDE, SUM, sha256(b"f")) for each in shares

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.errors import CryptoError, IdentityError, SignatureError
-from tclearn.crypto.keys.identity import natural, node_id
+from tclearn.crypto.keys.identity import natural_sort_key, node_id
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, prove_possession, verify_possession
 from tclearn.crypto.keys.signature import (
     Algorithm,
@@ -119,9 +119,9 @@ def test_a_key_of_one_repeated_byte_is_refused(algorithm: Algorithm, byte: int) 
 def test_names_have_a_natural_order() -> None:
     names = ["1", "2", "10", "a", "h", "h01", "h1", "h1-2", "h1-10", "h2", "h10", "h10.twin"]
     names += ["h" + "9" * 5000, "h1" + "0" * 5000, "h-x"]
-    assert sorted(sorted(names), key=natural) == names != sorted(names)
+    assert sorted(sorted(names), key=natural_sort_key) == names != sorted(names)
 
 
 @given(st.sets(st.text("ab01-", min_size=1, max_size=6), max_size=8))
 def test_no_two_names_are_equal_in_the_natural_order(names: set[str]) -> None:
-    assert len({natural(name) for name in names}) == len(names)
+    assert len({natural_sort_key(name) for name in names}) == len(names)

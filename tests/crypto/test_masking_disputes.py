@@ -11,19 +11,19 @@ from tclearn.crypto.errors import ProofError
 from tclearn.crypto.masking import (
     Mask,
     Words,
-    added,
+    add_words,
     blame,
-    drawn_pairs,
+    derive_mask,
+    draw_pairs,
     functional,
     is_proven,
-    mask_of,
     pair_claim,
     pair_of,
-    unmasked,
+    remove_mask,
     word_bytes,
 )
 from tclearn.crypto.masking.field import P, residues, uniform_words
-from tclearn.crypto.masking.functional import VALUE_COUNT, Values, sum_of
+from tclearn.crypto.masking.functional import VALUE_COUNT, Values, sum_results
 from tclearn.crypto.masking.masks import pair_mask
 from tclearn.crypto.norm_proof import check_sum
 from tclearn.crypto.norm_proof.residues import Ints
@@ -61,7 +61,7 @@ def everybody(**others: Handed) -> dict[str, Handed]:
 
 def opens(handed: Mapping[str, Handed], masked_sum: Words) -> bool:
     """Whether the sum behind a masked one opens the sum of the commitments."""
-    total = unmasked(PARAMS, masked_sum, [own_seed(name) for name in handed], {})
+    total = remove_mask(PARAMS, masked_sum, [own_seed(name) for name in handed], {})
     try:
         check_sum(PARAMS, [each.commitment for each in handed.values()], total)
     except ProofError:
@@ -98,7 +98,7 @@ def test_who_uses_other_masks_and_lies_about_them_is_named_once_the_seed_is_show
     handed = everybody(cheat=hand_in(CHEAT, also=more))
     said = shown(handed)
     function = said[CHEAT].functional
-    lie = sum_of((said[CHEAT].claims.own[VICTIM], function.of(more)))
+    lie = sum_results((said[CHEAT].claims.own[VICTIM], function.of(more)))
     said[CHEAT] = says(said[CHEAT], own={VICTIM: lie})
     pair = pair_of(CHEAT, VICTIM)
     found = blame(said, total_of(handed), {})
@@ -115,7 +115,7 @@ def test_who_uses_other_masks_and_lies_about_them_is_named_once_the_seed_is_show
 def test_a_second_liar_who_speaks_of_an_honest_mask_is_named_as_well() -> None:
     handed = everybody(cheat=hand_in(CHEAT, ONE_MORE))
     said = shown(handed)
-    lie = sum_of((said[SECOND].claims.others[VICTIM], (1,) * VALUE_COUNT))
+    lie = sum_results((said[SECOND].claims.others[VICTIM], (1,) * VALUE_COUNT))
     said[SECOND] = says(said[SECOND], others={VICTIM: lie})
     pair = pair_of(SECOND, VICTIM)
     found = blame(said, total_of(handed), {})
@@ -135,7 +135,7 @@ FALSE_SUMS: dict[str, Callable[[list[Words]], list[Words]]] = {
 @pytest.mark.parametrize("falsify", FALSE_SUMS.values(), ids=FALSE_SUMS)
 def test_who_adds_up_wrongly_is_named(falsify: Callable[[list[Words]], list[Words]]) -> None:
     handed = everybody()
-    masked_sum = added(falsify([each.masked.payload for each in handed.values()]))
+    masked_sum = add_words(falsify([each.masked.payload for each in handed.values()]))
     assert not opens(handed, masked_sum)
     found = blame(shown(handed), masked_sum, {})
     assert (found.masks, found.claims, found.closed, found.adder) == ((), (), (), True)
@@ -153,7 +153,7 @@ def test_two_liars_who_back_one_false_claim_are_not_named_and_nobody_else_is() -
     more = random_mask(2)
     handed = everybody(cheat=hand_in(CHEAT, also=more))
     said = shown(handed)
-    lie = sum_of((said[CHEAT].claims.own[SECOND], said[CHEAT].functional.of(more)))
+    lie = sum_results((said[CHEAT].claims.own[SECOND], said[CHEAT].functional.of(more)))
     said[CHEAT] = says(said[CHEAT], own={SECOND: lie})
     said[SECOND] = says(said[SECOND], others={CHEAT: lie})
     found = blame(said, total_of(handed), {})
@@ -169,7 +169,7 @@ def test_drawn_pairs_never_part_the_honest_authors_of_a_sum() -> None:
         liars = 2 * threshold - members - 1
         for count in range(threshold, members + 1):
             responses = {f"h{number}": b"y" for number in range(count)}
-            drawn = drawn_pairs(responses, b"sum", members, threshold)
+            drawn = draw_pairs(responses, b"sum", members, threshold)
             assert (
                 len(drawn)
                 == max(0, count + members - 2 * threshold - 1)
@@ -182,13 +182,13 @@ def test_drawn_pairs_never_part_the_honest_authors_of_a_sum() -> None:
 def test_the_draw_follows_from_what_every_author_had_fixed() -> None:
     """Whoever knows all but one masked y knows nothing of it."""
     responses = {f"h{number}": bytes([number]) * 8 for number in range(20)}
-    drawn = drawn_pairs(responses, b"sum", 20, 14)
+    drawn = draw_pairs(responses, b"sum", 20, 14)
     assert len(drawn) == len(set(drawn)) == 11
-    assert drawn == drawn_pairs(dict(reversed(responses.items())), b"sum", 20, 14)
+    assert drawn == draw_pairs(dict(reversed(responses.items())), b"sum", 20, 14)
     for name in responses:
-        other = drawn_pairs({**responses, name: b"another"}, b"sum", 20, 14)
+        other = draw_pairs({**responses, name: b"another"}, b"sum", 20, 14)
         assert len(set(drawn) & set(other)) < 6
-    assert drawn != drawn_pairs(responses, b"another sum", 20, 14)
+    assert drawn != draw_pairs(responses, b"another sum", 20, 14)
 
 
 def test_an_absent_partner_is_no_excuse() -> None:
@@ -199,7 +199,7 @@ def test_an_absent_partner_is_no_excuse() -> None:
     said = shown(handed)
     known = {pair_of(name, gone): pair_seed(name, gone) for name in handed}
     assert blame(said, total_of(handed), known).claims == ()
-    lie = sum_of((said[CHEAT].claims.own[gone], (0, 0, 0, 1)))
+    lie = sum_results((said[CHEAT].claims.own[gone], (0, 0, 0, 1)))
     said[CHEAT] = says(said[CHEAT], own={gone: lie})
     assert blame(said, total_of(handed), known).claims == ((CHEAT, CHEAT, gone),)
 
@@ -294,7 +294,7 @@ def test_a_claim_says_nothing_while_one_honest_partner_is_closed() -> None:
     handed = honest(VICTIM)
     function = functionals({VICTIM: handed})[VICTIM]
     open_seeds = {each: seed for each, seed in pair_seeds(VICTIM).items() if each != NAMES[0]}
-    known = mask_of(PARAMS, VICTIM, own_seed(VICTIM), open_seeds)
+    known = derive_mask(PARAMS, VICTIM, own_seed(VICTIM), open_seeds)
     rest = Mask(
         residues(handed.masked.payload.astype(np.int64) - known.payload),
         residues(handed.masked.response.astype(np.int64) - known.response),

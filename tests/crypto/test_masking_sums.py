@@ -12,22 +12,22 @@ from tclearn.crypto.errors import MaskingError
 from tclearn.crypto.masking import (
     SeedOpening,
     Words,
-    added,
+    add_words,
+    apply_mask,
     check_packet,
     check_seed,
     deal,
-    mask_of,
-    masked,
-    open_packet,
+    decrypt_packet,
+    derive_mask,
+    encrypt_packet,
     open_seed,
     read_words,
-    rebuilt,
-    seal_packet,
+    reconstruct_secret,
+    remove_mask,
     seed_commitment,
     share_digest,
     shares_in,
     slot_seeds,
-    unmasked,
     word_bytes,
 )
 from tclearn.crypto.masking import field as field_module
@@ -35,7 +35,7 @@ from tclearn.crypto.masking.field import P, nearest, residues, uniform_words
 from tclearn.crypto.masking.shares import MODULUS, split
 from tclearn.crypto.norm_proof import Params, parameters
 from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.crypto.prg import stretched
+from tclearn.crypto.prg import expand_seed
 from tests.support.hidden_sums import pair_seed
 from tests.support.places import CAMPAIGN
 
@@ -68,11 +68,13 @@ def hidden_sum(
     for name in there:
         seeds = {each: pair_seed(name, each) for each in names if each != name}
         values = entries(names.index(name), kind, shape)
-        handed.append(masked(values, mask_of(params, name, sha256(name.encode()), seeds).payload))
+        handed.append(
+            apply_mask(values, derive_mask(params, name, sha256(name.encode()), seeds).payload)
+        )
         expected += values
     absent = {(name, gone): pair_seed(name, gone) for name in there for gone in left_out}
     own = [sha256(name.encode()) for name in there]
-    return unmasked(params, added(handed), own, absent), expected
+    return remove_mask(params, add_words(handed), own, absent), expected
 
 
 @pytest.mark.parametrize("kind", ["all at the upper end", "all at the lower end", "in turn"])
@@ -96,18 +98,18 @@ def test_a_sum_is_exact_whoever_is_left_out(count: int, data: st.DataObject) -> 
 def test_a_sum_without_one_of_the_seeds_is_noise() -> None:
     names = ["a", "b", "c"]
     seeds = {each: pair_seed("a", each) for each in names[1:]}
-    values = masked(entries(0, "any", SHAPE), mask_of(TINY, "a", bytes(32), seeds).payload)
+    values = apply_mask(entries(0, "any", SHAPE), derive_mask(TINY, "a", bytes(32), seeds).payload)
     for own, absent in (
         ([], {("a", each): seed for each, seed in seeds.items()}),
         ([bytes(32)], {("a", "b"): seeds["b"]}),
     ):
-        found = unmasked(TINY, values, own, absent).reshape(-1)
+        found = remove_mask(TINY, values, own, absent).reshape(-1)
         assert np.abs(found).mean() > P // 5
         assert abs(np.corrcoef(found, entries(0, "any", SHAPE).reshape(-1))[0, 1]) < 0.05
 
 
 def test_words_are_those_of_the_stream_below_p(monkeypatch: pytest.MonkeyPatch) -> None:
-    plain = np.frombuffer(stretched(bytes(32), 200_000), "<u4")
+    plain = np.frombuffer(expand_seed(bytes(32), 200_000), "<u4")
     assert np.array_equal(uniform_words(bytes(32), 20_000), plain[:20_000])
     monkeypatch.setattr(field_module, "P", 2**31)  # half of all words are refused
     assert np.array_equal(uniform_words(bytes(32), 20_000), plain[plain < 2**31][:20_000])
@@ -160,15 +162,15 @@ def test_any_set_of_enough_holders_rebuilds_a_secret_and_no_smaller_one(
     secret = b"\xff" * 32
     shares = split(secret, holders, threshold, b"\2" * 32)
     for chosen in combinations(range(holders), threshold):
-        assert rebuilt({holder: shares[holder] for holder in chosen}) == secret
+        assert reconstruct_secret({holder: shares[holder] for holder in chosen}) == secret
     for chosen in combinations(range(holders), threshold - 1):
         few = {holder: shares[holder] for holder in chosen}
-        assert rebuilt(few) != secret
+        assert reconstruct_secret(few) != secret
         # Whatever the secret were, there is a share of another holder that fits: nothing is known.
         (another,) = [holder for holder in range(holders) if holder not in chosen][:1]
         for guess in (bytes(32), b"\xff" * 32):
             share = _share_that_gives(guess, few, another)
-            assert rebuilt({**few, another: share}) == guess
+            assert reconstruct_secret({**few, another: share}) == guess
 
 
 def _share_that_gives(secret: bytes, few: dict[int, bytes], holder: int) -> bytes:
@@ -187,7 +189,7 @@ def _share_that_gives(secret: bytes, few: dict[int, bytes], holder: int) -> byte
 
 def test_shares_of_no_secret_are_refused() -> None:
     with pytest.raises(MaskingError, match="one secret"):
-        rebuilt({0: (MODULUS - 1).to_bytes(33, "little")})
+        reconstruct_secret({0: (MODULUS - 1).to_bytes(33, "little")})
 
 
 # Packets
@@ -197,22 +199,25 @@ def test_a_packet_opens_for_its_holder_and_slot_and_holds_what_was_dealt() -> No
     secrets = [bytes([number]) * 32 for number in range(3)]
     dealing = deal(secrets, 5, 4, b"\3" * 32)
     root = b"\4" * 32
-    sealed = seal_packet(root, 7, "a", dealing.bodies[2])
-    body = open_packet(root, 7, "a", sealed)
+    sealed = encrypt_packet(root, 7, "a", dealing.bodies[2])
+    body = decrypt_packet(root, 7, "a", sealed)
     check_packet(body, dealing.digests, 3, 2)
     assert [sha256(share) for share in shares_in(body)] == [
         share_digest(dealing.digests, 3, 2, secret) for secret in range(3)
     ]
     for slot, author, data in ((8, "a", sealed), (7, "b", sealed), (7, "a", sealed[:-1])):
         with pytest.raises(MaskingError, match="packet of"):
-            open_packet(root, slot, author, data)
+            decrypt_packet(root, slot, author, data)
     wrong = bytes([body[0] ^ 1]) + body[1:]
     for holder, data in ((1, body), (2, wrong), (2, body[33:]), (5, b"")):
         with pytest.raises(MaskingError, match="shares that were dealt"):
             check_packet(data, dealing.digests, 3, holder)
     bodies = {holder: shares_in(dealing.bodies[holder]) for holder in range(4)}
     for number, secret in enumerate(secrets):
-        assert rebuilt({holder: shares[number] for holder, shares in bodies.items()}) == secret
+        assert (
+            reconstruct_secret({holder: shares[number] for holder, shares in bodies.items()})
+            == secret
+        )
 
 
 def test_digests_are_no_shares() -> None:

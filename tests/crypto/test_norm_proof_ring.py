@@ -8,19 +8,19 @@ from numpy.typing import NDArray
 
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof.challenges import joint_challenges, single_challenges
-from tclearn.crypto.norm_proof.hashing import hashed, uniform_residues
+from tclearn.crypto.norm_proof.hashing import hash_parts, uniform_residues
 from tclearn.crypto.norm_proof.matrices import apply, public_matrices, split_vectors, vectors
 from tclearn.crypto.norm_proof.parameters import ETA, ETA_TENTHS, PAIRS, parameters
 from tclearn.crypto.norm_proof.projection import all_forms, projection_chunks
 from tclearn.crypto.norm_proof.residues import (
     Ints,
     Q,
-    added,
     centre,
     fold,
     largest,
     multiply,
     squared_norm,
+    sum_residues,
 )
 from tclearn.crypto.norm_proof.ring import (
     ROUNDING_MAX,
@@ -118,7 +118,7 @@ def test_matrices_act_as_sums_of_ring_products() -> None:
                 terms = np.array(
                     [schoolbook(entries[row, k], argument[column, k]) for k in range(3)]
                 )
-                assert np.array_equal(found[row, column], added(terms, 0))
+                assert np.array_equal(found[row, column], sum_residues(terms, 0))
 
 
 @given(seed=st.integers(0, 2**32))
@@ -216,7 +216,7 @@ def test_challenges_have_their_form_and_their_norms(count: int) -> None:
 
 
 def test_challenges_follow_from_the_seed_and_differ() -> None:
-    seeds = [hashed("test", bytes([k])) for k in range(64)]
+    seeds = [hash_parts("test", bytes([k])) for k in range(64)]
     found = {single_challenges("c0", seed, 1).tobytes() for seed in seeds}
     assert len(found) == len(seeds)
     assert np.array_equal(
@@ -242,12 +242,12 @@ def test_uniform_residues_are_uniform_enough() -> None:
 
 def test_hashes_are_injective_in_their_parts() -> None:
     found = {
-        hashed("a", b"bc"),
-        hashed("ab", b"c"),
-        hashed("a", b"b", b"c"),
-        hashed("a", b"", b"bc"),
-        hashed("a", b"bc", b""),
-        hashed("a"),
+        hash_parts("a", b"bc"),
+        hash_parts("ab", b"c"),
+        hash_parts("a", b"b", b"c"),
+        hash_parts("a", b"", b"bc"),
+        hash_parts("a", b"bc", b""),
+        hash_parts("a"),
     }
     assert len(found) == 6
 

@@ -18,7 +18,7 @@ from tclearn.crypto.norm_proof import Params, commit, parameters, prove, transcr
 from tclearn.crypto.norm_proof import prover as prover_module
 from tclearn.crypto.norm_proof.challenges import joint_challenges, single_challenges
 from tclearn.crypto.norm_proof.commitment import commit_blocks, place
-from tclearn.crypto.norm_proof.hashing import Part, hashed
+from tclearn.crypto.norm_proof.hashing import Part, hash_parts
 from tclearn.crypto.norm_proof.matrices import public_matrices, split_vectors, vectors
 from tclearn.crypto.norm_proof.parameters import GAMMA_1, GAMMA_S, KAPPA, KAPPA_0
 from tclearn.crypto.norm_proof.relations import draw_mixture, draw_weights, target
@@ -26,7 +26,7 @@ from tclearn.crypto.norm_proof.residues import Ints, Q, squared_norm
 from tclearn.crypto.norm_proof.ring import N, inverse, transform
 from tclearn.crypto.norm_proof.sampling import (
     Stream,
-    accepted,
+    accept_response,
     below,
     binomial,
     four_squares,
@@ -107,16 +107,16 @@ class Oracle:
 
     def hashed(self, label: str, *parts: Part, edition: Edition = LATEST) -> bytes:
         assert edition is LATEST
-        honest = hashed(label, *parts)
+        honest = hash_parts(label, *parts)
         return self.told.get(honest, honest)
 
     def tell(self, answer: bytes, label: str, *parts: Part) -> None:
-        self.told[hashed(label, *parts)] = answer
+        self.told[hash_parts(label, *parts)] = answer
 
     @contextmanager
     def programmed(self) -> Iterator[None]:
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(transcript, "hashed", self.hashed)
+            patch.setattr(transcript, "hash_parts", self.hashed)
             yield
 
 
@@ -289,7 +289,7 @@ def test_rejection_removes_the_largest_shift(gamma: float) -> None:
     sigma = gamma * length
     z = gaussian(stream, (tries, size), sigma) + shift
     along = (z @ shift) / (length * sigma)
-    kept = np.array([accepted(stream, row, shift, sigma**2, gamma) for row in z])
+    kept = np.array([accept_response(stream, row, shift, sigma**2, gamma) for row in z])
     rate = float(kept.mean())
     assert abs(float(along.mean()) - 1 / gamma) < 0.04
     assert abs(float(along[kept].mean())) < 4 / math.sqrt(kept.sum())
@@ -302,11 +302,11 @@ def test_attempts_are_about_as_many_as_were_computed(monkeypatch: pytest.MonkeyP
     found: dict[float, list[bool]] = {}
 
     def counted(stream: Stream, z: Ints, shift: Ints, sigma2: float, gamma: float) -> bool:
-        verdict = accepted(stream, z, shift, sigma2, gamma)
+        verdict = accept_response(stream, z, shift, sigma2, gamma)
         found.setdefault(gamma, []).append(verdict)
         return verdict
 
-    monkeypatch.setattr(prover_module, "accepted", counted)
+    monkeypatch.setattr(prover_module, "accept_response", counted)
     for seed in range(SIMULATIONS * 2):
         prove(commit(TOY, vector(TOY), secret(seed)), CONTEXT, secret(seed))
     for gamma, repetitions in ((GAMMA_1, 1.75), (TOY.gamma_3, 1.52), (GAMMA_S, 1.32)):
@@ -317,7 +317,7 @@ def test_attempts_are_about_as_many_as_were_computed(monkeypatch: pytest.MonkeyP
 
 
 def test_a_prover_that_cannot_hide_stops(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(prover_module, "accepted", lambda *_: False)
+    monkeypatch.setattr(prover_module, "accept_response", lambda *_: False)
     monkeypatch.setattr(prover_module, "ATTEMPTS_MAX", 3)
     with pytest.raises(ProofError, match="expected to hide the witness within 3 attempts"):
         prove(commit(ONE, vector(ONE), secret()), CONTEXT, secret())

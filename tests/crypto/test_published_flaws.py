@@ -12,7 +12,14 @@ from typing import Any
 import numpy as np
 import pytest
 
-from tclearn.crypto.channel import ChannelError, KemPublicKey, Suite, kem_key, open_sealed, seal
+from tclearn.crypto.channel import (
+    ChannelError,
+    KemPublicKey,
+    Suite,
+    hpke_decrypt,
+    hpke_encrypt,
+    kem_key,
+)
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic import bfv, threshold
@@ -34,12 +41,12 @@ def holder() -> tuple[Any, threshold.KeyShare]:
 def test_k2_a_changed_encapsulation_says_nothing_of_the_key() -> None:
     """The published one answers 2,276 such questions with its secret key."""
     key = kem_key(Suite.HYBRID, bytes(32))
-    sealed = seal(key.public_key, INFO, b"secret")
+    sealed = hpke_encrypt(key.public_key, INFO, b"secret")
     reasons = set()
     for place in range(0, 1088, 64):  # in the part of ML-KEM
         changed = sealed[:place] + bytes([sealed[place] ^ 1]) + sealed[place + 1 :]
         with pytest.raises(ChannelError) as refusal:
-            open_sealed(key, INFO, changed)
+            hpke_decrypt(key, INFO, changed)
         reasons.add(str(refusal.value))
     assert len(reasons) == 1
 
@@ -47,12 +54,12 @@ def test_k2_a_changed_encapsulation_says_nothing_of_the_key() -> None:
 def test_k3_k4_k5_seeds_tags_and_secrets_count() -> None:
     keys = [kem_key(Suite.HYBRID, sha256(bytes([number]))) for number in range(2)]
     assert keys[0].public_key != keys[1].public_key
-    first, second = (seal(keys[0].public_key, INFO, b"secret") for _ in range(2))
+    first, second = (hpke_encrypt(keys[0].public_key, INFO, b"secret") for _ in range(2))
     assert first[-22:] != second[-22:]  # another shared secret, another ciphertext
     with pytest.raises(ChannelError):
-        open_sealed(keys[0], INFO, first[:-1] + bytes([first[-1] ^ 1]))
+        hpke_decrypt(keys[0], INFO, first[:-1] + bytes([first[-1] ^ 1]))
     with pytest.raises(ChannelError):
-        seal(KemPublicKey(Suite.HYBRID, bytes(1216)), INFO, b"secret")
+        hpke_encrypt(KemPublicKey(Suite.HYBRID, bytes(1216)), INFO, b"secret")
 
 
 def test_h1_to_h4_every_integer_comes_back_as_it_was(

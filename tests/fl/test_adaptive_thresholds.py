@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.adaptive_thresholds import Conformal, StepLengthCheck
+from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.errors import SpecError
 
 LOSSES = st.lists(st.integers(-1_000_000, 1_000_000), max_size=12)
@@ -18,7 +18,7 @@ def test_false_alarms_come_at_the_stated_rate_however_losses_are_distributed(
 ) -> None:
     """What was refused is remembered, too, or alarms would make more alarms."""
     losses = (getattr(np.random.default_rng(1), shape)(size=4000) * 1000).astype(int).tolist()
-    rule = Conformal(history, least_ppm=0)
+    rule = ConformalCheck(history, least_ppm=0)
     alarms = [rule.tolerated(losses[now - history : now]) for now in range(history, len(losses))]
     rate = np.mean([loss > most for loss, most in zip(losses[history:], alarms, strict=True)])
     assert rate == pytest.approx(1 / (history + 1), abs=0.015)
@@ -28,7 +28,7 @@ def test_false_alarms_come_at_the_stated_rate_however_losses_are_distributed(
 def test_a_loss_is_refused_exactly_if_none_so_large_was_seen(
     losses: list[int], loss: int, history: int
 ) -> None:
-    rule = Conformal(history, least_ppm=0)
+    rule = ConformalCheck(history, least_ppm=0)
     most, chance = rule.tolerated(losses), rule.chance(losses, loss)
     if len(losses) < history:
         assert most is chance is None
@@ -49,8 +49,8 @@ def test_the_usual_length_is_a_median_that_few_cannot_move() -> None:
 
 def test_rules_that_make_no_sense_are_refused() -> None:
     with pytest.raises(SpecError, match="history is at least 1, not 0"):
-        Conformal(0, 0)
+        ConformalCheck(0, 0)
     with pytest.raises(SpecError, match="least_ppm is 0 to 1000000, not -1"):
-        Conformal(1, -1)
+        ConformalCheck(1, -1)
     with pytest.raises(SpecError, match=r"times_median is at least 1, not 0\.5"):
         StepLengthCheck(1, 0.5)

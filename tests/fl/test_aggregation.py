@@ -10,8 +10,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tclearn.fl.aggregation import rules
-from tclearn.fl.aggregation.rules import RULES, Setting, check_chain, combined
-from tclearn.fl.aggregation.sorting import sorted_columns
+from tclearn.fl.aggregation.rules import RULES, RuleInputs, apply_rules, check_chain
+from tclearn.fl.aggregation.sorting import sort_columns
 from tclearn.fl.errors import SpecError
 from tests.support.learning import BYZFL
 from tests.support.places import needs
@@ -25,7 +25,7 @@ OURS: dict[str, Callable[[torch.Tensor, int], torch.Tensor]] = {
     "mean_around_median": lambda x, f: rules.mean_around_median(x, len(x) - f),
     "centered_clipping tau=0.5 L=1 from 0": lambda x, _: rules.centred_clipping(x, 0.5),
     "nearest_neighbour_mixing": rules.nearest_neighbour_mixing,
-    "clipping 0.3": lambda x, _: rules.clipped(x, 0.3),
+    "clipping 0.3": lambda x, _: rules.clip_rows(x, 0.3),
 }
 """What a peer calls our rules."""
 
@@ -55,7 +55,7 @@ def drawn(count: int, length: int, seed: int) -> torch.Tensor:
 )
 def test_columns_are_sorted(count: int, length: int, seed: int) -> None:
     rows = drawn(count, length, seed).round()
-    assert torch.equal(sorted_columns(rows), rows.sort(0).values)
+    assert torch.equal(sort_columns(rows), rows.sort(0).values)
 
 
 @settings(deadline=None, max_examples=30)
@@ -64,7 +64,7 @@ def test_no_rule_depends_on_the_order_of_authors_or_changes_its_input(
     seed: int, order: list[int]
 ) -> None:
     updates = drawn(11, 6, seed)
-    kept, setting = updates.clone(), Setting(2, 1.0, updates[0] + 1)
+    kept, setting = updates.clone(), RuleInputs(2, 1.0, updates[0] + 1)
     for name, rule in RULES.items():
         found = rule.run(updates, setting)
         again = rule.run(updates[order], setting)
@@ -79,8 +79,8 @@ def test_two_colluders_of_eleven_do_not_move_a_robust_rule_far(name: str) -> Non
     updates = drawn(11, 8, 3) * 0.1 + 1
     honest = updates[:9].mean(0)
     updates[9:] = -1e4
-    found = combined(
-        [name] if not RULES[name].mixes else [name, "trimmed-mean"], updates, Setting(2, 3.0)
+    found = apply_rules(
+        [name] if not RULES[name].mixes else [name, "trimmed-mean"], updates, RuleInputs(2, 3.0)
     )
     assert float((found - honest).norm()) < (2 if "clip" in name else 0.5)
 
@@ -128,6 +128,6 @@ def test_robust_rules_tolerate_a_finite_update_of_any_size(factor, row):
     updates[row] = -honest * factor
     single = ("median", "krum", "multi-krum", "geometric-median", "bulyan", "centred-clipping")
     for chain in (*([name] for name in single), ["nearest-neighbour-mixing", "trimmed-mean"]):
-        found = combined(chain, updates, Setting(1, 1.0, None))
+        found = apply_rules(chain, updates, RuleInputs(1, 1.0, None))
         assert (found - honest).norm() < 0.5 * honest.norm(), chain
     assert rules.trust_root(-updates * 10, honest).isfinite().all()

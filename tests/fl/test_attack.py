@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from tclearn.fl.attack import (
     ATTACKS,
     Attack,
-    OnData,
-    OnDelta,
-    OnRound,
+    CollusionAttack,
+    DataPoisoning,
+    ModelPoisoning,
     Target,
     poison_delta,
     poison_samples,
@@ -96,13 +96,13 @@ def test_an_attack_is_decided_by_its_seed_and_leaves_its_inputs_and_the_other_ta
     first, second = (poison_samples(attack, SAMPLES, 2, 3) for _ in range(2))
     assert bytes_of(first) == bytes_of(second)
     match ATTACKS[attack.kind]:
-        case OnData():
+        case DataPoisoning():
             assert one is delta
             assert bytes_of(first) != bytes_of(SAMPLES)
-        case OnDelta():
+        case ModelPoisoning():
             assert first is SAMPLES
             assert not torch.equal(one, delta)
-        case OnRound(turned=turned):
+        case CollusionAttack(turned=turned):
             assert one is delta
             assert (first is SAMPLES) is not turned
 

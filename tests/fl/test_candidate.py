@@ -8,23 +8,23 @@ import pytest
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.crypto.tensors import tensor_digest
-from tclearn.fl.candidate import Candidate, ModelClaim, claim_for
+from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 
 FILE = to_bytes(initial_weights(ModelSpec("logistic", 3, 2), 1))
 
 
 def test_the_file_is_not_shown() -> None:
-    assert "file=" not in repr(Candidate(FILE, claim_for(FILE, 7)))
+    assert "file=" not in repr(Candidate(FILE, make_claim(FILE, 7)))
 
 
 def test_a_claim_cannot_be_made_for_what_is_no_weights_file() -> None:
     with pytest.raises(TensorFileError):
-        claim_for(b"not a model", 0)
+        make_claim(b"not a model", 0)
 
 
 def test_a_claim_holds_both_digests_and_the_score() -> None:
-    assert claim_for(FILE, 7) == ModelClaim(sha256(FILE), tensor_digest(FILE), 7)
+    assert make_claim(FILE, 7) == ModelClaim(sha256(FILE), tensor_digest(FILE), 7)
 
 
 def test_candidates_errors_and_cohorts_are_imported_without_torch_and_sklearn() -> None:

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.certified_robustness import certified, reach
+from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples, breast_cancer, split
 from tclearn.fl.data.partition import Iid
 from tclearn.fl.errors import SpecError
@@ -28,14 +28,15 @@ def right(model: torch.Tensor) -> torch.Tensor:
 
 
 def test_no_model_within_reach_tells_a_certified_patient_wrong() -> None:
-    moved, base = reach(0.5, 5, 1), flatten(MODEL)
+    moved, base = attack_radius(0.5, 5, 1), flatten(MODEL)
     sure = torch.tensor(
         [
-            certified(SPEC, MODEL, Samples(G.features[row, None], G.labels[row, None]), moved) > 0
+            certified_share(SPEC, MODEL, Samples(G.features[row, None], G.labels[row, None]), moved)
+            > 0
             for row in range(len(G))
         ]
     )
-    assert certified(SPEC, MODEL, G, moved) == int(sure.sum()) * 1_000_000 // len(G)
+    assert certified_share(SPEC, MODEL, G, moved) == int(sure.sum()) * 1_000_000 // len(G)
     assert 0.5 < float(sure.float().mean()) < float(right(base).float().mean())
     generator = torch.Generator().manual_seed(1)
     for _ in range(300):
@@ -53,10 +54,10 @@ def test_no_model_within_reach_tells_a_certified_patient_wrong() -> None:
 def test_only_linear_models_have_a_certificate() -> None:
     spec = ModelSpec("mlp", 30, 2, (4,))
     with pytest.raises(SpecError, match="only linear"):
-        certified(spec, initial_weights(spec, 1), G, 0.1)
+        certified_share(spec, initial_weights(spec, 1), G, 0.1)
 
 
 def test_an_untrained_model_is_certified_for_nobody() -> None:
     zero = unflatten(SPEC, torch.zeros(62))
-    assert certified(SPEC, zero, G, 0.0) == 0
-    assert np.isclose(reach(0.1, 16, 5), 1 / 16)
+    assert certified_share(SPEC, zero, G, 0.0) == 0
+    assert np.isclose(attack_radius(0.1, 16, 5), 1 / 16)

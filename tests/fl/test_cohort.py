@@ -15,12 +15,12 @@ from tclearn.fl.data import (
     Partition,
     Samples,
     breast_cancer,
-    cohort_of,
+    build_cohort,
     divide,
     samples_digest,
     split,
 )
-from tclearn.fl.data.partition import SAMPLES_MIN, balanced
+from tclearn.fl.data.partition import SAMPLES_MIN, rebalance_parts
 from tclearn.fl.data.splits import LOCAL_SAMPLES_MIN
 from tclearn.fl.errors import SpecError, SplitError
 
@@ -122,7 +122,7 @@ def test_what_lies_far_out_is_cut_off_and_makes_no_model_overflow() -> None:
     features[:, 1] *= 1e-10
     features[division.hospitals[0].train[0], 1] = 3e38
     extreme = Dataset("e", features, dataset.labels, ("n", "dose"), ("a", "b"))
-    cohort = cohort_of(extreme, division)
+    cohort = build_cohort(extreme, division)
     assert cohort.shares[0].train.features[0, 1] == 10
 
 
@@ -200,7 +200,7 @@ def test_no_draw_is_unlucky(seed: int) -> None:
 def test_rows_are_moved_to_hospitals_that_lack_some_and_to_no_others() -> None:
     generator = np.random.Generator(np.random.PCG64(1))
     parts = [np.arange(start, end) for start, end in ((0, 3), (3, 33), (33, 45), (45, 75))]
-    even = balanced(parts, generator)
+    even = rebalance_parts(parts, generator)
     assert sorted(np.concatenate(even).tolist()) == list(range(75))
     assert [len(part) for part in even] == [10, 26, 12, 27]
     assert even[0][:3].tolist() == [0, 1, 2]

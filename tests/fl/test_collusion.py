@@ -11,14 +11,14 @@ from tclearn.fl.attack import Attack, collude
 from tclearn.fl.collusion import (
     STEPS,
     AttackerKnowledge,
-    a_little,
-    admitted_beside,
+    adaptive_attack,
+    alie_attack,
     inner_product,
+    make_admission_test,
     min_max,
-    within,
 )
 from tclearn.fl.model import unflatten
-from tclearn.fl.round import Combination, let_through
+from tclearn.fl.round import Combination, make_acceptance_test
 from tclearn.fl.validate import evaluate
 from tests.support.learning import ADMISSION, BYZFL, COHORT, SPEC, honest
 from tests.support.places import needs
@@ -33,7 +33,7 @@ def test_colluders_do_what_a_peers_do() -> None:
 
 
 def test_a_little_is_the_mean_where_nobody_deviates() -> None:
-    assert torch.equal(a_little(torch.ones(3, 4), 1.5), torch.ones(4))
+    assert torch.equal(alie_attack(torch.ones(3, 4), 1.5), torch.ones(4))
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -46,8 +46,8 @@ def test_min_max_touches_its_limit(seed: int) -> None:
 def test_who_has_read_the_rule_goes_as_far_as_it_lets_him() -> None:
     base, updates = honest()
     others, wanted = torch.stack(updates[:6]), -updates[6]
-    passes = admitted_beside(SPEC, base, others, 1, ADMISSION, COHORT.global_set)
-    found = within(wanted, passes)
+    passes = make_admission_test(SPEC, base, others, 1, ADMISSION, COHORT.global_set)
+    found = adaptive_attack(wanted, passes)
     assert float(found.norm()) > 0
     for factor, fate in ((1.0, True), (1.3, False)):
         rows = torch.cat([others, factor * found[None]])
@@ -62,8 +62,10 @@ def test_without_admission_he_goes_as_far_as_the_score_on_g_allows() -> None:
     robust = Combination(("median",), 2, None)
     far = []
     for rules in (None, robust):
-        passes = let_through(SPEC, base, others, 2, rules, COHORT.global_set, ("accuracy", least))
-        found = within(wanted, passes)
+        passes = make_acceptance_test(
+            SPEC, base, others, 2, rules, COHORT.global_set, ("accuracy", least)
+        )
+        found = adaptive_attack(wanted, passes)
         far.append(float(found.norm() / wanted.norm()))
         assert bool(passes(found[None])[0])
     assert far[0] > 1

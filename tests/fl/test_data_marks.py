@@ -9,7 +9,7 @@ from tclearn.crypto.keys.signature import private_key
 from tclearn.crypto.merkle import leaf_hash
 from tclearn.fl.data import Samples, breast_cancer
 from tclearn.fl.data.arrays import read_arrays
-from tclearn.fl.errors import DataError, SealError
+from tclearn.fl.errors import DataError, DataSignatureError
 from tclearn.fl.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
@@ -19,11 +19,11 @@ from tclearn.fl.watermarking.learnable import mark_learnably, trace_training
 from tclearn.fl.watermarking.signatures import (
     ALGORITHM,
     changed_rows,
-    seal_inside,
-    sealed,
-    unsealed,
+    embed_signature,
+    sign_rows,
+    verify_and_restore,
 )
-from tclearn.fl.watermarking.signs import named
+from tclearn.fl.watermarking.signs import significant_matches
 from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
@@ -41,17 +41,19 @@ def test_a_batch_is_traced_to_its_destination_without_the_originals() -> None:
     marked = mark_images(smooth(60), KEY, NAMES[2])
     psnr = 10 * np.log10(255**2 / np.square(marked.astype(float) - smooth(60)).mean())
     assert psnr >= 40
-    assert named(trace_images(marked, KEY, NAMES)) == NAMES[2:3]
-    assert named(trace_images(marked[40:50][::-1], KEY, NAMES)) == NAMES[2:3]
-    assert named(trace_images(marked[:, 3:30, 1:29], KEY, NAMES, (32, 32))) == NAMES[2:3]
-    assert not named(trace_images(marked, bytes(32), NAMES))
-    assert not named(trace_images(smooth(60), KEY, NAMES))
+    assert significant_matches(trace_images(marked, KEY, NAMES)) == NAMES[2:3]
+    assert significant_matches(trace_images(marked[40:50][::-1], KEY, NAMES)) == NAMES[2:3]
+    assert (
+        significant_matches(trace_images(marked[:, 3:30, 1:29], KEY, NAMES, (32, 32))) == NAMES[2:3]
+    )
+    assert not significant_matches(trace_images(marked, bytes(32), NAMES))
+    assert not significant_matches(trace_images(smooth(60), KEY, NAMES))
 
 
 def test_all_who_mixed_their_images_are_named() -> None:
     copies = [mark_images(smooth(100), KEY, name) for name in NAMES[:3]]
     mixed = np.rint(np.mean(copies, 0)).astype(np.uint8)
-    assert named(trace_images(mixed, KEY, NAMES)) == NAMES[:3]
+    assert significant_matches(trace_images(mixed, KEY, NAMES)) == NAMES[:3]
 
 
 @needs(PNEUMONIA)
@@ -87,10 +89,13 @@ def test_a_table_is_traced_in_any_order_with_columns_missing() -> None:
     rows = np.random.default_rng(1).permutation(len(original))[:60]
     part = copies[1][rows]
     part[:, 8:] = np.nan
-    assert named(trace_table(original, part, KEY, NAMES)) == NAMES[1:2]
-    assert named(trace_table(original, np.mean(copies, 0)[rows], KEY, NAMES)) == NAMES[:3]
+    assert significant_matches(trace_table(original, part, KEY, NAMES)) == NAMES[1:2]
+    assert (
+        significant_matches(trace_table(original, np.mean(copies, 0)[rows], KEY, NAMES))
+        == NAMES[:3]
+    )
     noisy = original + np.random.default_rng(2).normal(size=original.shape) * original.std(0) * 0.05
-    assert not named(trace_table(original, noisy, KEY, NAMES))
+    assert not significant_matches(trace_table(original, noisy, KEY, NAMES))
 
 
 def test_cells_keep_their_digits_and_codes_are_left_alone() -> None:
@@ -102,18 +107,18 @@ def test_cells_keep_their_digits_and_codes_are_left_alone() -> None:
     assert np.abs(marked - table).max() <= 1
     assert np.array_equal(marked[:, 1], codes)
     assert np.array_equal(marked[:, 2], marked[:, 2].round(2))
-    assert named(trace_table(table, marked, KEY, NAMES)) == NAMES[:1]
+    assert significant_matches(trace_table(table, marked, KEY, NAMES)) == NAMES[:1]
 
 
 @pytest.fixture(scope="module")
 def batch() -> Images:
     """Sealed images."""
-    return seal_inside(smooth(30), SIGNER)
+    return embed_signature(smooth(30), SIGNER)
 
 
 def test_a_seal_inside_images_gives_them_back_bit_for_bit(batch: Images) -> None:
     assert not np.array_equal(batch, smooth(30))
-    assert np.array_equal(unsealed(batch, SIGNER.public_key), smooth(30))
+    assert np.array_equal(verify_and_restore(batch, SIGNER.public_key), smooth(30))
 
 
 @settings(max_examples=200)
@@ -121,28 +126,28 @@ def test_a_seal_inside_images_gives_them_back_bit_for_bit(batch: Images) -> None
 def test_every_changed_pixel_breaks_the_seal(batch: Images, pixel: int, change: int) -> None:
     spoilt = batch.copy()
     spoilt.reshape(-1)[pixel] ^= np.uint8(change)
-    with pytest.raises(SealError, match="changed since the Ed25519 key"):
-        unsealed(spoilt, SIGNER.public_key)
+    with pytest.raises(DataSignatureError, match="changed since the Ed25519 key"):
+        verify_and_restore(spoilt, SIGNER.public_key)
 
 
 def test_a_seal_of_somebody_else_is_none(batch: Images) -> None:
     other = private_key(ALGORITHM, bytes(32)).public_key
     for images in (batch, smooth(30), np.zeros((1, 8, 8), dtype=np.uint8)):
-        with pytest.raises(SealError, match="or carry no seal"):
-            unsealed(images, other)
-    with pytest.raises(SealError, match="the images have room for"):
-        seal_inside(smooth(1), SIGNER)
+        with pytest.raises(DataSignatureError, match="or carry no seal"):
+            verify_and_restore(images, other)
+    with pytest.raises(DataSignatureError, match="the images have room for"):
+        embed_signature(smooth(1), SIGNER)
 
 
 def test_a_detached_seal_names_the_changed_rows() -> None:
     leaves = [leaf_hash(bytes([number])) for number in range(9)]
-    seal = sealed(leaves, SIGNER)
+    seal = sign_rows(leaves, SIGNER)
     assert changed_rows(seal, leaves, SIGNER.public_key) == ()
     spoilt = [*leaves[:4], leaf_hash(b"x"), *leaves[5:], leaf_hash(b"more")]
     assert changed_rows(seal, spoilt, SIGNER.public_key) == (4, 9)
-    with pytest.raises(SealError, match="9 rows were sealed, and there are 8"):
+    with pytest.raises(DataSignatureError, match="9 rows were sealed, and there are 8"):
         changed_rows(seal, leaves[:8], SIGNER.public_key)
-    with pytest.raises(SealError, match="not signed by"):
+    with pytest.raises(DataSignatureError, match="not signed by"):
         changed_rows(seal, leaves, private_key(ALGORITHM, bytes(32)).public_key)
 
 
@@ -160,6 +165,6 @@ def test_a_model_shows_what_marked_images_it_learned() -> None:
         flat = learned.reshape(400, -1).astype(np.float32)
         samples = Samples((flat - flat.mean(0)) / flat.std(0), labels)
         model = train(spec, initial_weights(spec, 0), samples, how, 0)
-        assert named(trace_training(spec, model, images, KEY, NAMES)) == expected
+        assert significant_matches(trace_training(spec, model, images, KEY, NAMES)) == expected
     with pytest.raises(DataError, match="2 classes and 1024 pixels, found 2 classes and 256"):
         trace_training(spec, model, smooth(3), KEY, NAMES)

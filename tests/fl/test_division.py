@@ -16,8 +16,8 @@ from tclearn.fl.data import (
     Partition,
     Preparation,
     Quantity,
-    check_apart,
-    cohort_of,
+    build_cohort,
+    check_disjoint,
     divide,
 )
 from tclearn.fl.errors import DataError, LeakError, SpecError, SplitError
@@ -62,7 +62,7 @@ def test_no_patient_stands_in_two_sets(
     division = divide(
         dataset, count, partition, Fractions(150_000, 250_000, 150_000, root_ppm), seed
     )
-    check_apart(dataset, division)
+    check_disjoint(dataset, division)
     sets = [rows for _, rows in division.sets()]
     assert np.sort(np.concatenate(sets)).tolist() == list(range(len(dataset)))
     assert dataset.patients is not None
@@ -91,7 +91,7 @@ def test_a_leak_is_found_and_named() -> None:
     leaky = (train, np.append(local, row)), other
     sets = (division.global_rows, division.test_rows, division.root_rows)
     with pytest.raises(LeakError, match=f"row {row + 1} appears in both T and L 1"):
-        check_apart(dataset, Division(*sets, leaky))  # type: ignore[arg-type]  # plain pairs do
+        check_disjoint(dataset, Division(*sets, leaky))  # type: ignore[arg-type]  # plain pairs do
     assert dataset.patients is not None
     same = np.flatnonzero(dataset.patients == dataset.patients[train[0]])
     while len(same) < 2:  # somebody with two visits
@@ -100,7 +100,7 @@ def test_a_leak_is_found_and_named() -> None:
     moved = (np.setdiff1d(train, same[:1]), local), other
     sets = (np.append(division.global_rows, same[0]), *sets[1:])
     with pytest.raises(LeakError, match=r"patient of row \d+ appears in both G and train 1"):
-        check_apart(dataset, Division(*sets, moved))  # type: ignore[arg-type]  # as above
+        check_disjoint(dataset, Division(*sets, moved))  # type: ignore[arg-type]  # as above
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def gaps(dataset: Dataset) -> Dataset:
 def test_gaps_are_filled_and_words_are_columns_by_what_g_shows() -> None:
     dataset = gaps(visits(150))
     division = divide(dataset, 3, Iid(), FRACTIONS, 2)
-    cohort = cohort_of(dataset, division)
+    cohort = build_cohort(dataset, division)
     features = cohort.global_set.features
     assert features.shape[1] == 1 + 2 + 3  # a number, one with an indicator, three categories
     assert np.allclose(features.mean(axis=0), 0, atol=1e-5)
@@ -150,7 +150,7 @@ def test_what_stands_outside_g_changes_nothing_in_how_features_are_made_ready() 
     poisoned = Dataset(
         "gaps", values, dataset.labels, dataset.feature_names, ("well", "ill"), dataset.categories
     )
-    for mine, theirs in ((cohort_of(dataset, division), cohort_of(poisoned, division)),):
+    for mine, theirs in ((build_cohort(dataset, division), build_cohort(poisoned, division)),):
         assert np.array_equal(mine.test_set.features, theirs.test_set.features)
         assert np.array_equal(mine.shares[0].train.features, theirs.shares[0].train.features)
 
@@ -159,7 +159,7 @@ def test_sums_over_hospitals_give_what_their_rows_together_would() -> None:
     dataset = gaps(visits(150))
     division = divide(dataset, 3, Iid(), FRACTIONS, 2)
     how = Preparation("federated", "mean")
-    cohort = cohort_of(dataset, division, how)
+    cohort = build_cohort(dataset, division, how)
     together = np.concatenate([share.train.features for share in cohort.shares])
     assert np.allclose(together.mean(axis=0), 0, atol=1e-5)
     assert np.allclose(together.std(axis=0), 1, atol=1e-5)
@@ -172,4 +172,4 @@ def test_a_column_without_a_value_in_g_is_named() -> None:
     division = divide(dataset, 3, Iid(), FRACTIONS, 2)
     dataset.measurements[division.global_rows, 1] = np.nan
     with pytest.raises(DataError, match="visits: column 'b' has no value in G; drop it under"):
-        cohort_of(dataset, division)
+        build_cohort(dataset, division)

@@ -13,15 +13,15 @@ from torch import nn
 from torch.nn.functional import cross_entropy
 
 from benchmarks import privacy_audit
-from tclearn.fl.accountant import epsilon_of, group_epsilon, noise_for
+from tclearn.fl.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.data import Samples
-from tclearn.fl.dp import Privacy, clipped_sum, noised, train_privately
+from tclearn.fl.dp import Privacy, clip_and_noise, clipped_sum, train_privately
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, flatten, initial_weights, logits, spec_of_net, unflatten
-from tclearn.fl.net import net_of
+from tclearn.fl.model import ModelSpec, describe_net, flatten, initial_weights, logits, unflatten
+from tclearn.fl.net import build_net
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.update import norm_of
+from tclearn.fl.update import l2_norm
 from tests.support.learning import samples
 
 pin()
@@ -59,7 +59,7 @@ def test_the_gradients_of_a_module_are_clipped_row_by_row_as_well() -> None:
     def make() -> nn.Module:
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
-    spec, known = spec_of_net(net_of("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
+    spec, known = describe_net(build_net("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
     own, flat = samples(9, 6, 3, 1), flatten(initial_weights(spec, 1))
     rows = torch.tensor(own.features), torch.tensor(own.labels)
     found = clipped_sum(spec, flat, *rows, 0.5)
@@ -73,7 +73,7 @@ def test_the_summed_gradient_of_a_patient_is_clipped(clip, as_module):
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
     known = ModelSpec("mlp", 6, 3, (5,))
-    spec = spec_of_net(net_of("mlp", make, (6,), 3)) if as_module else known
+    spec = describe_net(build_net("mlp", make, (6,), 3)) if as_module else known
     patients = np.random.default_rng(0).permutation(np.repeat([7, 2, 40, 3, 9], [1, 2, 2, 5, 9]))
     own, flat = samples(len(patients), 6, 3, 1), flatten(initial_weights(spec, 1))
     features, labels = torch.tensor(own.features), torch.tensor(own.labels)
@@ -102,7 +102,7 @@ def test_the_accountant_gives_what_theory_gives_for_one_noised_sum() -> None:
     More may be given away with no greater chance than is said: rounding never helps us.
     """
     for noise in (0.7, 1.0, 1.1, 1.2, 1.3, 2.0):
-        epsilon = epsilon_of(noise, 1.0, 1, 0.001)
+        epsilon = compute_epsilon(noise, 1.0, 1, 0.001)
         half, far = 1 / (2 * noise), epsilon * noise
         delta = norm.cdf(half - far) - math.exp(epsilon) * norm.cdf(-half - far)
         assert delta == pytest.approx(0.001, rel=0.01)
@@ -110,9 +110,9 @@ def test_the_accountant_gives_what_theory_gives_for_one_noised_sum() -> None:
 
 
 def test_noise_keeps_a_promise_and_not_much_more() -> None:
-    noise = noise_for(4.0, 0.25, 20, 0.001)  # the next smaller thousandth breaks this one
-    assert 3.95 <= epsilon_of(noise, 0.25, 20, 0.001) <= 4.0
-    assert epsilon_of(noise, 0.25, 40, 0.001) > 4.0
+    noise = calibrate_noise(4.0, 0.25, 20, 0.001)  # the next smaller thousandth breaks this one
+    assert 3.95 <= compute_epsilon(noise, 0.25, 20, 0.001) <= 4.0
+    assert compute_epsilon(noise, 0.25, 40, 0.001) > 4.0
 
 
 def test_whoever_looks_for_a_row_finds_it_no_more_often_than_promised() -> None:
@@ -136,7 +136,7 @@ def test_whoever_looks_for_a_row_finds_it_no_more_often_than_promised() -> None:
 
     there, absent = found(together), found(others)
     assert there > absent + 0.2  # it can be looked for
-    assert there <= math.exp(epsilon_of(1.0, 1.0, 1, 0.001)) * absent + 0.001
+    assert there <= math.exp(compute_epsilon(1.0, 1.0, 1, 0.001)) * absent + 0.001
     assert there == pytest.approx(norm.cdf(0.5), abs=0.05)
 
 
@@ -144,10 +144,10 @@ def test_a_noised_update_hides_its_length_and_keeps_to_its_bound() -> None:
     privacy = Privacy("hospital", clip=0.5, noise=2.0, delta=0.001)
     for size in (0.0, 1e6, math.inf, math.nan):
         chance = np.random.default_rng(1)
-        found = noised(torch.full((400,), size), privacy, chance)
-        assert norm_of(found) <= privacy.longest(400)
+        found = clip_and_noise(torch.full((400,), size), privacy, chance)
+        assert l2_norm(found) <= privacy.longest(400)
         noise = torch.from_numpy(np.random.default_rng(1).standard_normal(400)).float()
-        assert norm_of(found - noise) <= 0.5 * (1 + 1e-5)
+        assert l2_norm(found - noise) <= 0.5 * (1 + 1e-5)
 
 
 def test_without_the_accountant_a_sentence_says_what_to_install(
@@ -155,11 +155,11 @@ def test_without_the_accountant_a_sentence_says_what_to_install(
 ) -> None:
     monkeypatch.setitem(sys.modules, "dp_accounting", None)
     with pytest.raises(SpecError, match="-m pip install dp-accounting"):
-        noise_for(1.25, 1.0, 7, 0.001)
+        calibrate_noise(1.25, 1.0, 7, 0.001)
 
 
 def test_a_group_that_is_always_sampled_costs_what_less_noise_costs():
-    assert 0 <= group_epsilon(8.0, 1.0, 5, 0.001, 4) - epsilon_of(2.0, 1.0, 5, 0.001) <= 0.1
+    assert 0 <= group_epsilon(8.0, 1.0, 5, 0.001, 4) - compute_epsilon(2.0, 1.0, 5, 0.001) <= 0.1
     assert group_epsilon(8.0, 0.25, 5, 0.001, 101) is None
 
 

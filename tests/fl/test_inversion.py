@@ -4,7 +4,7 @@ import numpy as np
 import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
-from tclearn.fl.inversion import likeness, revealed
+from tclearn.fl.inversion import reconstruct_inputs, reconstruction_correlation
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
@@ -22,8 +22,10 @@ def privacy_loss(count: int) -> tuple[float, float]:
     """How like patients what one step on them gives away is, and how like the mean of others."""
     own = Samples(FEATURES[:count], DATA.labels[:count])
     trained = train(SPEC, START, own, TrainingSpec(1, count, 0.01), 1)
-    found = likeness(SPEC, revealed(SPEC, flatten(trained) - flatten(START)), own)
-    known = likeness(SPEC, torch.tensor(FEATURES[500:].mean(0))[None], own)
+    found = reconstruction_correlation(
+        SPEC, reconstruct_inputs(SPEC, flatten(trained) - flatten(START)), own
+    )
+    known = reconstruction_correlation(SPEC, torch.tensor(FEATURES[500:].mean(0))[None], own)
     return float(found.median()), float(known.median())
 
 

@@ -8,7 +8,7 @@ from torch.nn.functional import cross_entropy
 
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, Weights, flatten, initial_weights, logits, unflatten
-from tclearn.fl.training.kernel import row_orders, slice_logits, slices_of, train_slices
+from tclearn.fl.training.kernel import row_orders, slice_logits, stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tests.support.learning import samples
@@ -63,10 +63,10 @@ def test_a_slice_is_what_it_is_alone_to_the_bit_and_what_autograd_gives(
         [flatten(initial_weights(spec, seed + number)) for number in range(len(sets))]
     )
     keys = np.arange(seed, seed + len(sets), dtype=np.uint64)
-    found = train_slices(spec, base, slices_of(spec, sets), keys, training)
+    found = train_slices(spec, base, stack_samples(spec, sets), keys, training)
     for number, own in enumerate(sets):
         one = slice(number, number + 1)
-        alone = train_slices(spec, base[one], slices_of(spec, [own]), keys[one], training)
+        alone = train_slices(spec, base[one], stack_samples(spec, [own]), keys[one], training)
         assert torch.equal(alone[0], found[number])
         start = unflatten(spec, base[number])
         expected = by_autograd(spec, start, own, training, seed + number)

@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError, WeightsError
-from tclearn.fl.model import ModelSpec, Weights, initial_weights, logits, spec_of, to_bytes
+from tclearn.fl.model import ModelSpec, Weights, initial_weights, logits, read_model_spec, to_bytes
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.watermarking.alignment import aligned
-from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.alignment import align_units
+from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
 from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract
-from tclearn.fl.watermarking.signs import ALPHA, match, named
+from tclearn.fl.watermarking.signs import ALPHA, match, significant_matches
 
 pin()
 
@@ -96,11 +96,11 @@ MIXTURES: dict[str, Callable[[torch.Tensor], torch.Tensor]] = {
 
 @pytest.mark.parametrize("mixture", MIXTURES)
 def test_three_who_mix_their_copies_are_found_out(mixture: str) -> None:
-    copies = [fingerprinted(MODEL, KEY, member) for member in MEMBERS[:3]]
+    copies = [add_fingerprint(MODEL, KEY, member) for member in MEMBERS[:3]]
     leaked = {
         name: MIXTURES[mixture](torch.stack([each[name] for each in copies])) for name in MODEL
     }
-    found = named(trace(MODEL, leaked, KEY, MEMBERS))
+    found = significant_matches(trace(MODEL, leaked, KEY, MEMBERS))
     assert found
     assert set(found) <= set(MEMBERS[:3])
 
@@ -127,7 +127,7 @@ def test_units_in_another_order_hide_no_mark(marked: Weights) -> None:
     hidden = shuffled(marked)
     torch.testing.assert_close(logits(hidden, features), logits(marked, features))
     assert extract(hidden, KEY).p_value > ALPHA
-    assert extract(aligned(marked, hidden), KEY).errors == 0
+    assert extract(align_units(marked, hidden), KEY).errors == 0
 
 
 def test_a_mark_has_no_more_bits_than_its_layer_has_weights() -> None:
@@ -140,37 +140,42 @@ def test_a_mark_has_no_more_bits_than_its_layer_has_weights() -> None:
 
 @pytest.mark.parametrize("guilty", [1, 2, 3])
 def test_everybody_who_averaged_a_copy_is_named_and_nobody_else(guilty: int) -> None:
-    copies = [fingerprinted(MODEL, KEY, member) for member in MEMBERS]
+    copies = [add_fingerprint(MODEL, KEY, member) for member in MEMBERS]
     leaked = shuffled(mean(copies[:guilty]))
-    assert named(trace(MODEL, aligned(MODEL, leaked), KEY, MEMBERS)) == MEMBERS[:guilty]
+    assert (
+        significant_matches(trace(MODEL, align_units(MODEL, leaked), KEY, MEMBERS))
+        == MEMBERS[:guilty]
+    )
 
 
 def test_with_fair_signs_three_would_leave_no_trace(monkeypatch: pytest.MonkeyPatch) -> None:
     """One bias is one half: what the biases are there for."""
     monkeypatch.setattr("tclearn.fl.watermarking.signs._BIAS_COUNT", 1)
     key = b"f" * 32  # whose biases are not remembered
-    copies = [fingerprinted(MODEL, key, member) for member in MEMBERS[:3]]
+    copies = [add_fingerprint(MODEL, key, member) for member in MEMBERS[:3]]
     leaked = {name: rarer(torch.stack([each[name] for each in copies])) for name in MODEL}
-    assert not named(trace(MODEL, leaked, key, MEMBERS))
+    assert not significant_matches(trace(MODEL, leaked, key, MEMBERS))
 
 
 def test_nobody_is_named_for_a_model_without_a_copy() -> None:
     for seed in range(50):
-        assert not named(trace(MODEL, initial_weights(SPEC, seed), KEY, MEMBERS))
-    assert not named(trace(MODEL, fingerprinted(MODEL, bytes(32), MEMBERS[0]), KEY, MEMBERS))
+        assert not significant_matches(trace(MODEL, initial_weights(SPEC, seed), KEY, MEMBERS))
+    assert not significant_matches(
+        trace(MODEL, add_fingerprint(MODEL, bytes(32), MEMBERS[0]), KEY, MEMBERS)
+    )
 
 
 def test_one_spoilt_parameter_hides_no_fingerprint() -> None:
-    copy = dict(fingerprinted(MODEL, KEY, MEMBERS[0]))
+    copy = dict(add_fingerprint(MODEL, KEY, MEMBERS[0]))
     copy["layers.00.weight"] = copy["layers.00.weight"].clone()
     copy["layers.00.weight"][0, :3] = torch.tensor([1e30, torch.nan, -torch.inf])
-    assert named(trace(MODEL, copy, KEY, MEMBERS)) == MEMBERS[:1]
+    assert significant_matches(trace(MODEL, copy, KEY, MEMBERS)) == MEMBERS[:1]
 
 
 @pytest.mark.parametrize("hidden", [(), (5,), (7, 3)])
 def test_a_file_says_its_architecture(hidden: tuple[int, ...]) -> None:
     spec = ModelSpec("mlp" if hidden else "logistic", 4, 3, hidden)
-    assert spec_of(to_bytes(initial_weights(spec, 0))) == spec
+    assert read_model_spec(to_bytes(initial_weights(spec, 0))) == spec
 
 
 @pytest.mark.parametrize("change", ["missing", "renamed", "scalar"])
@@ -182,4 +187,4 @@ def test_a_file_without_a_model_of_ours_is_refused(change: str) -> None:
     if change == "scalar":
         weights = {"layers.00.weight": torch.zeros(())}
     with pytest.raises(WeightsError, match="expected the tensors of a logistic model or an mlp"):
-        spec_of(to_bytes(weights))
+        read_model_spec(to_bytes(weights))

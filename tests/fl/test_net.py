@@ -12,18 +12,18 @@ from tclearn.fl.errors import SpecError
 from tclearn.fl.model import (
     ModelSpec,
     as_module,
+    describe_net,
     flatten,
     from_bytes,
     initial_weights,
     parameter_count,
     scores,
-    spec_of_net,
     to_bytes,
     unflatten,
 )
-from tclearn.fl.net import convolutions, net_of
+from tclearn.fl.net import build_net, convolutions
 from tclearn.fl.onnx import to_onnx
-from tclearn.fl.training.kernel import slices_of, train_slices
+from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
@@ -32,7 +32,7 @@ from tests.support.learning import samples
 pin()
 
 IMAGE = (1, 28, 28)
-CNN = spec_of_net(net_of("cnn", lambda: convolutions(IMAGE, (8, 16), 2), IMAGE, 2))
+CNN = describe_net(build_net("cnn", lambda: convolutions(IMAGE, (8, 16), 2), IMAGE, 2))
 KEYS = np.arange(3, dtype=np.uint64)
 
 
@@ -40,8 +40,8 @@ def test_what_a_module_learns_is_what_the_kernel_makes_of_the_same_layers() -> N
     def make() -> nn.Module:
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
-    spec, known = spec_of_net(net_of("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
-    slices = slices_of(spec, [samples(count, 6, 3, count) for count in (11, 30, 4)])
+    spec, known = describe_net(build_net("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
+    slices = stack_samples(spec, [samples(count, 6, 3, count) for count in (11, 30, 4)])
     start = flatten(initial_weights(spec, 1)).expand(3, -1)  # both sort bias before weight
     for how in (TrainingSpec(2, 7, 0.1, 0.9), TrainingSpec(2, 7, 0.1, 0.0, 0.5)):
         found = train_slices(spec, start, slices, KEYS, how)
@@ -52,10 +52,10 @@ def test_a_convolution_repeats_itself_whoever_trains_beside_it() -> None:
     assert parameter_count(CNN) == 2866
     sets = [samples(count, 784, 2, count) for count in (20, 9, 31)]
     start, how = flatten(initial_weights(CNN, 1)).expand(3, -1), TrainingSpec(1, 8, 0.05)
-    together = train_slices(CNN, start, slices_of(CNN, sets), KEYS, how)
+    together = train_slices(CNN, start, stack_samples(CNN, sets), KEYS, how)
     for number, own in enumerate(sets):
         one = slice(number, number + 1)
-        alone = train_slices(CNN, start[one], slices_of(CNN, [own]), KEYS[one], how)
+        alone = train_slices(CNN, start[one], stack_samples(CNN, [own]), KEYS[one], how)
         assert torch.equal(together[number], alone[0])
     weights = unflatten(CNN, together[0])
     assert torch.equal(flatten(from_bytes(CNN, to_bytes(weights))), together[0])
@@ -78,7 +78,7 @@ def test_no_model_finds_more_lesions_than_the_rule_that_knows_how_images_are_mad
     made = split(data, 4, BySite(), global_ppm=100_000, local_ppm=100_000, test_ppm=300_000,
                  seed=1, preparation=how)  # fmt: skip
     base = flatten(initial_weights(CNN, 1))
-    slices = slices_of(CNN, [share.train for share in made.shares])
+    slices = stack_samples(CNN, [share.train for share in made.shares])
     for number in range(8):
         keys = np.arange(4, dtype=np.uint64) + np.uint64(4 * number)
         spec = TrainingSpec(1, 16, 0.05)
@@ -126,7 +126,7 @@ class Refuses(nn.Module):
 )
 def test_a_module_that_does_not_fit_is_refused_with_one_sentence(make: type, sentence: str) -> None:
     with pytest.raises(SpecError, match=f"^mine:? {sentence}"):
-        net_of("mine", make, (4,), 2)
+        build_net("mine", make, (4,), 2)
 
 
 class Ordinary(nn.Module):
@@ -145,11 +145,11 @@ class Ordinary(nn.Module):
 
 
 def test_an_ordinary_module_trains_and_is_the_same_wherever_it_is_built():
-    spec, elsewhere = (spec_of_net(net_of("mine", Ordinary, (6,), 3)) for _ in range(2))
+    spec, elsewhere = (describe_net(build_net("mine", Ordinary, (6,), 3)) for _ in range(2))
     start = initial_weights(spec, 1)
     assert set(start) == {"first.weight", "first.bias", "second.bias", "head.weight", "head.bias"}
     rows, last_batch_of_one = samples(9, 6, 3, 1), TrainingSpec(1, 8, 0.1)
-    stacked = slices_of(spec, [rows])
+    stacked = stack_samples(spec, [rows])
     (trained,) = train_slices(spec, flatten(start)[None], stacked, KEYS[:1], last_batch_of_one)
     assert not trained.equal(flatten(start))
     weights, features = unflatten(spec, trained), torch.tensor(rows.features)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove, verify
 from tclearn.fl.errors import SpecError, UpdateError
-from tclearn.fl.quantize import BOUND_MAX, Quantizer, Rounding, clipped, dequantize, quantize
+from tclearn.fl.quantize import BOUND_MAX, Quantizer, Rounding, clip_delta, dequantize, quantize
 
 LENGTH = 500
 
@@ -43,18 +43,20 @@ def test_every_entry_is_closer_than_one_step(seed: int, clip: float, bound: int)
     for rounding in Rounding:
         quantizer = Quantizer(LENGTH, clip, bound, rounding)
         found = quantize(quantizer, delta, np.random.default_rng(seed))
-        error = found.values / found.scale - clipped(quantizer, delta)
+        error = found.values / found.scale - clip_delta(quantizer, delta)
         assert float(np.abs(error).max()) * found.scale < 1 + 1e-6
         assert float(np.linalg.norm(error)) * found.scale < math.sqrt(LENGTH)
         if rounding is Rounding.TRUNCATE:
-            assert (np.abs(found.values) <= np.abs(clipped(quantizer, delta)) * found.scale).all()
+            assert (
+                np.abs(found.values) <= np.abs(clip_delta(quantizer, delta)) * found.scale
+            ).all()
 
 
 @given(seed=st.integers(0, 2**32), scale=scales)
 def test_clipping_keeps_the_direction_and_short_updates(seed: int, scale: float) -> None:
     quantizer = Quantizer(LENGTH, 2.0, 4096)
     delta = vector(seed, scale)
-    found = clipped(quantizer, delta)
+    found = clip_delta(quantizer, delta)
     if scale * math.sqrt(LENGTH) < 1.5:
         assert np.array_equal(found, delta.numpy())
     elif scale * math.sqrt(LENGTH) > 3:
@@ -84,7 +86,7 @@ def test_an_update_at_the_clip_norm_needs_no_second_rounding() -> None:
         generator = np.random.default_rng(seed)
         found = quantize(quantizer, delta, generator)
         again = np.random.default_rng(seed)
-        once = np.floor(clipped(quantizer, delta) * quantizer.scale + again.random(20_000))
+        once = np.floor(clip_delta(quantizer, delta) * quantizer.scale + again.random(20_000))
         assert np.array_equal(found.values, once.astype(np.int64))
     assert quantizer.scale > 0.999 * 16_384
 

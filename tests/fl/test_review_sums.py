@@ -7,7 +7,7 @@ import pytest
 
 from tclearn.fl.data import Cohort, Samples, Share
 from tclearn.fl.data.expert_sets import with_expert_sets
-from tclearn.fl.data.review_sums import defects, is_well_formed, table_sums
+from tclearn.fl.data.review_sums import find_defects, is_well_formed, table_sums
 
 
 def drawn(seed, count=200):
@@ -37,7 +37,7 @@ SPOILED = {
 
 @pytest.mark.parametrize("defect", SPOILED)
 def test_each_defect_is_found_and_no_other(defect):
-    found = defects(table_sums(SPOILED[defect](drawn(9)), G), OTHERS, G)
+    found = find_defects(table_sums(SPOILED[defect](drawn(9)), G), OTHERS, G)
     assert {name for name, share in asdict(found).items() if share} == {defect}
     assert found.score == 1 - getattr(found, defect)
 
@@ -45,12 +45,12 @@ def test_each_defect_is_found_and_no_other(defect):
 @pytest.mark.parametrize("seed", range(10, 20))
 def test_a_clean_block_passes_whatever_one_other_hospital_reports(seed):
     false = table_sums(with_value(drawn(4), slice(None), 1e9), G)
-    assert defects(table_sums(drawn(seed, 30), G), [*OTHERS, false], G).score == 1
+    assert find_defects(table_sums(drawn(seed, 30), G), [*OTHERS, false], G).score == 1
 
 
 def test_a_shift_of_the_whole_coalition_is_no_drift():
     own, *others = (table_sums(SPOILED["drift"](drawn(seed)), G) for seed in range(5, 9))
-    assert defects(own, others, G).drift == 0
+    assert find_defects(own, others, G).drift == 0
 
 
 def test_equal_rows_of_a_coarse_table_are_no_duplicates():

@@ -3,8 +3,8 @@
 import pytest
 import torch
 
-from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, harms
-from tclearn.fl.baselines import baselines
+from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, find_harmful
+from tclearn.fl.baselines import score_baselines
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import initial_weights
 from tclearn.fl.round import Combination, step
@@ -33,7 +33,7 @@ def test_each_update_has_a_fate_of_its_own() -> None:
 def test_who_lacks_a_class_is_told_from_an_attacker_by_the_mean_over_classes() -> None:
     """One makes the model worse for a class and better for the other, one makes it worse."""
     rises = torch.tensor([[0.4, -0.4], [0.4, 0.2], [0.7, -0.9], [torch.nan, 0.0]])
-    found = harms(rises, Admission(times_median=3, class_loss=0.5, loss=0.05))
+    found = find_harmful(rises, Admission(times_median=3, class_loss=0.5, loss=0.05))
     assert found[UpdateStatus.LOSS].tolist() == [False, True, False, True]
     assert found[UpdateStatus.CLASS_LOSS].tolist() == [False, False, True, True]
 
@@ -73,6 +73,6 @@ def test_an_admission_that_cannot_be_is_refused(times_median: float, class_loss:
 
 def test_pooled_data_teach_more_than_one_hospital_alone() -> None:
     start = initial_weights(SPEC, 1)
-    found = baselines(SPEC, start, COHORT, TRAINING, 10, "balanced-accuracy")
+    found = score_baselines(SPEC, start, COHORT, TRAINING, 10, "balanced-accuracy")
     assert found.keys() == {"global", "local", "local_with_global", "pooled"}
     assert found["pooled"] >= found["local"] >= 850_000

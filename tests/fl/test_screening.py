@@ -8,15 +8,15 @@ from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import (
+    decrypt_score,
+    describe_scorer,
     encrypt_model,
     encrypt_record,
-    form_of,
-    opened,
-    packed_model,
+    pack_model,
     screen,
 )
-from tclearn.fl.screening.knowledge import readable
-from tclearn.fl.screening.scorer import LIMIT, Scorer, scorer_of, scores, with_one
+from tclearn.fl.screening.knowledge import find_exposed
+from tclearn.fl.screening.scorer import LIMIT, Scorer, build_scorer, clip_and_add_bias, scores
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -31,7 +31,7 @@ def scorer(*hidden: int) -> Scorer:
     spec = ModelSpec("mlp" if hidden else "logistic", 9, 2, hidden)
     samples, training = Samples(FEATURES, LABELS), TrainingSpec(10, 16, 0.1)
     weights = train(spec, initial_weights(spec, 0), samples, training, 0)
-    found = scorer_of(spec, weights, FEATURES)
+    found = build_scorer(spec, weights, FEATURES)
     outputs = logits(weights, as_tensors(spec, samples)[0]).numpy()
     clear = outputs[:, 1] - outputs[:, 0]
     agree = np.mean((clear > 0) == (scores(found, FEATURES) > 0))
@@ -42,7 +42,7 @@ def scorer(*hidden: int) -> Scorer:
 @pytest.mark.parametrize("hidden", [(), (12,)])
 def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) -> None:
     model = scorer(*hidden)
-    form = form_of(model)
+    form = describe_scorer(model)
     key = CkksKey(form.parameters)
     evaluator = CkksEvaluator(form.parameters, key.evaluation_keys(form.steps))
     sealed = encrypt_model(form, model, key.public_key())
@@ -50,10 +50,10 @@ def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) 
     for record in (*FEATURES[:2], extreme[0]):
         result = screen(form, evaluator, encrypt_record(form, record, key), sealed, CHANCE)
         expected = float(scores(model, record[None])[0])
-        assert opened(form, key, result) == pytest.approx(expected, abs=0.01, rel=1e-3)
+        assert decrypt_score(form, key, result) == pytest.approx(expected, abs=0.01, rel=1e-3)
     beside = key.decrypt(result)[1:]
     assert np.abs(beside).mean() > 2.0 ** (form.parameters.integer_bits - 4)
-    assert abs(opened(form, CkksKey(form.parameters), result) - expected) > 1
+    assert abs(decrypt_score(form, CkksKey(form.parameters), result) - expected) > 1
 
 
 def test_a_model_that_is_too_deep_or_wide_is_refused_with_what_it_needs() -> None:
@@ -61,34 +61,37 @@ def test_a_model_that_is_too_deep_or_wide_is_refused_with_what_it_needs() -> Non
     with pytest.raises(
         SpecError, match="2 hidden layers needs 4 levels of encrypted multiplication"
     ):
-        scorer_of(spec, initial_weights(spec, 0), FEATURES)
+        build_scorer(spec, initial_weights(spec, 0), FEATURES)
     spec = ModelSpec("logistic", 9, 3)
     with pytest.raises(SpecError, match="2 classes, and the model has 3"):
-        scorer_of(spec, initial_weights(spec, 0), FEATURES)
+        build_scorer(spec, initial_weights(spec, 0), FEATURES)
     with pytest.raises(SpecError, match="needs 8192 numbers in a ciphertext, and it holds 4096"):
-        form_of(Scorer(np.ones((200, 10)), np.ones((3, 10))))
+        describe_scorer(Scorer(np.ones((200, 10)), np.ones((3, 10))))
 
 
 def test_no_record_overflows_a_result() -> None:
     rows = CHANCE.normal(size=(40, 10)) * 50
     for large in (Scorer(rows[:1]), Scorer(rows, rows)):
-        form = form_of(large)
+        form = describe_scorer(large)
         bound = 2.0 ** (form.parameters.integer_bits - 1)
         worst = (np.sign(rows[0, :-1])[None] * LIMIT).astype(np.float32)
-        assert np.square(with_one(worst) @ rows.T).sum() / form.scale < bound or not form.unit_count
-        assert abs(with_one(worst) @ rows[0])[0] / form.scale < bound
+        assert (
+            np.square(clip_and_add_bias(worst) @ rows.T).sum() / form.scale < bound
+            or not form.unit_count
+        )
+        assert abs(clip_and_add_bias(worst) @ rows[0])[0] / form.scale < bound
 
 
 def test_who_reads_what_is_found_by_trying() -> None:
     """A cloud that was handed the key or a record in clear would be found out."""
     model, record = scorer(), FEATURES[0]
-    form = form_of(model)
+    form = describe_scorer(model)
     key = CkksKey(form.parameters)
     sealed = (encrypt_record(form, record, key), encrypt_model(form, model, key.public_key()))
-    truths = {"record": with_one(record[None])[0], "model": packed_model(form, model)}
-    assert readable(form.parameters, sealed, truths) == frozenset()
-    assert readable(form.parameters, (*sealed, key.public_key()), truths) == frozenset()
-    assert readable(form.parameters, (*sealed, key.secret()), truths) == {"record", "model"}
-    assert readable(form.parameters, (*sealed, b"x" + truths["record"].tobytes()), truths) == {
+    truths = {"record": clip_and_add_bias(record[None])[0], "model": pack_model(form, model)}
+    assert find_exposed(form.parameters, sealed, truths) == frozenset()
+    assert find_exposed(form.parameters, (*sealed, key.public_key()), truths) == frozenset()
+    assert find_exposed(form.parameters, (*sealed, key.secret()), truths) == {"record", "model"}
+    assert find_exposed(form.parameters, (*sealed, b"x" + truths["record"].tobytes()), truths) == {
         "record"
     }

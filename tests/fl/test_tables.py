@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from tclearn.fl.data import Dataset, Fractions, Iid, check_apart, divide
+from tclearn.fl.data import Dataset, Fractions, Iid, check_disjoint, divide
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.sources import from_csv, read_files
 from tclearn.fl.data.spec import TableSpec
@@ -142,7 +142,7 @@ def test_the_four_files_of_heart_disease_are_read_as_they_are() -> None:
 def test_images_keep_the_sets_of_their_file_and_a_repeat_never_crosses_them() -> None:
     dataset = read_files({"": PNEUMONIA}, None)
     division = divide(dataset, 3, Iid(), Fractions(200_000, 250_000, 200_000), seed=1)
-    check_apart(dataset, division)
+    check_disjoint(dataset, division)
     assert len(division.test_rows) == 624
     assert len(division.global_rows) == 524 + 10  # and the rows of train that repeat some of val
     assert dataset.measured(slice(None)).max() == 1

@@ -13,7 +13,7 @@ from safetensors.torch import save
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import TensorFileError
 from tclearn.fl.attack import Attack, poison_delta, poison_samples
-from tclearn.fl.candidate import ModelClaim, claim_for
+from tclearn.fl.candidate import ModelClaim, make_claim
 from tclearn.fl.data import Dirichlet, Iid, Partition, Samples, breast_cancer, split
 from tclearn.fl.errors import DataError, SpecError
 from tclearn.fl.model import ModelSpec, Weights, initial_weights, to_bytes, unflatten
@@ -64,7 +64,7 @@ def bar_of(spec: ModelSpec) -> AcceptanceThreshold:
 
 def honest_claim(spec: ModelSpec, weights: Weights) -> tuple[bytes, ModelClaim]:
     file = to_bytes(weights)
-    return file, claim_for(file, evaluate(spec, weights, GLOBAL, "accuracy"))
+    return file, make_claim(file, evaluate(spec, weights, GLOBAL, "accuracy"))
 
 
 def verdict(
@@ -124,7 +124,7 @@ def test_other_tensors_than_claimed_are_refused() -> None:
 )
 def test_a_file_of_another_model_is_refused(tensors: dict[str, torch.Tensor]) -> None:
     file = save(tensors)
-    result = verdict(file, claim_for(file, CLAIM.global_score_ppm))
+    result = verdict(file, make_claim(file, CLAIM.global_score_ppm))
     assert (result.reason, result.scores) == (Reason.SHAPE, {})
     assert result.detail
 
@@ -134,7 +134,7 @@ def test_one_weight_that_is_not_finite_is_refused(value: float) -> None:
     weights = dict(GOOD[LOGISTIC])
     weights["layers.00.bias"] = torch.tensor([0.0, value])
     file = to_bytes(weights)
-    result = verdict(file, claim_for(file, CLAIM.global_score_ppm))
+    result = verdict(file, make_claim(file, CLAIM.global_score_ppm))
     assert (result.reason, result.scores) == (Reason.NOT_FINITE, {})
     assert result.detail == "1 parameters are not finite"
 
@@ -205,8 +205,8 @@ def test_the_first_failing_check_is_the_verdict() -> None:
         (b"", ModelClaim(other, other, 0), Reason.FILE_DIGEST),
         (b"", ModelClaim(sha256(b""), other, 0), Reason.MALFORMED),
         (broken, ModelClaim(sha256(broken), other, 0), Reason.TENSOR_DIGEST),
-        (broken, claim_for(broken, 0), Reason.SHAPE),
-        (nan, claim_for(nan, -1), Reason.NOT_FINITE),
+        (broken, make_claim(broken, 0), Reason.SHAPE),
+        (nan, make_claim(nan, -1), Reason.NOT_FINITE),
         (FILE, liar, Reason.GLOBAL_CLAIM),
         (FILE, CLAIM, Reason.GLOBAL_SCORE),
     ]
@@ -241,7 +241,7 @@ def test_finite_weights_whose_outputs_overflow_score_nothing_and_crash_nothing()
     assert evaluate(LOGISTIC, weights, GLOBAL, "accuracy") == 0
     assert evaluate(LOGISTIC, weights, GLOBAL, "balanced-accuracy") == 0
     file = to_bytes(weights)
-    assert verdict(file, claim_for(file, 0)).reason is Reason.GLOBAL_SCORE
+    assert verdict(file, make_claim(file, 0)).reason is Reason.GLOBAL_SCORE
 
 
 # What arrives: anything, honestly claimed or not.
@@ -250,7 +250,7 @@ def test_finite_weights_whose_outputs_overflow_score_nothing_and_crash_nothing()
 def claim_of_any(file: bytes) -> ModelClaim:
     """The claim an attacker would make: right wherever it can be."""
     try:
-        return claim_for(file, CLAIM.global_score_ppm)
+        return make_claim(file, CLAIM.global_score_ppm)
     except TensorFileError:
         return replace(CLAIM, file_digest=sha256(file))
 
@@ -393,7 +393,7 @@ def travel(spec: ModelSpec, partition: Partition, seed: int) -> tuple[int, int]:
     for turn in range(10):
         trained = train(spec, weights, cohort.shares[turn % 5].train, TRAINING, turn)
         file = to_bytes(trained)
-        claim = claim_for(file, evaluate(spec, trained, cohort.global_set, "accuracy"))
+        claim = make_claim(file, evaluate(spec, trained, cohort.global_set, "accuracy"))
         verdicts = [
             validate(
                 spec,

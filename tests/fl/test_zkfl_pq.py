@@ -8,7 +8,7 @@ import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
 from tclearn.fl.model import ModelSpec, initial_weights, unflatten
-from tclearn.fl.training.kernel import slices_of, train_slices
+from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate, loss
@@ -48,7 +48,7 @@ def test_the_published_experiment_comes_out_again() -> None:
     clients, data = parts(), zkfl_pq()
     assert sorted(map(len, clients)) == [73, 117, 144, 202, 264]  # as in its run
     unseen = Samples(data.measurements[800:].astype(np.float32), data.labels[800:])
-    slices, how = slices_of(SPEC, clients), TrainingSpec(3, 32, 0.01)
+    slices, how = stack_samples(SPEC, clients), TrainingSpec(3, 32, 0.01)
     model, losses = start(), list[float]()
     for number in range(4):
         keys = np.arange(5, dtype=np.uint64) + np.uint64(5 * number)

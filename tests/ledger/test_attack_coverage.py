@@ -28,7 +28,7 @@ from tclearn.ledger.storage.segments import (
 )
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor, parse_anchor
 from tclearn.ledger.transparency.policy import Log, Policy, default_policy
-from tclearn.simulation.runs.anchoring import anchor_of
+from tclearn.simulation.runs.anchoring import build_anchor
 from tests.support.engine import run as simulated
 from tests.support.forge import start
 
@@ -58,7 +58,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Kept:
         patch.setattr(tclearn.ledger.storage.segments, "SEGMENT_SIZE_MAX", SEGMENT_SIZE)
         found = simulated(tmp_path_factory.mktemp("covered"), ledger={"checkpoint_every": 1})
     (found.folder / "run.json").unlink()  # whoever tampers writes what it needs there
-    anchor = parse_anchor(format_anchor(anchor_of(found.folder)))
+    anchor = parse_anchor(format_anchor(build_anchor(found.folder)))
     return Kept(found.folder, anchor, default_policy(start(found.coalition.genesis)))
 
 

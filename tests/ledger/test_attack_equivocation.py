@@ -13,7 +13,7 @@ from tclearn.cli.commands.audit import evidence as evidence_command
 from tclearn.cli.output import show
 from tclearn.consensus.statements import Verdict
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
-from tclearn.ledger.audit.attribution import charges
+from tclearn.ledger.audit.attribution import list_proven_faults
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.ledger.format.block import Block
@@ -54,7 +54,7 @@ def test_each_replica_is_sound_and_together_they_convict(scene: Scene) -> None:
         ("EQUIVOCATION", 1),
         ("EQUIVOCATION", 2),
     ]
-    (charge,) = charges(report.findings, report.recorded)
+    (charge,) = list_proven_faults(report.findings, report.recorded)
     assert (charge.node, charge.code, charge.heights) == ("h4", "EQUIVOCATION", (1, 2))
     assert charge.evidence is not None
     assert check_evidence(report.evidence[charge.evidence], scene.blocks[0]).culprits == ("h4",)

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
-from tclearn.ledger.audit.attribution import charges
+from tclearn.ledger.audit.attribution import list_proven_faults
 from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
 from tests.support.places import CAMPAIGN
 
@@ -47,7 +47,7 @@ def check(case: Case) -> None:
     anchor = case.chance.choice((None, case.world.anchor))
     level = case.chance.choice((Level.L2, Level.L3))
     report = audit_run(case.run, AuditOptions(level=level, anchor=anchor))
-    named = {each.node for each in charges(report.findings, report.recorded)}
+    named = {each.node for each in list_proven_faults(report.findings, report.recorded)}
     assert not named & {*case.honest}
     fled = set() if anchor else {each for each in case.liars if case.begins_anew(each)}
     assert case.world.culprits - fled <= named

@@ -28,7 +28,7 @@ PROCESSES = 2
 SURVIVED = "-"
 
 EQUIVALENT: Mapping[str, str] = {
-    "ledger/format/codec:read: raise misfit(repr(only), value[key])": (
+    "ledger/format/codec:read: raise schema_violation(repr(only), value[key])": (
         "whoever reads a map with a fixed key has looked at it before: the version, or the kind"
     ),
     "ledger/format/codec:read: if type(value) is not list"
@@ -87,11 +87,11 @@ EQUIVALENT: Mapping[str, str] = {
     "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
     ),
-    "ledger/audit/coverage:gaps: yield (_LOCKED if locked else _NO_FILES)": (
+    "ledger/audit/coverage:describe_gaps: yield (_LOCKED if locked else _NO_FILES)": (
         "the cases are whole runs whose files anybody can read: "
         "tests.ledger.test_attack_equivocation audits a replica without its files"
     ),
-    "ledger/audit/target:subject_of: raise"
+    "ledger/audit/target:identify_target: raise"
     " StoreError(f'{path} is a link; give the replica itself: {path.resolve()}')": (
         "the cases are whole runs: test_a_link_does_not_stand_in_for_a_replica audits one replica"
     ),

@@ -12,7 +12,7 @@ from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run
-from tclearn.ledger.audit.attribution import charges
+from tclearn.ledger.audit.attribution import list_proven_faults
 from tclearn.ledger.audit.evidence_files import EVIDENCE_FILES_MAX
 from tclearn.ledger.audit.finding import EvidenceSource
 from tclearn.ledger.errors import StoreError
@@ -55,7 +55,7 @@ def alone(forge: Forge, notice: Notice) -> tuple[list[Block], ChainState]:
 
 
 def named(report: AuditReport) -> set[str]:
-    return {each.node for each in charges(report.findings, report.recorded)}
+    return {each.node for each in list_proven_faults(report.findings, report.recorded)}
 
 
 def convicted(run: Path, level: Level = Level.L3, anchor: Anchor | None = None) -> set[str]:

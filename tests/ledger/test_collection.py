@@ -16,7 +16,7 @@ from tclearn.ledger.format.block import (
     core_hash,
     decode_block,
     encode_block,
-    files_of,
+    list_block_files,
 )
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import (
@@ -199,7 +199,7 @@ def test_a_collection_reads_back_and_names_its_files(forge: Forge) -> None:
     block = forge.seal(forge.core(state, RecordType.COLLECTED, candidate), accepting=forge.voters)
     assert decode_block(encode_block(block)) == (block, core_hash(block.core))
     pledges = [sha256(node.encode()) for node in forge.nodes]
-    assert files_of(block) == (sha256(b"masked"), sha256(b"proof"), *pledges)
+    assert list_block_files(block) == (sha256(b"masked"), sha256(b"proof"), *pledges)
 
 
 def pledge(author: NodeId, members: tuple[NodeId, ...]) -> Pledge:

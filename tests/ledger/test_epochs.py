@@ -13,7 +13,7 @@ from tclearn.ledger.epochs import Epoch, is_due
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.protection import EpochRule
-from tclearn.ledger.membership import founding
+from tclearn.ledger.membership import founding_membership
 from tclearn.ledger.secure_aggregation.key_exchange import (
     KeyCard,
     KeyExchange,
@@ -21,7 +21,7 @@ from tclearn.ledger.secure_aggregation.key_exchange import (
     next_secret,
 )
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
-from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
 from tclearn.ledger.storage.stores import MemoryJournal
 from tests.corpus.hidden import epoch as epoch_record
 from tests.corpus.hidden import hiding
@@ -172,7 +172,7 @@ def test_what_was_sealed_to_another_or_for_another_slot_does_not_open() -> None:
         side(NODES[1], slot=2).take(replace(card, slot=2))
 
 
-def held(kept: KeptKeys) -> EpochKeys | None:
+def held(kept: EpochKeyStore) -> EpochKeys | None:
     return kept.keys
 
 
@@ -180,7 +180,7 @@ def test_a_disk_that_is_stolen_later_opens_no_epoch_before(tmp_path: Path) -> No
     """Not even with all that was ever sealed to its hospital."""
     node, path = NODES[1], tmp_path / "keys"
     first = sha256(node.encode())
-    kept = KeptKeys(path, node, first)
+    kept = EpochKeyStore(path, node, first)
     sides = exchanged({each: side(each) for each in NODES})
     kept.keep(sides[node].received)
     epoch = sides[NODES[0]].candidate(1, NODES)
@@ -198,7 +198,7 @@ def test_a_disk_that_is_stolen_later_opens_no_epoch_before(tmp_path: Path) -> No
     stolen = path.read_bytes()
     for secret in (first, old.own, old.files, *old.pairs.values()):
         assert secret not in stolen
-    thief = side(node, secret=KeptKeys(path, node, first).secret)
+    thief = side(node, secret=EpochKeyStore(path, node, first).secret)
     for each in NODES:
         if each != node:
             with pytest.raises(ChannelError):
@@ -208,10 +208,10 @@ def test_a_disk_that_is_stolen_later_opens_no_epoch_before(tmp_path: Path) -> No
 def test_kept_keys_survive_a_crash_and_not_damage(tmp_path: Path) -> None:
     node, path = NODES[1], tmp_path / "keys"
     sides = exchanged({each: side(each) for each in NODES})
-    kept = KeptKeys(path, node, sha256(node.encode()))
+    kept = EpochKeyStore(path, node, sha256(node.encode()))
     kept.keep(sides[node].received)
     kept.close()
-    again = KeptKeys(path, node, bytes(32))
+    again = EpochKeyStore(path, node, bytes(32))
     epoch = sides[NODES[0]].candidate(1, NODES)
     assert again.agreed(epoch) is not None
     again.follow(epoch)
@@ -220,8 +220,8 @@ def test_kept_keys_survive_a_crash_and_not_damage(tmp_path: Path) -> None:
     content = path.read_bytes()
     path.write_bytes(content[:60] + bytes([content[60] ^ 1]) + content[61:])
     with pytest.raises(StoreError):
-        KeptKeys(path, node, bytes(32))
-    memory = KeptKeys(MemoryJournal(), node, sha256(node.encode()))
+        EpochKeyStore(path, node, bytes(32))
+    memory = EpochKeyStore(MemoryJournal(), node, sha256(node.encode()))
     assert memory.keys is None
 
 
@@ -232,7 +232,7 @@ def test_when_new_keys_are_due() -> None:
     block = epoch_record(forge, state)
     said = block.core.body
     assert isinstance(said, EpochCandidate)
-    members, rule = founding(state.genesis), EpochRule(3, masks=True)
+    members, rule = founding_membership(state.genesis), EpochRule(3, masks=True)
     epoch = Epoch(said, sha256(b""), round_count=2, threshold=3)
     nobody: frozenset[NodeId] = frozenset()
 

@@ -17,7 +17,7 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.collection import OWN, CollectionCandidate, decode_pledge
-from tclearn.ledger.secure_aggregation.masking import packet_of
+from tclearn.ledger.secure_aggregation.masking import read_packet
 from tclearn.ledger.secure_aggregation.messages import DisputeVectors, SeedMessage
 from tests.support.openings import MEMBERS, SLOT, Coalition, convicts, founding
 
@@ -184,7 +184,7 @@ def test_what_nobody_asked_for_opens_nothing() -> None:
     """True shares and seeds, but of two authors, or in the name of strangers."""
     silent, helper = OTHER, coalition().keys[VICTIM]
     pledge = decode_pledge(coalition().hidden[silent].pledge)
-    shares = shares_in(packet_of(pledge, silent, helper, SLOT))
+    shares = shares_in(read_packet(pledge, silent, helper, SLOT))
     opening = helper.opening(ONE, SLOT)
     due = SeedMessage(SLOT + 1, VICTIM, shares=((silent, OWN, shares[OWN]),))
     coalition().opening("h1").take(due)

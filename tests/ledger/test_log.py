@@ -34,13 +34,13 @@ from tclearn.ledger.transparency.proofs import (
     InclusionProof,
     LogProofError,
     LogProofFile,
-    consistency,
     format_proof,
     head,
-    inclusion,
     leaf_hashes,
     parse_proof,
     proof_file,
+    prove_consistency,
+    prove_inclusion,
     verify_proof,
 )
 from tests.support.forge import Forge, start
@@ -91,19 +91,19 @@ def test_every_record_is_included_at_every_size(directory: Path) -> None:
     for size in range(1, SIZE_MAX + 1):
         root = merkle_root(LEAVES[:size])
         for height in {0, size // 3, size // 2, size - 1}:
-            found = inclusion(directory, height, size)
+            found = prove_inclusion(directory, height, size)
             expected = inclusion_proof(LEAVES[:size], height)
             assert found == InclusionProof(height, size, LEAVES[height], expected)
             verify_inclusion(found.leaf, found.height, found.size, found.proof, root)
     for height in range(SIZE_MAX):
-        assert inclusion(directory, height).proof == inclusion_proof(LEAVES, height)
+        assert prove_inclusion(directory, height).proof == inclusion_proof(LEAVES, height)
 
 
 def test_every_size_is_consistent_with_every_later_one(directory: Path) -> None:
     for size2 in range(1, SIZE_MAX + 1):
         root2 = merkle_root(LEAVES[:size2])
         for size1 in {1, size2 // 3 or 1, size2 // 2 or 1, size2}:
-            proof = consistency(directory, size1, size2)
+            proof = prove_consistency(directory, size1, size2)
             assert proof == consistency_proof(LEAVES[:size2], size1)
             verify_consistency(size1, size2, proof, merkle_root(LEAVES[:size1]), root2)
 
@@ -111,15 +111,15 @@ def test_every_size_is_consistent_with_every_later_one(directory: Path) -> None:
 def test_there_is_no_proof_of_what_is_not_there(directory: Path) -> None:
     for height, size in ((SIZE_MAX, None), (5, 5), (-1, None), (0, 0)):
         with pytest.raises(LogProofError, match=r"expected the height of a block of .*, found "):
-            inclusion(directory, height, size)
+            prove_inclusion(directory, height, size)
     for size1, size2 in ((0, 5), (6, 5), (-1, 5)):
         with pytest.raises(LogProofError, match="expected 0 < size1 <= size2, found size1"):
-            consistency(directory, size1, size2)
+            prove_consistency(directory, size1, size2)
     for absent in (SIZE_MAX + 1, -1):
         with pytest.raises(StoreError, match=rf"expected {absent} blocks in .*, found \d+"):
-            inclusion(directory, 0, absent)
+            prove_inclusion(directory, 0, absent)
     with pytest.raises(StoreError, match=f"expected {SIZE_MAX + 1} blocks"):
-        consistency(directory, 1, SIZE_MAX + 1)
+        prove_consistency(directory, 1, SIZE_MAX + 1)
 
 
 def test_an_unfinished_record_is_no_leaf_and_a_damaged_one_is_an_error(tmp_path: Path) -> None:
@@ -152,7 +152,7 @@ def test_a_record_of_a_coalition_is_checked_against_a_checkpoint_alone(tmp_path:
     )
     payload = (run / "ledger" / "h1" / "00000000.seg").read_bytes()[12:]
     payload = payload[: payload.index(b"TCL1")]
-    data = format_proof(proof_file(inclusion(run / "ledger" / "h1", 0), note))
+    data = format_proof(proof_file(prove_inclusion(run / "ledger" / "h1", 0), note))
     verify_proof(parse_proof(data), payload, origin, default_policy(state))
     with pytest.raises(LogProofError, match="expected the block with leaf hash"):
         verify_proof(parse_proof(data), payload + b"\0", origin, default_policy(state))

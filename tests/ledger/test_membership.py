@@ -23,7 +23,7 @@ from tclearn.ledger.format.notice import (
     RollBackNotice,
     membership,
 )
-from tclearn.ledger.membership import changed, founding
+from tclearn.ledger.membership import apply_membership_change, founding_membership
 from tests.support.forge import ROW_COUNT, Forge, grow, model_bytes, start
 from tests.support.membership import H1, H2, H3, H4, H5, Coalition, codes
 
@@ -100,8 +100,12 @@ def test_the_authority_does_not_leave() -> None:
     forge = Forge(protocol="authority", quorum_set=lambda nodes: QuorumSet(1, (nodes[0],)))
     state = Coalition(forge).state
     with pytest.raises(Violation, match="a remaining quorum of members"):
-        changed(state.memberships, state.genesis, membership(Action.LEAVE, H1, ""), 2)
-    after = changed(state.memberships, state.genesis, membership(Action.LEAVE, H2, ""), 2)
+        apply_membership_change(
+            state.memberships, state.genesis, membership(Action.LEAVE, H1, ""), 2
+        )
+    after = apply_membership_change(
+        state.memberships, state.genesis, membership(Action.LEAVE, H2, ""), 2
+    )
     assert after is not None
     assert set(after.quorum_sets.values()) == {QuorumSet(1, (H1,))}
 
@@ -198,7 +202,7 @@ def test_whom_a_member_trusts_changes_only_while_all_quorums_share_a_node() -> N
     forge = Forge()
     sets = dict.fromkeys(forge.nodes, QuorumSet(3, forge.nodes))
     genesis = declared(start(forge.genesis()).genesis, sets)
-    history = [founding(genesis)]
+    history = [founding_membership(genesis)]
     refused = 0
     for _ in range(300):
         node = dice.choice(forge.nodes)
@@ -206,7 +210,7 @@ def test_whom_a_member_trusts_changes_only_while_all_quorums_share_a_node() -> N
         after = {**history[-1].quorum_sets, node: QuorumSet(dice.randint(1, len(trusted)), trusted)}
         notice = membership(Action.TRUST, node, "", None, after)
         try:
-            found = changed(history, genesis, notice, len(history) + 1)
+            found = apply_membership_change(history, genesis, notice, len(history) + 1)
         except Violation:
             refused += 1
             assert not intersects(after)
@@ -225,7 +229,7 @@ def test_two_quorums_apart_are_named() -> None:
     pairs |= dict.fromkeys((H3, H4, H5), QuorumSet(2, (H3, H4, H5)))
     notice = membership(Action.JOIN, H5, "", forge.member(H5), pairs)
     with pytest.raises(Violation, match="NO_INTERSECTION") as raised:
-        changed([founding(genesis)], genesis, notice, 2)
+        apply_membership_change([founding_membership(genesis)], genesis, notice, 2)
     assert "{h1, h2}" in raised.value.found
 
 
@@ -235,4 +239,9 @@ def test_a_member_says_whom_it_trusts_itself_and_nobody_else() -> None:
     genesis = declared(start(forge.genesis()).genesis, sets)
     other = {**sets, H2: QuorumSet(4, forge.nodes)}
     with pytest.raises(Violation, match="a change to that of h2"):
-        changed([founding(genesis)], genesis, membership(Action.TRUST, H1, "", None, other), 2)
+        apply_membership_change(
+            [founding_membership(genesis)],
+            genesis,
+            membership(Action.TRUST, H1, "", None, other),
+            2,
+        )

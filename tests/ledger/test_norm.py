@@ -29,7 +29,7 @@ from tclearn.ledger.evidence.verify import (
     evidence_subject,
 )
 from tclearn.ledger.format.attestation import update_attestation
-from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block, files_of
+from tclearn.ledger.format.block import Block, RecordType, core_hash, encode_block, list_block_files
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.norm import (
     PROOF_FILE_SIZE_MAX,
@@ -124,9 +124,9 @@ def test_a_model_names_its_files_once_each_and_first_of_all_its_own(forge: Forge
     candidate = of_two(forge, state)
     block = forge.seal(forge.core(state, RecordType.ACCEPTED, candidate), accepting=forge.voters)
     proofs = [entry.proof for entry in candidate.updates]
-    assert files_of(block) == (candidate.model.file, candidate.total, *proofs)
+    assert list_block_files(block) == (candidate.model.file, candidate.total, *proofs)
     same = replace(candidate, total=candidate.updates[0].proof)
-    assert len(files_of(Block(replace(block.core, body=same), block.seal))) == 3
+    assert len(list_block_files(Block(replace(block.core, body=same), block.seal))) == 3
 
 
 @pytest.mark.parametrize(("attack", "findings"), PROOFS.values(), ids=PROOFS)
@@ -541,7 +541,7 @@ def test_recorded_evidence_of_a_false_proof_excludes_its_author(tmp_path: Path) 
     blocks.append(forge.evidence(state, evidence, blocks[0]))
     state = grow(state, blocks[-1])
     assert state.excluded == {H2}
-    assert files_of(blocks[-1]) == (sha256(forge.exhibits[0]),)
+    assert list_block_files(blocks[-1]) == (sha256(forge.exhibits[0]),)
     for make, number in ((forge.accepted, 1), (forge.rejected, 2)):
         assert state.leader != H2
         blocks.append(make(state, model_bytes(number)))

@@ -15,13 +15,19 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import (
     Evidence,
     ForkEvidence,
+    build_evidence_notice,
     check_evidence,
     check_exhibit,
     encode_evidence,
     evidence_subject,
-    notice_of,
 )
-from tclearn.ledger.format.block import Block, RecordType, decode_block, encode_block, recorded_as
+from tclearn.ledger.format.block import (
+    Block,
+    RecordType,
+    decode_block,
+    encode_block,
+    record_type_of,
+)
 from tclearn.ledger.format.notice import (
     Action,
     EvidenceNotice,
@@ -84,7 +90,7 @@ def identify(notice: Notice) -> str:
 def recorded(forge: Forge, notice: Notice, record_type: RecordType | None = None) -> list[Block]:
     """A genesis and one notice."""
     genesis = forge.genesis()
-    core = forge.core(start(genesis), record_type or recorded_as(notice), notice)
+    core = forge.core(start(genesis), record_type or record_type_of(notice), notice)
     accepting = () if record_type is RecordType.REJECTED else forge.voters
     block = forge.seal(core, accepting=accepting)
     if isinstance(notice, EvidenceNotice):
@@ -200,7 +206,7 @@ def named(notice: Notice) -> Seal:
 def test_a_stranger_is_no_author(tmp_path: Path, notice: Notice) -> None:
     forge = Forge()
     genesis = forge.genesis()
-    core = forge.core(start(genesis), recorded_as(notice), notice)
+    core = forge.core(start(genesis), record_type_of(notice), notice)
     report = audited(tmp_path, forge, [genesis, Block(core, named(notice))])
     assert [(finding.code, finding.height) for finding in report.findings] == [("BAD_AUTHOR", 1)]
 
@@ -224,7 +230,7 @@ def test_a_notice_stands_in_a_block_of_its_own_type(tmp_path: Path) -> None:
 def test_a_notice_outside_its_limits_is_refused(tmp_path: Path, notice: Notice) -> None:
     forge = Forge()
     genesis = forge.genesis()
-    core = forge.core(start(genesis), recorded_as(notice), notice)
+    core = forge.core(start(genesis), record_type_of(notice), notice)
     report = audited(tmp_path, forge, [genesis, Block(core, named(notice))])
     assert [finding.code for finding in report.findings] == ["BAD_SCHEMA"]
 
@@ -248,10 +254,16 @@ def test_a_notice_says_what_its_evidence_shows_whoever_found_it_and_in_whichever
     forge, genesis = Forge(), Forge().genesis()
     one = two_votes()
     other = forge.equivocation(H2, *TWO_VOTES[::-1])
-    assert notice_of(one, genesis) == notice_of(other, genesis) == NOTICES[0]
+    assert (
+        build_evidence_notice(one, genesis) == build_evidence_notice(other, genesis) == NOTICES[0]
+    )
     first, second = Forge().decided(1, (H1, H2, H3)), Forge().decided(2, (H2, H3, H4))
     turned = ForkEvidence(second, first)
-    assert notice_of(turned, genesis) == notice_of(fork(), genesis) == NOTICES[1]
+    assert (
+        build_evidence_notice(turned, genesis)
+        == build_evidence_notice(fork(), genesis)
+        == NOTICES[1]
+    )
 
 
 def test_the_subject_of_evidence_is_another_for_other_nodes_chains_and_deeds() -> None:

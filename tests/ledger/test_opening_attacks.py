@@ -19,11 +19,14 @@ import pytest
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum, Opening
+from tclearn.ledger.evidence.files import FalseClaim, FalseOpening, FalseSum, UnmaskingEvidence
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
-from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
-from tclearn.simulation.coalition.aggregation.colluding_answers import claiming, clearing
+from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
+from tclearn.simulation.coalition.aggregation.colluding_answers import (
+    make_balancing_claim,
+    replace_claim,
+)
 from tests.support.openings import (
     MEMBERS,
     RULE,
@@ -81,7 +84,7 @@ def drawn(chance: Chance) -> Attack:
     return Attack(liars, Coalition(tuple(authors), cheats, off_by), silent)
 
 
-def opened(attack: Attack, chance: Chance) -> CollectionOpening:
+def opened(attack: Attack, chance: Chance) -> CollectionUnmasking:
     """What an honest member knows once all have shown their seeds, or their shares of others'."""
     coalition = attack.coalition
     judge = coalition.opening(next(each for each in MEMBERS if each not in attack.liars))
@@ -122,15 +125,15 @@ def lie(attack: Attack, truth: Answers, chance: Chance) -> Answers:
         partners = liars if together else MEMBERS
         about = NodeId(chance.choice([each for each in partners if each != liar]))
         if together or chance.random() < 0.6:
-            value = clearing(
+            value = make_balancing_claim(
                 attack.coalition.hidden[liar], attack.coalition.keys[liar], said[liar], about, RULE
             )
             if about in attack.liars & said.keys():  # the other one backs it
-                said[about] = claiming(said[about], "others", liar, value)
-            said[liar] = claiming(said[liar], "own", about, value)
+                said[about] = replace_claim(said[about], "others", liar, value)
+            said[liar] = replace_claim(said[liar], "own", about, value)
         else:
             side = "own" if chance.random() < 0.5 else "others"
-            said[liar] = claiming(said[liar], side, about, chance.bytes(16))
+            said[liar] = replace_claim(said[liar], side, about, chance.bytes(16))
     return {
         node: truth[node] if answer is truth[node].answer else attack.coalition.signed(answer)
         for node, answer in said.items()
@@ -140,7 +143,7 @@ def lie(attack: Attack, truth: Answers, chance: Chance) -> Answers:
 # Forged evidence
 
 
-def forged(attack: Attack, said: Answers, chance: Chance) -> Opening:
+def forged(attack: Attack, said: Answers, chance: Chance) -> UnmaskingEvidence:
     """Evidence against somebody, of parts that do not belong together."""
     coalition, names = attack.coalition, sorted(said)
     victim, one, other = (NodeId(each) for each in chance.choice(names, 3))
@@ -175,7 +178,9 @@ def forged(attack: Attack, said: Answers, chance: Chance) -> Opening:
             )
 
 
-def judged(attack: Attack, judge: CollectionOpening, said: Answers, chance: Chance) -> set[NodeId]:
+def judged(
+    attack: Attack, judge: CollectionUnmasking, said: Answers, chance: Chance
+) -> set[NodeId]:
     """Whom an honest member has convicted once every seed is shown that is due.
 
     Two liars show one that they alone have, or not; and some say nothing.

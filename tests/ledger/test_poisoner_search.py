@@ -9,10 +9,16 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.norm_proof import ProofError, commit, prove, verify
-from tclearn.ledger.format.norm import NormRule, half_spaces, params_of
+from tclearn.ledger.format.norm import NormRule, derive_proof_params, half_spaces
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
 from tclearn.ledger.group_testing import design, draw_groups, fewest_authors
-from tclearn.ledger.poisoner_search import Roster, Search, SearchStage, feasible, search_after
+from tclearn.ledger.poisoner_search import (
+    Roster,
+    Search,
+    SearchStage,
+    end_infeasible_stage,
+    search_after,
+)
 from tests.support.norm_proof_forger import CONTEXT, secret
 
 RULE = SearchRule(after=1, round_count=3, tolerance_ppm=20_000)
@@ -95,9 +101,9 @@ def test_a_poisoner_that_behaves_in_some_groups_frames_no_honest_hospital():
 def test_the_search_never_keeps_a_coalition_from_making_a_sum():
     five, suspension = roster(5), Search(SearchStage.SUSPENSION, frozenset({"h3"}))
     four = replace(five, nodes=five.nodes - {"h0"})
-    assert feasible(suspension, five) == suspension
-    assert not feasible(suspension, four).suspects
-    assert not feasible(Search(SearchStage.GROUPS, groups=(five.nodes,)), four).groups
+    assert end_infeasible_stage(suspension, five) == suspension
+    assert not end_infeasible_stage(suspension, four).suspects
+    assert not end_infeasible_stage(Search(SearchStage.GROUPS, groups=(five.nodes,)), four).groups
     after_loss = search_after(suspension, RULE, five, frozenset(), accepted=False)
     assert not after_loss.suspects
     assert search_after(after_loss, RULE, five, frozenset(), accepted=False) == Search()
@@ -124,7 +130,7 @@ def test_the_bound_stays_between_floor_and_ceiling():
 @pytest.mark.parametrize("report", [-1, 0, 1, 2])
 def test_only_a_report_of_0_or_1_can_be_proven(report):
     rule = NormRule(3, 100, "test", 5, adaptive=ADAPTIVE, search=RULE)
-    params, within = params_of(rule), half_spaces(rule, bytes([100, 0, 0]))
+    params, within = derive_proof_params(rule), half_spaces(rule, bytes([100, 0, 0]))
     opening = commit(params, np.array([-2, 60, 60, report]), secret())  # -2 is the tolerance
     if report in (0, 1):
         proof = prove(opening, CONTEXT, secret(1), within=within)

@@ -25,10 +25,10 @@ from tclearn.ledger.transparency.policy import (
     WitnessGroup,
     check_policy,
     default_policy,
+    find_quorum_witnesses,
     format_policy,
     is_quorum,
     parse_policy,
-    witnesses_of,
 )
 from tests.support.forge import Forge, start
 
@@ -92,7 +92,7 @@ def test_the_policy_of_the_specification_is_read() -> None:
         WitnessGroup("X-and-Y", 2, ("X-witnesses", "Y-witnesses")),
     )
     assert policy.quorum == "X-and-Y"
-    assert witnesses_of(policy) == frozenset(LABELS)
+    assert find_quorum_witnesses(policy) == frozenset(LABELS)
 
 
 def test_the_policy_of_the_specification_asks_for_two_x_and_one_y() -> None:
@@ -344,7 +344,7 @@ def test_the_quorum_is_that_of_brute_force(policy: Policy) -> None:
     for present in subsets([each.name for each in policy.witnesses]):
         assert is_quorum(policy, present) is any(each <= present for each in asked)
     contributing = frozenset(chain.from_iterable(asked))
-    assert contributing == witnesses_of(policy)
+    assert contributing == find_quorum_witnesses(policy)
 
 
 def twin_slices(policy: Policy, name: str | None) -> set[frozenset[str]]:

@@ -6,7 +6,7 @@ import pytest
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.errors import BlobError
-from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore, seal_store
+from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore, encrypt_store
 
 KEY, NEWER = bytes(range(32)), bytes(range(1, 33))
 MODEL = b"weights " * 100
@@ -14,7 +14,7 @@ MODEL = b"weights " * 100
 
 @pytest.fixture
 def store(tmp_path: Path) -> BlobStore:
-    seal_store(tmp_path / "blobs", KEY)
+    encrypt_store(tmp_path / "blobs", KEY)
     return BlobStore(tmp_path / "blobs")
 
 
@@ -30,7 +30,7 @@ def test_what_lies_on_the_disk_says_nothing_of_a_content(store: BlobStore) -> No
 
 def test_the_same_content_gives_the_same_file(store: BlobStore, tmp_path: Path) -> None:
     """So that a replay gives the same run."""
-    seal_store(tmp_path / "again" / "blobs", KEY)
+    encrypt_store(tmp_path / "again" / "blobs", KEY)
     again = BlobStore(tmp_path / "again" / "blobs")
     name = again.put(MODEL)
     assert again.path(name).read_bytes() == store.path(store.put(MODEL)).read_bytes()
@@ -65,7 +65,7 @@ def test_a_file_opens_with_its_key_and_name_and_whole(
 
 def test_files_keep_the_key_that_was_the_newest_when_they_came(tmp_path: Path) -> None:
     """Of two who share a store, one learns of a key by a file that it cannot open yet."""
-    seal_store(tmp_path / "blobs", KEY)
+    encrypt_store(tmp_path / "blobs", KEY)
     one, other = BlobStore(tmp_path / "blobs"), BlobStore(tmp_path / "blobs")
     old = one.put(MODEL)
     one.use_key(NEWER)

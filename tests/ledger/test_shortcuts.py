@@ -8,18 +8,18 @@ from pathlib import Path
 import pytest
 
 from tclearn.crypto import encoding
-from tclearn.crypto.decode_cache import KnownItems
+from tclearn.crypto.decode_cache import DecodeCache
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import DEPTH_MAX, Encoded, decode, encode
 from tclearn.crypto.errors import EncodingError, MerkleError
-from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.identity_cache import cache_by_identity
 from tclearn.crypto.merkle import consistency_proof, merkle_root
 from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.note_fields import CheckpointError, format_base64, parse_base64
-from tclearn.ledger.seal_verification import authority, check_seal, violation_in
+from tclearn.ledger.seal_verification import build_seal_context, check_seal, find_seal_violation
 from tclearn.ledger.storage import recent_blobs
 from tclearn.ledger.storage.recent_blobs import RecentBlobs, RecentFiles
 from tclearn.ledger.storage.stores import MemoryBlobs
@@ -28,7 +28,7 @@ from tests.support.forge import Forge, start
 ENTRY = {"node": "h1", "signature": bytes(range(100)), "scores": [[1], [2]]}
 
 
-def outcome(data: bytes, known: KnownItems | None) -> object:
+def outcome(data: bytes, known: DecodeCache | None) -> object:
     try:
         return repr(decode(data, known=known))
     except EncodingError as error:
@@ -37,7 +37,7 @@ def outcome(data: bytes, known: KnownItems | None) -> object:
 
 def test_a_function_runs_once_per_object_and_again_for_an_equal_one():
     calls = []
-    remembering = once_per_object(2)(lambda said: calls.append(said) or repr(said))
+    remembering = cache_by_identity(2)(lambda said: calls.append(said) or repr(said))
     one, true, other = (1,), (True,), (2,)
     assert [remembering(each) for each in (one, true, one)] == ["(1,)", "(True,)", "(1,)"]
     assert len(calls) == 2
@@ -50,7 +50,7 @@ def test_an_encoded_part_is_written_as_its_value():
 
 
 def test_a_known_item_is_shared_and_no_changed_byte_is_overlooked():
-    known, data = KnownItems(), encode([ENTRY, ENTRY])
+    known, data = DecodeCache(), encode([ENTRY, ENTRY])
     first, second = decode(data, known=known)
     assert first is second
     for at in range(len(data)):
@@ -60,7 +60,7 @@ def test_a_known_item_is_shared_and_no_changed_byte_is_overlooked():
 
 
 def test_a_known_item_counts_towards_the_limits(monkeypatch: pytest.MonkeyPatch):
-    known = KnownItems()
+    known = DecodeCache()
     decode(encode([ENTRY]), known=known)
     too_deep = b"\x81" * (DEPTH_MAX - 2) + encode(ENTRY)
     assert outcome(too_deep, known) == outcome(too_deep, None)
@@ -141,7 +141,7 @@ def test_a_signature_that_verified_in_one_replica_covers_no_forgery_in_the_next(
 def test_a_hospital_refuses_the_seals_that_break_a_rule_of_the_audit():
     genesis, block, *_ = Forge().blocks()
     state, seal = start(genesis), block.seal
-    context = core_hash(block.core), authority(state, "h1"), state.leader
+    context = core_hash(block.core), build_seal_context(state, "h1"), state.leader
     unreasoned = replace(seal.verdicts[0], reason="none")
     codes = []
     for changes in (
@@ -154,7 +154,7 @@ def test_a_hospital_refuses_the_seals_that_break_a_rule_of_the_audit():
     ):
         changed = Block(block.core, replace(seal, **changes))
         audited = [each for each in check_seal(changed, *context) if isinstance(each, Violation)]
-        found = violation_in(changed, *context)
+        found = find_seal_violation(changed, *context)
         codes.append(found and found.code)
         assert codes[-1] == (audited[0].code if audited else None)
     assert len(set(codes)) == 6

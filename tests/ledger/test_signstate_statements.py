@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 import tclearn.ledger.storage.journal
 import tclearn.ledger.storage.sign_state
 from tclearn.consensus.proofs.forensics import contradiction
-from tclearn.consensus.protocols.scp.order import contradicts, malformed
+from tclearn.consensus.protocols.scp.order import contradicts, find_defect
 from tclearn.consensus.statements import (
     COUNTER_MAX,
     Ballot,
@@ -422,7 +422,7 @@ scp_statements: st.SearchStrategy[ScpStatement] = st.one_of(
     ),
     st.builds(Confirm, st.just(3), st.just(TRUSTED), ballots, small, small, small),
     st.builds(Externalized, st.just(3), st.just(TRUSTED), ballots, small),
-).filter(lambda each: malformed(each) is None)
+).filter(lambda each: find_defect(each) is None)
 
 
 @settings(

@@ -17,7 +17,7 @@ from tclearn.crypto.encoding import encode
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.record import HEADER_SIZE, MAGIC, checksum, frame
 from tclearn.ledger.format.scalars import INTEGER_MAX
-from tclearn.ledger.storage.decryption_log import SumState
+from tclearn.ledger.storage.decryption_log import DecryptionLog
 from tclearn.ledger.storage.frames import ReadError, StoredRecord, TornTail, read_frames
 from tclearn.ledger.storage.journal import CONTENT_SIZE_MAX
 from tclearn.ledger.storage.segments import LedgerWriter, segment_path
@@ -142,14 +142,14 @@ def test_a_damaged_length_hides_no_record_behind_it(tmp_path: Path) -> None:
 
 def test_the_longest_proposal_and_request_fit_into_their_records(tmp_path: Path) -> None:
     content, slot = bytes(CONTENT_SIZE_MAX), INTEGER_MAX
-    with SignState(tmp_path / "signstate") as guard, SumState(tmp_path / "sums") as sums:
+    with SignState(tmp_path / "signstate") as guard, DecryptionLog(tmp_path / "sums") as sums:
         for keep in (guard.keep_proposal, sums.ask):
             with pytest.raises(Violation, match="BAD_SCHEMA"):
                 keep(slot, content + b"!")
         guard.keep_proposal(slot, content)
         guard.release_statement(Vote(slot, A), b"a", lambda: b"signed")
         sums.ask(slot, content)
-    with SignState(tmp_path / "signstate") as guard, SumState(tmp_path / "sums") as sums:
+    with SignState(tmp_path / "signstate") as guard, DecryptionLog(tmp_path / "sums") as sums:
         assert guard.proposals(slot) == [content]
         assert sums.asked == (slot, content)
 

@@ -10,7 +10,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import attested
+from tclearn.ledger.evidence.files import attestation_of
 from tclearn.ledger.evidence.verify import (
     SignedUpdate,
     TwoUpdates,
@@ -35,7 +35,7 @@ def made() -> tuple[Forge, Block, TwoUpdates]:
 def signed(update: SignedUpdate, by: NodeId | None = None, **changes: object) -> SignedUpdate:
     """Another update, signed by its author or in its name."""
     other = replace(update, **changes)  # type: ignore[arg-type]  # fields of any type
-    said = attested(other)
+    said = attestation_of(other)
     key = made()[0].keys[by or other.entry.author]
     return replace(other, signature=sign_value(key, said.label, said.fields))
 

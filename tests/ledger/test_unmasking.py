@@ -11,7 +11,7 @@ import pytest
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import drawn_pairs, pair_of, seal_packet
+from tclearn.crypto.masking import draw_pairs, encrypt_packet, pair_of
 from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import (
@@ -33,9 +33,12 @@ from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.secure_aggregation.masking import holds_packets
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
-from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.state import epoch_of
-from tclearn.simulation.coalition.aggregation.colluding_answers import claiming, clearing
+from tclearn.simulation.coalition.aggregation.colluding_answers import (
+    make_balancing_claim,
+    replace_claim,
+)
 from tests.support.forge import values_of
 from tests.support.openings import (
     MEMBERS,
@@ -58,7 +61,7 @@ def honest(authors: tuple[str, ...] = MEMBERS) -> Coalition:
     return Coalition(authors)
 
 
-def total_in(opening: CollectionOpening, coalition: Coalition) -> Ints:
+def total_in(opening: CollectionUnmasking, coalition: Coalition) -> Ints:
     assert opening.total is not None
     return check_total(RULE, coalition.files.commitments, opening.total)
 
@@ -261,7 +264,7 @@ def test_a_member_without_its_packet_does_not_vote_for_a_collection() -> None:
     assert not holds_packets(coalition.candidate, pledges, keys, SLOT + 1)
     pledge = decode_pledge(pledges[1])
     others = tuple((node, packet) for node, packet in pledge.packets if node != "h1")
-    other_shares = seal_packet(keys.pairs[NodeId("h2")], SLOT, "h2", bytes(5 * 33))
+    other_shares = encrypt_packet(keys.pairs[NodeId("h2")], SLOT, "h2", bytes(5 * 33))
     for packet in (b"nothing", other_shares):
         withheld = encode_pledge(replace(pledge, packets=((NodeId("h1"), packet), *others)))
         pledges[1] = withheld
@@ -284,7 +287,7 @@ def test_a_packet_that_does_not_open_keeps_nobody_from_helping_others() -> None:
 # Disputes
 
 
-def disputed(coalition: Coalition, answers: Mapping[NodeId, AnswerMessage]) -> CollectionOpening:
+def disputed(coalition: Coalition, answers: Mapping[NodeId, AnswerMessage]) -> CollectionUnmasking:
     """What a member knows once all have answered."""
     opening = coalition.opening("h1")
     for node in coalition.hidden:
@@ -318,8 +321,8 @@ def test_who_has_answered_changes_nothing_once_it_has_heard_the_others() -> None
     coalition, _ = cheated()
     opening = disputed(coalition, {node: coalition.answer(node) for node in coalition.hidden})
     said, partner = coalition.answer(CHEAT).answer, NodeId("h1")
-    lie = clearing(coalition.hidden[CHEAT], coalition.keys[CHEAT], said, partner, RULE)
-    opening.dispute.hear(coalition.signed(claiming(said, "own", partner, lie)))
+    lie = make_balancing_claim(coalition.hidden[CHEAT], coalition.keys[CHEAT], said, partner, RULE)
+    opening.dispute.hear(coalition.signed(replace_claim(said, "own", partner, lie)))
     found = opening.judge()
     assert found is not None
     assert (found.masks, found.closed) == ((CHEAT,), ())
@@ -354,7 +357,7 @@ def test_evidence_convicts_who_says_something_false_of_a_mask() -> None:
 
 
 @cache
-def backed(*, drawn: bool) -> tuple[Coalition, CollectionOpening, set[NodeId]]:
+def backed(*, drawn: bool) -> tuple[Coalition, CollectionUnmasking, set[NodeId]]:
     """A dispute in which another member backs what clears a cheat, and who the two are.
 
     Args:
@@ -367,15 +370,15 @@ def backed(*, drawn: bool) -> tuple[Coalition, CollectionOpening, set[NodeId]]:
         responses = {str(node): each.response for node, each in coalition.hidden.items()}
         value = core_hash(coalition.block.core)
         threshold = epoch_of(founding().state).threshold
-        ((one, other),) = drawn_pairs(responses, value, len(MEMBERS), threshold)
+        ((one, other),) = draw_pairs(responses, value, len(MEMBERS), threshold)
         if CHEAT not in (one, other):
             continue
         partner = NodeId(other if one == CHEAT else one)
         friend = partner if drawn else next(e for e in MEMBERS if e not in (CHEAT, partner))
         said = answers[CHEAT].answer
-        lie = clearing(hidden, coalition.keys[CHEAT], said, friend, RULE)
-        answers[CHEAT] = coalition.signed(claiming(said, "own", friend, lie))
-        agrees = claiming(answers[friend].answer, "others", CHEAT, lie)
+        lie = make_balancing_claim(hidden, coalition.keys[CHEAT], said, friend, RULE)
+        answers[CHEAT] = coalition.signed(replace_claim(said, "own", friend, lie))
+        agrees = replace_claim(answers[friend].answer, "others", CHEAT, lie)
         answers[friend] = coalition.signed(agrees)
         return coalition, disputed(coalition, answers), {CHEAT, friend}
     raise AssertionError

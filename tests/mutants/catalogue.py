@@ -21,7 +21,7 @@ from tclearn.consensus.protocols.scp.node import ScpNode
 from tclearn.consensus.protocols.scp.nomination import Nomination
 from tclearn.consensus.protocols.scp.predicates import Pledge
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.validity import JudgingNode
+from tclearn.consensus.validity import ValidatingNode
 
 
 @contextmanager
@@ -260,13 +260,13 @@ OTHERS = (
     mutant(
         "judging-few-accept",
         "acceptance takes a quorum of verdicts",
-        (JudgingNode._is_decisive, "_trust.convinces", "_trust.blocks"),
+        (ValidatingNode._is_decisive, "_trust.convinces", "_trust.blocks"),
     ),
     mutant(
         "judging-one-rejects",
         "rejection takes a blocking set of verdicts",
         (
-            JudgingNode._is_decisive,
+            ValidatingNode._is_decisive,
             "test(self._node, judges)",
             "test(self._node, judges) if accept else bool(judges)",
         ),
@@ -274,12 +274,12 @@ OTHERS = (
     mutant(
         "judging-any-proposer",
         "only the leader proposes a candidate",
-        (JudgingNode._receive_proposal, "sender != slot.leader", "False"),
+        (ValidatingNode._receive_proposal, "sender != slot.leader", "False"),
     ),
     mutant(
         "judging-no-deadline",
         "a slot without a candidate ends at a deadline",
-        (JudgingNode._on_timeout, "slot.proposals or self._node in slot.verdicts", "True"),
+        (ValidatingNode._on_timeout, "slot.proposals or self._node in slot.verdicts", "True"),
     ),
 )
 
@@ -347,7 +347,7 @@ DETAILS = (
         "judging-any-candidate",
         "verdicts count for their own candidate only",
         (
-            JudgingNode._is_decisive,
+            ValidatingNode._is_decisive,
             "slot.judges.get(judgement, 0)",
             (
                 "self._trust.members(n for n, said in slot.verdicts.items()"

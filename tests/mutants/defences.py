@@ -66,8 +66,8 @@ _MASKS = (
     Defence(
         "the masks of one slot serve in another",
         "ledger/secure_aggregation/keys.py",
-        "derived(self.own, _SLOT_LABEL, slot)",
-        "derived(self.own, _SLOT_LABEL)",
+        "derive_secret(self.own, _SLOT_LABEL, slot)",
+        "derive_secret(self.own, _SLOT_LABEL)",
         _OPENING + "no_mask_serves_twice",
     ),
     Defence(
@@ -87,15 +87,15 @@ _MASKS = (
     Defence(
         "masks of y cancel, and two members' z and y give their updates",
         "crypto/masking/masks.py",
-        "(1, derived(seed, _RESPONSE, author))",
-        "(sign, derived(seed, _RESPONSE))",
+        "(1, derive_secret(seed, _RESPONSE, author))",
+        "(sign, derive_secret(seed, _RESPONSE))",
         _DISPUTES + "masks_of_responses_do_not_cancel",
     ),
     Defence(
         "two members mask y alike, and the difference of theirs is open",
         "crypto/masking/masks.py",
-        "(1, derived(seed, _RESPONSE, author))",
-        "(1, derived(seed, _RESPONSE))",
+        "(1, derive_secret(seed, _RESPONSE, author))",
+        "(1, derive_secret(seed, _RESPONSE))",
         _DISPUTES + "masks_of_responses_do_not_cancel",
     ),
     Defence(
@@ -189,15 +189,15 @@ _SECRETS = (
     Defence(
         "one holder less than needed rebuilds a seed",
         "crypto/masking/shares.py",
-        "drawn = stretched(randomness, _COEFFICIENT_SIZE * (threshold - 1))",
-        "drawn = stretched(randomness, _COEFFICIENT_SIZE * (threshold - 2))",
+        "drawn = expand_seed(randomness, _COEFFICIENT_SIZE * (threshold - 1))",
+        "drawn = expand_seed(randomness, _COEFFICIENT_SIZE * (threshold - 2))",
         _SUMS + "any_set_of_enough_holders_rebuilds_a_secret_and_no_smaller_one",
     ),
     Defence(
         "a packet for another slot",
         "crypto/masking/packets.py",
-        "return derived(root, _KEY_LABEL, slot, author)",
-        "return derived(root, _KEY_LABEL, author)",
+        "return derive_secret(root, _KEY_LABEL, slot, author)",
+        "return derive_secret(root, _KEY_LABEL, author)",
         _SUMS + "a_packet_opens_for_its_holder_and_slot_and_holds_what_was_dealt",
     ),
     Defence(
@@ -234,7 +234,7 @@ _NEW_KEYS = (
     Defence(
         "a leader makes up the root of two others",
         "src/tclearn/simulation/coalition/hospital/validation.py",
-        "sound = holds(mine, candidate)",
+        "sound = matches_own_keys(mine, candidate)",
         "sound = True",
         _EPOCHS + "a_leader_that_makes_up_keys_is_refused",
     ),
@@ -248,7 +248,7 @@ _NEW_KEYS = (
     Defence(
         "a disk that is stolen later opens what was sealed to its owner before",
         "ledger/secure_aggregation/key_exchange.py",
-        'return derived(secret, _DERIVATION_LABEL, slot, "next")',
+        'return derive_secret(secret, _DERIVATION_LABEL, slot, "next")',
         "return secret",
         _KEYS + "a_disk_that_is_stolen_later_opens_no_epoch_before",
     ),
@@ -336,7 +336,7 @@ _DISKS = (
     Defence(
         "models are read from the disk of a member",
         "ledger/storage/blobs.py",
-        "content = seal_file(self._key, name, content)",
+        "content = encrypt_file(self._key, name, content)",
         "pass",
         "tests/ledger/test_sealed_store.py::test_what_lies_on_the_disk_says_nothing_of_a_content",
     ),
@@ -353,8 +353,8 @@ _JUDGEMENT = (
     Defence(
         "a masked y that is made after the challenge",
         "crypto/norm_proof/transcript.py",
-        'hashed("r4", tau3, t_b2, w, mask_digest, edition=edition)',
-        'hashed("r4", tau3, t_b2, w, edition=edition)',
+        'hash_parts("r4", tau3, t_b2, w, mask_digest, edition=edition)',
+        'hash_parts("r4", tau3, t_b2, w, edition=edition)',
         "tests/crypto/test_norm_proof_sums.py::test_a_mask_digest_is_bound_to_its_proof",
     ),
     Defence(
@@ -424,7 +424,7 @@ _JUDGEMENT = (
     Defence(
         "an honest update is taken for one that was not proven",
         "ledger/evidence/opening.py",
-        "if is_proven(shown_by(rule, *revealed)):",
+        "if is_proven(collect_revealed_values(rule, *revealed)):",
         "if False:",
         _OPENING + "truthful_answers_of_honest_members_convict_nobody",
     ),
@@ -455,8 +455,8 @@ _DRAWS = (
     Defence(
         "a draw that liars choose, for it follows from the sum alone",
         "crypto/masking/dispute.py",
-        'derived(b"".join(responses[each] for each in sorted(responses)), _DRAWN, context)',
-        'derived(b"", _DRAWN, context)',
+        'derive_secret(b"".join(responses[each] for each in sorted(responses)), _DRAWN, context)',
+        'derive_secret(b"", _DRAWN, context)',
         _DISPUTES + "the_draw_follows_from_what_every_author_had_fixed",
     ),
     Defence(
@@ -483,7 +483,7 @@ _DRAWS = (
     Defence(
         "nobody says who is silent in a dispute",
         "src/tclearn/simulation/coalition/aggregation/unmasking.py",
-        "late = sorted(self._progress.owing - self._progress.late, key=natural)",
+        "late = sorted(self._progress.owing - self._progress.late, key=natural_sort_key)",
         "late = list[NodeId]()",
         _ROUNDS + "who_says_nothing_in_a_dispute_is_named_as_silent",
     ),
@@ -514,7 +514,7 @@ _TWICE = (
     Defence(
         "one signed update is written in two ways, and convicts an honest author",
         "ledger/evidence/verify.py",
-        "if attested(pair[0]) == attested(pair[1]):",
+        "if attestation_of(pair[0]) == attestation_of(pair[1]):",
         "if pair[0] == pair[1]:",
         "tests/ledger/test_two_updates.py::test_nobody_is_convicted_by_one_update[SAME_STATEMENT]",
     ),

@@ -6,7 +6,7 @@ from tclearn.consensus.protocols.pbft import rules
 from tclearn.consensus.protocols.pbft.node import PbftNode
 from tclearn.consensus.protocols.scp import phases
 from tclearn.consensus.protocols.scp.balloting import Balloting
-from tclearn.consensus.validity import JudgingNode
+from tclearn.consensus.validity import ValidatingNode
 from tests.mutants.catalogue import mutant
 
 _MUTANTS = (
@@ -55,7 +55,7 @@ _MUTANTS = (
     mutant(
         "scp-restart-drops-commit",
         "a restarted node keeps its vote to commit",
-        (phases.standing_of, "h, c, None if h is None else h.value", "h, None, None"),
+        (phases.recover_state, "h, c, None if h is None else h.value", "h, None, None"),
     ),
     mutant(
         "majority-implies-own-vote",
@@ -70,7 +70,7 @@ _MUTANTS = (
         "judging-one-deadline",
         "one verdict of a missed deadline does not end the slot",
         (
-            JudgingNode._newly_justified,
+            ValidatingNode._newly_justified,
             "self._is_decisive(slot, (NO_CANDIDATE, False))",
             "slot.judges.get((NO_CANDIDATE, False))",
         ),
@@ -78,8 +78,12 @@ _MUTANTS = (
     mutant(
         "judging-after-deadline",
         "a proposal that arrives after the deadline gets no verdict",
-        (JudgingNode._receive_proposal, "accusation or self._node in slot.verdicts", "accusation"),
-        (JudgingNode._on_validated, " or self._node in slot.verdicts", ""),
+        (
+            ValidatingNode._receive_proposal,
+            "accusation or self._node in slot.verdicts",
+            "accusation",
+        ),
+        (ValidatingNode._on_validated, " or self._node in slot.verdicts", ""),
     ),
 )
 

@@ -6,7 +6,7 @@ import pytest
 
 import tclearn as api
 from tclearn.config import document, source
-from tclearn.config.source import given_document
+from tclearn.config.source import read_python_source
 from tests.support.program import one_object, tclearn
 from tests.support.studies import RATES
 
@@ -46,7 +46,7 @@ def test_a_file_is_read_and_parsed_once(tmp_path, monkeypatch, command, text, sa
 
 def test_a_study_from_python_is_the_study_of_the_command(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    keys = given_document(RATES, "study").tree
+    keys = read_python_source(RATES, "study").tree
     results = api.study(keys, settings={"replications": 3}, workers=1)
     assert results.path == Path("studies", keys["study"])
     assert "6 replications in 2 cells" in repr(results)

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tclearn.reports.animation import AnimationPart, gather
+from tclearn.reports.animation import AnimationPart, build_animation
 from tclearn.simulation.runs.errors import ReportError
 from tests.support.traces import HOSPITALS, arrived, many, sent
 
@@ -37,18 +37,20 @@ def _numbers(base64: str) -> Iterator[int]:
 
 
 def test_an_arrival_is_paired_with_what_was_sent() -> None:
-    part = gather([sent(10, "a"), arrived(14, "b", "a"), arrived(19, "c", "a")], HOSPITALS, {}, ())
+    part = build_animation(
+        [sent(10, "a"), arrived(14, "b", "a"), arrived(19, "c", "a")], HOSPITALS, {}, ()
+    )
     assert ways(part) == [(0, 1, 0, 4), (0, 2, 0, 9)]
 
 
 def test_the_second_arrival_belongs_to_the_second_sending() -> None:
     events = [sent(10, "a"), sent(20, "a"), arrived(25, "b", "a"), arrived(26, "b", "a")]
-    assert ways(gather(events, HOSPITALS, {}, ())) == [(0, 1, 0, 15), (0, 1, 10, 16)]
+    assert ways(build_animation(events, HOSPITALS, {}, ())) == [(0, 1, 0, 15), (0, 1, 10, 16)]
 
 
 def test_nothing_arrives_before_it_was_sent() -> None:
     events = [sent(10, "a"), arrived(12, "b", "a"), arrived(13, "b", "a"), sent(20, "a")]
-    assert ways(gather(events, HOSPITALS, {}, ())) == [(0, 1, 0, 2), (0, 1, 0, 3)]
+    assert ways(build_animation(events, HOSPITALS, {}, ())) == [(0, 1, 0, 2), (0, 1, 0, 3)]
 
 
 def test_an_update_without_a_sending_flies_the_usual_time() -> None:
@@ -57,7 +59,7 @@ def test_an_update_without_a_sending_flies_the_usual_time() -> None:
         arrived(7, "b", "a"),
         arrived(30, "a", "c", "update"),
     ]
-    assert ways(gather(events, HOSPITALS, {}, ())) == [(0, 1, 0, 7), (2, 0, 23, 30)]
+    assert ways(build_animation(events, HOSPITALS, {}, ())) == [(0, 1, 0, 7), (2, 0, 23, 30)]
 
 
 def test_what_hospitals_come_to_is_told_in_order() -> None:
@@ -69,7 +71,7 @@ def test_what_hospitals_come_to_is_told_in_order() -> None:
         {"time_us": 9, "event": "externalize", "at": "b", "slot": 1, "value": "00ff"},
         {"time_us": 9, "event": "append", "at": "b", "height": 1, "type": "rejected", "core": "0"},
     ]
-    part = gather(events, HOSPITALS, {}, ())
+    part = build_animation(events, HOSPITALS, {}, ())
     assert part is not None
     assert [event[1:] for event in part.slots[0].events] == [
         (0, "proposes", "00ff"),
@@ -82,22 +84,22 @@ def test_what_hospitals_come_to_is_told_in_order() -> None:
 
 
 def test_special_slots_come_first_and_the_page_knows_what_is_missing() -> None:
-    one = gather(many(1), HOSPITALS, {}, ())
+    one = build_animation(many(1), HOSPITALS, {}, ())
     assert one is not None
     size = len(one.slots[0].messages)
     special = {7: "rejected", 1: "the first"}
-    part = gather(many(9), HOSPITALS, special, (), size_max=3 * size)
+    part = build_animation(many(9), HOSPITALS, special, (), size_max=3 * size)
     assert part is not None
     assert [each.slot for each in part.slots] == [1, 2, 7]
     assert part.left_out == (3, 4, 5, 6, 8, 9)
     assert part.why[7] == "rejected"
-    part = gather(many(9), HOSPITALS, special, (5,), size_max=3 * size)
+    part = build_animation(many(9), HOSPITALS, special, (5,), size_max=3 * size)
     assert part is not None
     assert [each.slot for each in part.slots] == [1, 5, 7]
 
 
 def test_a_slot_that_is_too_large_is_named() -> None:
-    part = gather(many(3), HOSPITALS, {}, (2,), size_max=1)
+    part = build_animation(many(3), HOSPITALS, {}, (2,), size_max=1)
     assert part is not None
     assert part.slots == ()
     assert part.refused == (2,)
@@ -105,12 +107,12 @@ def test_a_slot_that_is_too_large_is_named() -> None:
 
 def test_a_slot_that_is_not_there_is_an_error() -> None:
     with pytest.raises(ReportError, match="no slot 12; its slots are 1 to 3"):
-        gather(many(3), HOSPITALS, {}, (12,))
+        build_animation(many(3), HOSPITALS, {}, (12,))
 
 
 def test_a_trace_without_slots_plays_nothing() -> None:
-    assert gather([], HOSPITALS, {}, ()) is None
-    assert gather([{"time_us": 1, "event": "crash", "at": "a"}], HOSPITALS, {}, ()) is None
+    assert build_animation([], HOSPITALS, {}, ()) is None
+    assert build_animation([{"time_us": 1, "event": "crash", "at": "a"}], HOSPITALS, {}, ()) is None
 
 
 @pytest.mark.parametrize(
@@ -126,4 +128,4 @@ def test_a_trace_without_slots_plays_nothing() -> None:
 )
 def test_a_damaged_line_is_one_sentence(event: dict[str, Any]) -> None:
     with pytest.raises(ReportError, match="the trace of the run is damaged"):
-        gather([event], HOSPITALS, {}, ())
+        build_animation([event], HOSPITALS, {}, ())

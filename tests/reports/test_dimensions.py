@@ -9,12 +9,12 @@ import pytest
 from tclearn import load_run
 from tclearn.analysis.run_measurements import (
     LedgerCounts,
-    Measured,
+    RunMeasurements,
     TrafficTotals,
     measure,
     tolerated_count,
 )
-from tclearn.analysis.security_scores import Dimension, dimensions
+from tclearn.analysis.security_scores import SecurityScore, score_security
 from tclearn.config.load import load
 from tclearn.ledger.audit.finding import Finding as AuditFinding
 from tclearn.reports.principles import principles
@@ -32,32 +32,34 @@ DIMENSIONS = (
 
 
 @pytest.fixture(scope="module")
-def plain(tmp_path_factory: pytest.TempPathFactory) -> Measured:
+def plain(tmp_path_factory: pytest.TempPathFactory) -> RunMeasurements:
     run = recorded(tmp_path_factory.mktemp("plain"), "signature=ML-DSA-65")
     return measure(load_run(run))
 
 
 @pytest.fixture(scope="module")
-def proven(tmp_path_factory: pytest.TempPathFactory) -> Measured:
+def proven(tmp_path_factory: pytest.TempPathFactory) -> RunMeasurements:
     more = ["training.scheme=fedavg", "proof={norm_bound: 1.0}", "rounds=2", "faults=[]"]
     return measure(load_run(recorded(tmp_path_factory.mktemp("proven"), *more)))
 
 
-def values(measured: Measured) -> dict[str, float | None]:
-    return {each.name: each.value for each in dimensions(measured)}
+def values(measured: RunMeasurements) -> dict[str, float | None]:
+    return {each.name: each.value for each in score_security(measured)}
 
 
-def of(measured: Measured, name: str) -> Dimension:
-    return next(each for each in dimensions(measured) if each.name == name)
+def of(measured: RunMeasurements, name: str) -> SecurityScore:
+    return next(each for each in score_security(measured) if each.name == name)
 
 
-def recorded_in(measured: Measured) -> LedgerCounts:
+def recorded_in(measured: RunMeasurements) -> LedgerCounts:
     assert measured.recorded is not None
     return measured.recorded
 
 
-def test_there_are_six_dimensions_each_with_formula_inputs_and_sentence(plain: Measured) -> None:
-    found = dimensions(plain)
+def test_there_are_six_dimensions_each_with_formula_inputs_and_sentence(
+    plain: RunMeasurements,
+) -> None:
+    found = score_security(plain)
     assert tuple(each.name for each in found) == DIMENSIONS
     for each in found:
         assert each.value is not None
@@ -67,7 +69,7 @@ def test_there_are_six_dimensions_each_with_formula_inputs_and_sentence(plain: M
         assert each.sentence
 
 
-def test_what_travels_in_clear_is_neither_private_nor_confidential(plain: Measured) -> None:
+def test_what_travels_in_clear_is_neither_private_nor_confidential(plain: RunMeasurements) -> None:
     found = values(plain)
     assert found["gradient privacy"] == 0
     assert found["channel confidentiality"] == 0
@@ -75,7 +77,9 @@ def test_what_travels_in_clear_is_neither_private_nor_confidential(plain: Measur
     assert "no message is encrypted" in of(plain, "channel confidentiality").sentence
 
 
-def test_signatures_count_by_their_algorithm(plain: Measured, proven: Measured) -> None:
+def test_signatures_count_by_their_algorithm(
+    plain: RunMeasurements, proven: RunMeasurements
+) -> None:
     assert values(plain)["quantum resistance"] == 1
     counted = recorded_in(proven).signatures
     assert set(counted) == {"Ed25519", "ML-DSA-44"}, "checkpoint keys are always ML-DSA-44"
@@ -83,13 +87,15 @@ def test_signatures_count_by_their_algorithm(plain: Measured, proven: Measured) 
     assert values(proven)["quantum resistance"] == share
 
 
-def test_proven_updates_are_half_of_verifiability(plain: Measured, proven: Measured) -> None:
+def test_proven_updates_are_half_of_verifiability(
+    plain: RunMeasurements, proven: RunMeasurements
+) -> None:
     assert values(plain)["verifiability"] == 0.5
     assert values(proven)["verifiability"] == 1
     assert recorded_in(proven).proven_count == recorded_in(proven).update_count == 8
 
 
-def test_a_finding_of_the_audit_costs_verifiability(plain: Measured) -> None:
+def test_a_finding_of_the_audit_costs_verifiability(plain: RunMeasurements) -> None:
     finding = AuditFinding("BAD_CRC", "L0", "hospital-1", 1, "x", 9, "one", "other")
     broken = replace(plain, audit=replace(plain.audit, findings=(finding,)))
     records = plain.audit.counters.records
@@ -97,7 +103,7 @@ def test_a_finding_of_the_audit_costs_verifiability(plain: Measured) -> None:
     assert values(broken)["verifiability"] == pytest.approx((1 - 1 / records) / 2)
 
 
-def test_tolerance_counts_against_a_third_and_against_what_held(plain: Measured) -> None:
+def test_tolerance_counts_against_a_third_and_against_what_held(plain: RunMeasurements) -> None:
     assert values(plain)["Byzantine tolerance"] == 1
     one_broken = {**plain.invariants, "agreement": Status.VIOLATED}
     found = of(replace(plain, invariants=one_broken), "Byzantine tolerance")
@@ -123,7 +129,7 @@ def test_the_tolerated_number_follows_from_the_quorum_sets(
     assert tolerated_count(load("honest", ["hospitals=4", *overrides])) == expected
 
 
-def test_what_is_sealed_counts(plain: Measured, proven: Measured) -> None:
+def test_what_is_sealed_counts(plain: RunMeasurements, proven: RunMeasurements) -> None:
     """What a later version seals is seen in the tables of its runs."""
     assert plain.traffic is not None
     sealed = {**plain.traffic.clear_bytes, "model": 0}
@@ -138,10 +144,10 @@ def test_what_is_sealed_counts(plain: Measured, proven: Measured) -> None:
     assert found["gradient privacy"] == 0, "updates still travel to the leader in clear"
 
 
-def test_what_was_not_measured_has_no_value(plain: Measured) -> None:
+def test_what_was_not_measured_has_no_value(plain: RunMeasurements) -> None:
     nothing = replace(plain, recorded=None, traffic=None, tolerated_count=None)
     assert set(values(nothing).values()) == {None}
-    for each in dimensions(nothing):
+    for each in score_security(nothing):
         assert each.sentence.startswith("not measured: ")
 
 
@@ -157,7 +163,7 @@ def test_a_killed_run_is_measured_as_far_as_it_goes(tmp_path: Path) -> None:
 
 
 def test_seven_principles_are_covered_by_what_the_run_shows(
-    plain: Measured, proven: Measured
+    plain: RunMeasurements, proven: RunMeasurements
 ) -> None:
     found = {each.number: each for each in principles(plain, 200_000)}
     assert list(found) == ["I", "II", "III", "IV", "V", "VI", "VII"]
@@ -167,7 +173,7 @@ def test_seven_principles_are_covered_by_what_the_run_shows(
     assert {each.number: each.cover for each in principles(proven, 200_000)}["IV"] == "covered"
 
 
-def test_a_broken_ledger_is_not_covered_by_accountability(plain: Measured) -> None:
+def test_a_broken_ledger_is_not_covered_by_accountability(plain: RunMeasurements) -> None:
     from tclearn.ledger.audit import Judgement
 
     audit = replace(plain.audit, judgement=Judgement.INVALID)
@@ -175,7 +181,7 @@ def test_a_broken_ledger_is_not_covered_by_accountability(plain: Measured) -> No
     assert found["VII"] == "partly"
 
 
-def test_fairness_goes_by_the_worst_hospital(plain: Measured) -> None:
+def test_fairness_goes_by_the_worst_hospital(plain: RunMeasurements) -> None:
     scores = {"a": 900_000, "b": 900_000, "c": 600_000}
     uneven = replace(plain, recorded=replace(recorded_in(plain), local_scores=scores))
     for tolerated, met in ((199_999, False), (200_000, True)):

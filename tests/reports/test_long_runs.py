@@ -4,7 +4,7 @@ import pytest
 
 import tclearn
 from tclearn.reports import blocks, run_charts
-from tclearn.reports.animation import ORDINARY_MAX, gather
+from tclearn.reports.animation import ORDINARY_MAX, build_animation
 from tclearn.reports.chart import ChartAxis, HeatMap
 from tclearn.reports.vega.cells import heat_map
 from tests.support.traces import HOSPITALS, many
@@ -44,7 +44,7 @@ def test_the_table_of_blocks_keeps_older_blocks_that_are_no_accepted_models(cont
 
 
 def test_a_page_plays_few_ordinary_slots_and_all_special_ones():
-    part = gather(many(100), HOSPITALS, {90: "rejected"}, (70,))
+    part = build_animation(many(100), HOSPITALS, {90: "rejected"}, (70,))
     assert [each.slot for each in part.slots] == [*range(1, ORDINARY_MAX + 1), 70, 90]
 
 

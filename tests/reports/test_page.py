@@ -14,12 +14,12 @@ from tclearn.config.load import parse
 from tclearn.config.rng import stream
 from tclearn.consensus.quorums.analysis import never
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.reports.animation import gather
+from tclearn.reports.animation import build_animation
 from tclearn.reports.document import render
-from tclearn.reports.quorum_graph import picture
+from tclearn.reports.quorum_graph import render_quorum_page
 from tclearn.reports.run_report import run_page
 from tclearn.reports.study_report import study_page
-from tclearn.simulation.adversaries.splitting import divided_by
+from tclearn.simulation.adversaries.splitting import find_splitting_by
 from tests.support.browser import Opened, chromium, opened
 from tests.support.program import called
 from tests.support.reporting import HOSTILE, make_run, make_study, poison_words, quantile_results
@@ -184,7 +184,7 @@ def test_messages_of_an_animation_are_read_as_they_were_written(page: Opened) ->
         {"time_us": 9, "event": "deliver", "at": "b", "from": "a"} | vote,
         {"time_us": 2_000_000_000_000, "event": "deliver", "at": "c", "from": "a"} | vote,
     ]
-    part = gather(events, ("a", "b", "c"), {}, ())
+    part = build_animation(events, ("a", "b", "c"), {}, ())
     assert part is not None
     found = page.page.evaluate("(data) => tclearn.animation.unpack(data)", part.slots[0].messages)
     ways = [(each["from"], each["to"], each["start"], each["end"]) for each in found["messages"]]
@@ -213,7 +213,7 @@ def test_a_trust_graph_says_of_any_failures_and_lies_what_python_says(
 ) -> None:
     graph = scenario_trust(parse(GRAPHS[name], "x.yaml"))
     file = tmp_path / "trust.html"
-    file.write_text(picture(analyse(graph, lambda: never)), "utf-8")
+    file.write_text(render_quorum_page(analyse(graph, lambda: never)), "utf-8")
     nodes = [each.node for each in graph.members]
     sets = {node: found for node, found in graph.quorum_sets.items() if found is not None}
     chance = stream(1, name)
@@ -229,7 +229,7 @@ def test_a_trust_graph_says_of_any_failures_and_lies_what_python_says(
             halted = {node for node, out in zip(nodes, answer["halted"], strict=True) if out}
             assert halted == honest - greatest_quorum(honest, sets), deeds
             left = {node: sets[node] for node in nodes if node not in failed}
-            split = divided_by(liars, left, deletion=True) is not None
+            split = find_splitting_by(liars, left, deletion=True) is not None
             assert (answer["sides"] is not None) == split, deeds
         button = found.page.locator(".trust-stage button").first
         button.click()

@@ -5,13 +5,13 @@ from pathlib import Path
 import tclearn
 from tclearn.config.load import parse
 from tclearn.reports.setup_part import faults_table
-from tclearn.reports.summary import story
+from tclearn.reports.summary import summarise_run
 
 
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
     """And not on their collection, which all accept."""
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
-    assert story(found, ()) == "hospital-4 poisoned round 3; it was refused by 5 of 5."
+    assert summarise_run(found, ()) == "hospital-4 poisoned round 3; it was refused by 5 of 5."
 
 
 def test_a_split_that_names_no_hospital_is_listed() -> None:

@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load, resolved_yaml
-from tclearn.studies.cell import scenario_of
+from tclearn.studies.cell import build_scenario
 from tests.support.studies import Here, convict, planned, run
 
 PRICED = """
@@ -54,7 +54,7 @@ def test_a_partition_must_outlast_the_corruptions(tmp_path, heal, forks):
     study = planned(PRICED, "faulty.count=[3]", f"faulty.corruption={{every: 20 s, heal: {heal}}}")
     (cell,) = run(study, Here(), tmp_path / "study")["cells"]
     assert cell["measures"]["agreement"]["violated"] == forks
-    scenario = scenario_of(study.families[0].cell(3).task, 1)
+    scenario = build_scenario(study.families[0].cell(3).task, 1)
     (tmp_path / "shown.yaml").write_text(resolved_yaml(scenario), "utf-8")
     assert load(str(tmp_path / "shown.yaml")).faults == scenario.faults
 

@@ -14,7 +14,12 @@ from tclearn.ledger.errors import StoreError
 from tclearn.simulation.consensus_only.trial import Verdicts
 from tclearn.studies.calibration import measure
 from tclearn.studies.calibration.measure import GOOD, RUNS_MAX, Counts, calibrate, tally
-from tclearn.studies.calibration.result import Calibration, chance_of, load_calibration, to_yaml
+from tclearn.studies.calibration.result import (
+    Calibration,
+    estimate_acceptance,
+    load_calibration,
+    to_yaml,
+)
 from tclearn.studies.errors import StudyError
 from tclearn.studies.replication import full_outcome
 from tclearn.studies.statistics import clustered_interval, rate_interval
@@ -103,14 +108,14 @@ def test_a_calibration_puts_runs_together(monkeypatch: pytest.MonkeyPatch) -> No
     assert done == [1, 2, 3]
     assert (found.good.accepted, found.good.count, found.good.runs) == (27, 30, 3)
     assert found.verdicts == Verdicts(900_000, 400_000)
-    assert found.poisoned == chance_of([0, 6, 0], [5, 10, 0], 0.95)
+    assert found.poisoned == estimate_acceptance([0, 6, 0], [5, 10, 0], 0.95)
     assert set(found.attacks) == {"nan", "scaling 3"}
     assert found.attacks["nan"].runs == 2
     assert len(set(found.seeds)) == 3
 
 
 def test_intervals_are_those_of_runs_and_not_of_verdicts() -> None:
-    found = chance_of([16, 0, 16, 16], [16, 16, 16, 16], 0.95)
+    found = estimate_acceptance([16, 0, 16, 16], [16, 16, 16, 16], 0.95)
     narrow, wide = rate_interval(48, 64, 0.95), clustered_interval([16, 0, 16, 16], [16] * 4, 0.95)
     assert found.rate_ppm == 750_000
     assert found.low_ppm == round(wide.low * 1_000_000)
@@ -162,9 +167,9 @@ def example() -> Calibration:
         0.95,
         (1, 2),
         {"torch": "2"},
-        chance_of([19, 20], [20, 20], 0.95),
-        chance_of([1, 0], [20, 20], 0.95),
-        {"nan": chance_of([1, 0], [20, 20], 0.95)},
+        estimate_acceptance([19, 20], [20, 20], 0.95),
+        estimate_acceptance([1, 0], [20, 20], 0.95),
+        {"nan": estimate_acceptance([1, 0], [20, 20], 0.95)},
     )
 
 

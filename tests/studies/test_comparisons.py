@@ -5,12 +5,12 @@ from statistics import NormalDist
 import numpy as np
 import pytest
 
-from tclearn.config.data import drawn_data
+from tclearn.config.data import draw_data
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data.scanners import low_dose
 from tclearn.studies.comparisons import Comparisons
-from tclearn.studies.estimates import cell_result, mean_of
-from tclearn.studies.findings import judged
+from tclearn.studies.estimates import cell_result, estimate_mean
+from tclearn.studies.findings import judge_expectations
 from tclearn.studies.results_schema import QuestionAsked, StudyFacts
 from tclearn.studies.statistics import mean_interval, rate_interval
 from tests.support.studies import RATES, Here, planned, run
@@ -52,8 +52,8 @@ def test_identical_fractions_have_the_interval_of_a_rate():
 
 def test_splits_of_one_data_set_widen_the_interval():
     scores = [800_000, 820_000] * 6
-    fresh = mean_of("test_score", cell_of(), scores)
-    reused = mean_of("test_score", cell_of("scenario.data.redraw=false"), scores)
+    fresh = estimate_mean("test_score", cell_of(), scores)
+    reused = estimate_mean("test_score", cell_of("scenario.data.redraw=false"), scores)
     # sqrt((1/12 + 20/80) / (1/12)) = 2
     assert reused["high"] - reused["low"] == pytest.approx(2 * (fresh["high"] - fresh["low"]))
 
@@ -73,7 +73,7 @@ def test_pairs_show_a_difference_between_overlapping_intervals():
         cells=cells,
         thresholds=[],
     )
-    assert judged(study.study.expect, results, found.paired)[0].met
+    assert judge_expectations(study.study.expect, results, found.paired)[0].met
 
 
 def test_the_worst_cell_is_measured_on_other_seeds_than_chose_it():
@@ -83,7 +83,7 @@ def test_the_worst_cell_is_measured_on_other_seeds_than_chose_it():
 
 
 def test_redrawn_data_follow_the_seed():
-    first, again, other = (drawn_data(cell_of().task.scenario.data, seed) for seed in (1, 1, 2))
+    first, again, other = (draw_data(cell_of().task.scenario.data, seed) for seed in (1, 1, 2))
     assert np.array_equal(first.measurements, again.measurements)
     assert not np.isin(first.measurements[0], other.measurements).any()
 

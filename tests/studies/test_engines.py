@@ -25,8 +25,8 @@ from tclearn.studies.engines.engine import WorkersLost
 from tclearn.studies.engines.local import RESTARTS_MAX, LocalEngine
 from tclearn.studies.errors import StudyError
 from tclearn.studies.family import Cell
-from tclearn.studies.identity import identity_of
-from tclearn.studies.scheduler import carry_out
+from tclearn.studies.identity import compute_identity
+from tclearn.studies.scheduler import execute_plan
 from tclearn.studies.store import StudyDirectory
 from tclearn.studies.task import Task
 from tests.support.program import environment
@@ -103,10 +103,10 @@ def test_a_study_that_was_stopped_goes_on_with_what_it_has(
     after: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
 ) -> None:
     study = planned(RATES)
-    identity = identity_of(study)
+    identity = compute_identity(study)
     with closing(Shuffled(1, 0)) as first, StudyDirectory(tmp_path) as directory:
         directory.take()
-        stopped = not carry_out(
+        stopped = not execute_plan(
             study, directory, identity, first, Nobody(), lambda: first.computed >= 4 * after
         )
     assert stopped
@@ -213,11 +213,11 @@ def test_a_loop_of_the_library_that_starts_late_is_tried_again(
         return "a client"
 
     library = SimpleNamespace(Client=late)
-    assert engine.connected(library, "tcp://x:1") == "a client"
+    assert engine.connect_client(library, "tcp://x:1") == "a client"
     tried.clear()
     monkeypatch.setattr(engine, "STARTS_MAX", 0)
     with pytest.raises(StudyError, match="overloaded"):
-        engine.connected(library, "tcp://x:1")
+        engine.connect_client(library, "tcp://x:1")
 
 
 @contextmanager
@@ -282,8 +282,8 @@ def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
         with StudyDirectory(tmp_path) as directory:
             directory.take()
             killer = Killer(worker)
-            identity = identity_of(study)
-            assert carry_out(study, directory, identity, engine, killer, lambda: False)
+            identity = compute_identity(study)
+            assert execute_plan(study, directory, identity, engine, killer, lambda: False)
         assert worker.wait(TIME_LIMIT_S) == -signal.SIGKILL
     assert files(tmp_path) == expected["small"]
 
@@ -300,8 +300,8 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
     ):
         directory.take()
         with pytest.raises(WorkersLost, match=f"^the scheduler {address} was lost"):
-            carry_out(
-                study, directory, identity_of(study), engine, Killer(scheduler), lambda: False
+            execute_plan(
+                study, directory, compute_identity(study), engine, Killer(scheduler), lambda: False
             )
     assert list(files(tmp_path))
     with closing(LocalEngine(1)) as local:

@@ -11,12 +11,12 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.claims import Expectation
 from tclearn.studies.engines.local import LocalEngine
 from tclearn.studies.family import Family
-from tclearn.studies.findings import judged
+from tclearn.studies.findings import judge_expectations
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.statistics import rate_interval
 from tclearn.studies.store import RESULTS_FILE, as_json
-from tclearn.studies.thresholds import Seen, threshold_result
-from tclearn.studies.work import Job, Plain, Search, job_of
+from tclearn.studies.thresholds import ProbeCounts, threshold_result
+from tclearn.studies.work import FixedCell, Job, Search, start_job
 from tests.support.studies import RATES, SMALL, planned, run
 
 
@@ -33,7 +33,7 @@ def rates_job(*overrides: str) -> Job:
     study = planned(RATES, *overrides)
     family = study.families[0]
     cell = family.cell(None)
-    return job_of(Plain(family, cell), cell, study.study.batch)
+    return start_job(FixedCell(family, cell), cell, study.study.batch)
 
 
 def test_batches_are_looked_at_in_order_and_the_last_is_shorter() -> None:
@@ -76,7 +76,7 @@ def test_a_search_halves_and_stops_where_a_probe_is_not_decided() -> None:
     def probe(search: Search, statuses: str) -> int:
         cell = search.next()
         assert cell is not None
-        job = job_of(search, cell, study.study.batch)
+        job = start_job(search, cell, study.study.batch)
         for number in range(10):
             job.give(number, lines(3 * number, (statuses * 30)[3 * number : 3 * number + 3]))
         search.learn(job)
@@ -116,7 +116,7 @@ def family() -> Family:
 def test_a_threshold_lies_between_probes(
     probes: dict[int, tuple[int, int]], expected: tuple[Any, ...]
 ) -> None:
-    found = threshold_result(family(), {at: Seen(*each) for at, each in probes.items()})
+    found = threshold_result(family(), {at: ProbeCounts(*each) for at, each in probes.items()})
     keys = ("located", "interval", "agrees", "decided", "note")
     assert tuple(getattr(found, key) for key in keys) == expected
     assert (found.theory, found.theory_interval) == (1, [1, 2])
@@ -213,7 +213,9 @@ RESULTS: dict[str, Any] = {
 def test_an_expectation_of_cells_is_a_sentence(
     expected: dict[str, Any], met: bool, found: str
 ) -> None:
-    (outcome,) = judged([Expectation.model_validate(expected)], StudyFacts.model_validate(RESULTS))
+    (outcome,) = judge_expectations(
+        [Expectation.model_validate(expected)], StudyFacts.model_validate(RESULTS)
+    )
     assert (outcome.met, found in outcome.found) == (met, True), outcome
 
 

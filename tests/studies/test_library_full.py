@@ -9,10 +9,10 @@ import pytest
 
 from tclearn.studies.cell import BatchResult, replications
 from tclearn.studies.claims import Expectation
-from tclearn.studies.identity import identity_of
+from tclearn.studies.identity import compute_identity
 from tclearn.studies.measures import measures_of
 from tclearn.studies.plan import StudyPlan, plan
-from tclearn.studies.scheduler import carry_out
+from tclearn.studies.scheduler import execute_plan
 from tclearn.studies.source import load
 from tclearn.studies.store import new_directory
 from tclearn.studies.summary import summarise
@@ -87,8 +87,8 @@ def results_of(folder: Path, name: str) -> dict[str, Any]:
     """What a small study found."""
     made = small(name)
     with new_directory(None, folder, name) as directory:
-        identity = identity_of(made)
-        assert carry_out(made, directory, identity, Here(), Nobody(), lambda: False)
+        identity = compute_identity(made)
+        assert execute_plan(made, directory, identity, Here(), Nobody(), lambda: False)
         results = summarise(made, directory, identity).to_json()
     assert all(cell["replications"] == 1 for cell in results["cells"])
     return results

@@ -9,15 +9,15 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.quorum_sets import declared_quorum_sets
-from tclearn.consensus.protocols.scp.leaders import Electorate
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp.leaders import LeaderWeights
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.adversaries.splitting import divided_by, splits
+from tclearn.simulation.adversaries.splitting import find_splitting_by, splits
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
 from tclearn.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.studies.placement import place
-from tclearn.studies.random_faults import Chance, drawn
+from tclearn.studies.random_faults import RandomFaultModel, draw_faulty
 from tclearn.studies.statistics import paired_rates_interval
 from tclearn.studies.theory import chance_theory
 from tests.support.studies import Here, planned, run
@@ -30,8 +30,8 @@ TAGS: dict[str, dict[str, list[str]]] = {
 
 
 def test_a_population_with_as_many_faulty_is_hypergeometric() -> None:
-    chance, base = Chance(250_000, population=20), scenario(7)
-    counts = [len(drawn(chance, base, seed)) for seed in range(3000)]
+    chance, base = RandomFaultModel(250_000, population=20), scenario(7)
+    counts = [len(draw_faulty(chance, base, seed)) for seed in range(3000)]
     for faulty in range(6):
         expected = comb(5, faulty) * comb(15, 7 - faulty) / comb(20, 7)
         assert counts.count(faulty) / 3000 == pytest.approx(expected, abs=0.035)
@@ -40,7 +40,7 @@ def test_a_population_with_as_many_faulty_is_hypergeometric() -> None:
 
 def test_hospitals_with_one_tag_are_faulty_together() -> None:
     base = organisations(2, 3, 2, 3, tags=TAGS)
-    seen = {drawn(Chance(500_000, by="owner"), base, seed) for seed in range(60)}
+    seen = {draw_faulty(RandomFaultModel(500_000, by="owner"), base, seed) for seed in range(60)}
     assert len(seen) == 8
     assert all(len(chosen) % 3 == 0 for chosen in seen)
 
@@ -57,8 +57,8 @@ def test_the_exact_rate_is_that_of_all_sets_of_faulty_hospitals(by: str | None) 
         bad = (unit for unit, fault in zip(units, fails, strict=True) if fault)
         faulty = {NodeId(name) for unit in bad for name in unit}
         halted += weight * (not greatest_quorum(frozenset(sets) - faulty, sets))
-        forked += weight * (divided_by(frozenset(faulty), sets, deletion=True) is not None)
-    chance = Chance(200_000, by=by)
+        forked += weight * (find_splitting_by(frozenset(faulty), sets, deletion=True) is not None)
+    chance = RandomFaultModel(200_000, by=by)
     assert chance_theory(base, "termination", SILENCE, chance) == pytest.approx(1 - halted)
     assert chance_theory(base, "agreement", SPLIT, chance) == pytest.approx(1 - forked)
 
@@ -69,7 +69,7 @@ def test_given_liars_divide_the_others_where_their_number_says_so(base: Any) -> 
     sets = declared_quorum_sets(base.protocol, base.hospitals)
     for size in range(len(sets) + 1):
         for chosen in combinations(sorted(sets), size):
-            found = divided_by(frozenset(chosen), sets, deletion=True)
+            found = find_splitting_by(frozenset(chosen), sets, deletion=True)
             assert (found is not None) == quorums_of(base).can("split", set(chosen)), chosen
             if found is not None:
                 assert all(splits(side, chosen, sets, deletion=True) for side in found.sides)
@@ -79,8 +79,8 @@ def test_leaders_are_those_that_the_lots_name() -> None:
     base = scenario(10, protocol={"name": "scp"})
     order = place(10, base, "leaders")
     assert sorted(order) == sorted(base.hospitals)
-    trust = Trust(declared_quorum_sets(base.protocol, base.hospitals))
-    voters = [Electorate.of(node, trust).leaders(1, CHAIN_ID, 1) for node in base.hospitals]
+    trust = CompiledQuorumSets(declared_quorum_sets(base.protocol, base.hospitals))
+    voters = [LeaderWeights.of(node, trust).leaders(1, CHAIN_ID, 1) for node in base.hospitals]
     assert sum(order[1] in each or order[0] in each for each in voters) > 5
     assert place(10, scenario(10, protocol={"name": "pbft"}), "leaders") == base.hospitals
 

@@ -11,10 +11,10 @@ import pytest
 
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.consensus_only.run import run_trial
-from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, build_trial
 from tclearn.simulation.consensus_only.values import accepts
 from tclearn.simulation.engine.findings import Status
-from tclearn.studies.judgement import judged
+from tclearn.studies.judgement import judge_decisions
 from tclearn.studies.measures import MEASURES, Fidelity, Row, measures_of
 from tclearn.studies.replication import full_row, protocol_row
 from tests.support.trials import coalition
@@ -65,18 +65,18 @@ def check_row(row: Row, fidelity: Fidelity) -> None:
 def test_a_row_of_agreement_says_its_measures(protocol: str, faults: list[dict[str, str]]) -> None:
     authority = {"authority": "hospital-1"} if protocol == "authority" else {}
     base = scenario(protocol={"name": protocol, **authority}, faults=faults)
-    check_row(protocol_row(trial_of(base)), "protocol")
+    check_row(protocol_row(build_trial(base)), "protocol")
 
 
 def test_what_nobody_decided_took_no_time() -> None:
-    row = protocol_row(trial_of(scenario(faults=silent(3, 4))))
+    row = protocol_row(build_trial(scenario(faults=silent(3, 4))))
     assert row["termination"] != "held"
     assert row["latency_us"] is None
     assert row["agreement"] == "held"
 
 
 def test_a_row_is_what_the_trial_says() -> None:
-    trial = trial_of(scenario(7, faults=silent(7)))
+    trial = build_trial(scenario(7, faults=silent(7)))
     row, outcome = protocol_row(trial), run_trial(trial)
     assert row["messages"] == outcome.message_count
     assert row["bytes"] == outcome.size_bytes
@@ -86,16 +86,16 @@ def test_a_row_is_what_the_trial_says() -> None:
 
 
 def test_a_row_says_when_two_thirds_had_decided() -> None:
-    trial = trial_of(scenario(7, faults=silent(7)))
+    trial = build_trial(scenario(7, faults=silent(7)))
     row, decisions = protocol_row(trial), run_trial(trial).decisions
     times = sorted(decisions[f"hospital-{number}"][0].time_us for number in range(1, 7))
     assert row["two_thirds_us"] == times[5 - 1]
-    three = protocol_row(trial_of(scenario(7, faults=silent(5, 6, 7))))
+    three = protocol_row(build_trial(scenario(7, faults=silent(5, 6, 7))))
     assert three["two_thirds_us"] is None
 
 
 def test_of_several_slots_the_mean_time_is_said() -> None:
-    trial = trial_of(scenario(5, rounds=6))
+    trial = build_trial(scenario(5, rounds=6))
     row, outcome = protocol_row(trial), run_trial(trial)
     lasts = [each.last_us for each in outcome.latencies]
     assert len(lasts) == 6
@@ -110,7 +110,7 @@ def test_who_follows_from_no_quorum_is_not_waited_for() -> None:
         "hospital-5": {"threshold": 1, "validators": ["hospital-5"]},
     }
     protocol = {"rule": "quorum-sets", "quorum_sets": sets}
-    row = protocol_row(trial_of(scenario(5, protocol=protocol, faults=silent(5))))
+    row = protocol_row(build_trial(scenario(5, protocol=protocol, faults=silent(5))))
     assert row["termination"] == "held"
     assert row["latency_us"] is not None
 
@@ -119,7 +119,7 @@ def test_who_follows_from_no_quorum_is_not_waited_for() -> None:
 
 
 def status(trial: Trial) -> Status:
-    return judged(trial, run_trial(trial))
+    return judge_decisions(trial, run_trial(trial))
 
 
 @pytest.mark.parametrize(
@@ -138,12 +138,12 @@ def status(trial: Trial) -> Status:
 def test_a_candidate_is_adopted_exactly_if_all_say_so(
     good_ppm: int, faults: list[dict[str, str]], expected: Status
 ) -> None:
-    trial = trial_of(scenario(7, faults=faults))
+    trial = build_trial(scenario(7, faults=faults))
     assert status(replace(trial, verdicts=Verdicts(good_ppm, 0))) is expected
 
 
 def test_hospitals_that_differ_cannot_be_overruled() -> None:
-    base = trial_of(scenario(7, faults=biased("reject", 5, 6, 7)))
+    base = build_trial(scenario(7, faults=biased("reject", 5, 6, 7)))
     for seed in range(20):
         trial = replace(base, seed=seed, verdicts=Verdicts(600_000, 0))
         honest = [f"hospital-{number}" for number in range(1, 5)]
@@ -155,8 +155,8 @@ def test_one_slot_of_many_is_enough_to_violate_it() -> None:
     poison = {"kind": "poison", "hospital": "hospital-3", "attack": "nan"}
     faults = [*biased("accept", 3, 4, 5, 6, 7), poison]
     base = scenario(7, faults=faults, rounds=4)
-    assert status(trial_of(base)) is Status.VIOLATED
-    assert status(replace(trial_of(base), slots=2)) is Status.HELD
+    assert status(build_trial(base)) is Status.VIOLATED
+    assert status(replace(build_trial(base), slots=2)) is Status.HELD
 
 
 def test_nobody_judges_in_a_bare_trial() -> None:

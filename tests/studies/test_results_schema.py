@@ -5,7 +5,7 @@ import tarfile
 
 import pytest
 
-from tclearn.studies.results_schema import facts_of
+from tclearn.studies.results_schema import parse_study_facts
 from tclearn.studies.store import RESULTS_FILE, as_json
 from tests.support.places import ROOT
 
@@ -21,7 +21,7 @@ def test_stored_results_are_written_back_byte_for_byte(archive):
     assert stored
     for text in stored:
         results = json.loads(text)
-        facts = facts_of(results, archive)
+        facts = parse_study_facts(results, archive)
         assert as_json(facts.to_json()) == text
         assert facts.cells[0].measures == results["cells"][0]["measures"]
         assert [each.probes for each in facts.thresholds] == [

@@ -6,7 +6,7 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.studies import plan as planning
-from tclearn.studies.identity import identity_of
+from tclearn.studies.identity import compute_identity
 from tclearn.studies.plan import plan
 from tclearn.studies.source import library, load, parse, resolved, resolved_yaml
 from tests.support.studies import RATES, SMALL, planned
@@ -366,9 +366,9 @@ def test_paths_of_files_are_relative_to_the_study(tmp_path: Path) -> None:
     good = ASKED.replace(
         "hospitals: 4", "network: {latency: {distribution: empirical, file: d.txt}}"
     )
-    first = identity_of(plan(parse(good, "x.yaml", tmp_path)))
+    first = compute_identity(plan(parse(good, "x.yaml", tmp_path)))
     (tmp_path / "d.txt").write_text("2 ms\n")
-    second = identity_of(plan(parse(good, "x.yaml", tmp_path)))
+    second = compute_identity(plan(parse(good, "x.yaml", tmp_path)))
     assert second != first
     swept = ASKED + "sweep:\n  delays:\n    measured:\n"
     swept += "      network.latency: {distribution: empirical, file: d.txt}\n"
@@ -380,11 +380,11 @@ def test_paths_of_files_are_relative_to_the_study(tmp_path: Path) -> None:
 
 
 def test_the_identity_is_of_what_changes_cells_and_of_nothing_else() -> None:
-    first = identity_of(planned(SMALL))
-    assert identity_of(planned(SMALL, "description=words", "expect=[]")) == first
-    assert identity_of(planned("# a comment\n" + SMALL)) == first
+    first = compute_identity(planned(SMALL))
+    assert compute_identity(planned(SMALL, "description=words", "expect=[]")) == first
+    assert compute_identity(planned("# a comment\n" + SMALL)) == first
     for override in ("seed=1", "scenario.rounds=2", "replications=31", "batch=4"):
-        assert identity_of(planned(SMALL, override)) != first
+        assert compute_identity(planned(SMALL, override)) != first
 
 
 @pytest.mark.parametrize("name", [entry.name for entry in library()])
@@ -392,4 +392,4 @@ def test_a_study_written_out_loads_back_to_an_equal_one(name: str) -> None:
     file = load(name)
     again = parse(resolved_yaml(file), "again.yaml", file.folder)
     assert resolved(again) == resolved(file)
-    assert identity_of(plan(again)) == identity_of(plan(file))
+    assert compute_identity(plan(again)) == compute_identity(plan(file))

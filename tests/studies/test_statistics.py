@@ -15,10 +15,10 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.statistics import (
     Decision,
     Interval,
-    Located,
     Probe,
     RateMethod,
-    bounds_of,
+    ThresholdBracket,
+    bracket_threshold,
     clustered_interval,
     decide,
     error_each,
@@ -267,11 +267,13 @@ def test_few_replicas_settle_what_is_always_so() -> None:
 # Bisection
 
 
-def located(first: int, last: int, answer: Callable[[int], Decision]) -> tuple[Located, int]:
+def located(
+    first: int, last: int, answer: Callable[[int], Decision]
+) -> tuple[ThresholdBracket, int]:
     known: dict[int, Decision] = {}
     while True:
         found = next_probe(known, first, last)
-        if isinstance(found, Located):
+        if isinstance(found, ThresholdBracket):
             return found, len(known)
         assert first <= found.faulty <= last
         assert found.faulty not in known
@@ -284,7 +286,7 @@ def test_bisection_finds_every_threshold(first: int, length: int, data: st.DataO
     last = first + length
     broken = data.draw(st.integers(first, last + 1))
     found, probes = located(first, last, lambda f: "held" if f < broken else "broken")
-    assert found == Located(
+    assert found == ThresholdBracket(
         broken - 1 if broken > first else None, broken if broken <= last else None
     )
     assert probes <= probes_max(first, last)
@@ -326,6 +328,6 @@ def test_noisy_probes_locate_the_threshold_with_the_confidence_stated(last: int)
 def test_a_property_that_recovers_is_refused() -> None:
     with pytest.raises(StudyError, match="once broken, stays broken"):
         next_probe({3: "broken", 5: "held"}, 0, 9)
-    assert bounds_of({3: "held", 5: "broken"}) == Located(3, 5)
+    assert bracket_threshold({3: "held", 5: "broken"}) == ThresholdBracket(3, 5)
     assert next_probe({3: "held", 5: "broken"}, 0, 9) == Probe(4)
-    assert bounds_of({}) == Located(None, None)
+    assert bracket_threshold({}) == ThresholdBracket(None, None)

@@ -13,7 +13,7 @@ from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
 from tclearn.studies.bounds.formula import AtLeast, satisfying_counts
 from tclearn.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.studies.bounds.search import Subsets, least_overlap
@@ -21,9 +21,9 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.family import Family, Question
 from tclearn.studies.placement import Placement, place, purpose_of
 from tclearn.studies.replication import protocol_row
-from tclearn.studies.statistics import Located
+from tclearn.studies.statistics import ThresholdBracket
 from tclearn.studies.task import Task
-from tclearn.studies.theory import family_theory, theory_of
+from tclearn.studies.theory import family_theory, predict_cell
 from tests.support.studies import formula_of
 from tests.support.trials import VOTING
 from tests.support.trust_scenarios import organisations, scenario
@@ -48,7 +48,7 @@ def threshold_theory(base, of, fault, **more):
 
 
 def rate_theory(base, of, fault, faulty, **more):
-    return theory_of(family(base, of, fault, **more).cell(faulty))
+    return predict_cell(family(base, of, fault, **more).cell(faulty))
 
 
 def with_faulty(base: Scenario, fault: Mapping[str, Any], chosen: tuple[NodeId, ...]) -> Scenario:
@@ -69,7 +69,7 @@ def status_with(
     verdicts: Verdicts | None = None,
 ) -> object:
     chosen = place(faulty, base, placement, purpose_of(fault))
-    trial = trial_of(with_faulty(base, fault, chosen))
+    trial = build_trial(with_faulty(base, fault, chosen))
     if fault == SPLIT:  # verdicts count declared quorum sets, and theory lets liars claim others
         trial = replace(trial, mode="bare")
     return protocol_row(replace(trial, verdicts=verdicts or Verdicts()))[of]
@@ -81,7 +81,7 @@ def check_bound(
     fault: Mapping[str, Any],
     placement: Placement = "last",
     verdicts: Verdicts | None = None,
-) -> Located:
+) -> ThresholdBracket:
     """What theory says, which a run on either side of the bound bears out."""
     found = threshold_theory(base, of, fault, placement=placement, verdicts=verdicts or Verdicts())
     assert found is not None
@@ -101,12 +101,14 @@ def test_flat_two_thirds_break_where_more_than_a_third_are_faulty(
     bound = (count - 1) // 3
     threshold = 2 * count // 3 + 1
     split = check_bound(base, "agreement", SPLIT)
-    assert split == Located(2 * threshold - count - 1, 2 * threshold - count)
+    assert split == ThresholdBracket(2 * threshold - count - 1, 2 * threshold - count)
     for of, fault in (("termination", SILENCE), ("judgement", SILENCE), ("judgement", REJECT)):
-        assert check_bound(base, of, fault) == Located(count - threshold, count - threshold + 1)
+        assert check_bound(base, of, fault) == ThresholdBracket(
+            count - threshold, count - threshold + 1
+        )
     assert count - threshold == bound
     if count % 3 == 1:
-        assert split == Located(bound, bound + 1)
+        assert split == ThresholdBracket(bound, bound + 1)
 
 
 @pytest.mark.parametrize("protocol", VOTING)
@@ -115,15 +117,15 @@ def test_liars_that_contain_a_slice_have_bad_models_accepted(protocol: str, rule
     base = scenario(7, protocol={"name": protocol, "rule": rule})
     threshold = 4 if rule == "majority" else 5
     found = check_bound(base, "judgement", ACCEPT, verdicts=NOTHING_GOOD)
-    assert found == Located(threshold - 1, threshold)
+    assert found == ThresholdBracket(threshold - 1, threshold)
 
 
 @pytest.mark.parametrize("protocol", VOTING)
 def test_who_poisons_is_refused_until_liars_help(protocol: str) -> None:
     poison = {"kind": "poison", "hospital": "hospital-1", "attack": "nan"}
     base = scenario(7, protocol={"name": protocol}, faults=[poison])
-    assert check_bound(base, "judgement", ACCEPT) == Located(4, 5)
-    assert threshold_theory(base, "judgement", REJECT) == Located(6, None)
+    assert check_bound(base, "judgement", ACCEPT) == ThresholdBracket(4, 5)
+    assert threshold_theory(base, "judgement", REJECT) == ThresholdBracket(6, None)
 
 
 @pytest.mark.parametrize("protocol", VOTING)
@@ -132,18 +134,18 @@ def test_agreement_breaks_by_nobody_who_says_one_thing_to_all(
     protocol: str, fault: Mapping[str, Any]
 ) -> None:
     base = scenario(4, protocol={"name": protocol})
-    assert check_bound(base, "agreement", fault) == Located(3, None)
+    assert check_bound(base, "agreement", fault) == ThresholdBracket(3, None)
     if fault == SILENCE:
-        assert check_bound(base, "validity", fault) == Located(3, None)
+        assert check_bound(base, "validity", fault) == ThresholdBracket(3, None)
 
 
 @pytest.mark.parametrize("fault", [SILENCE, REJECT], ids=lambda fault: fault["kind"])
 def test_an_authority_is_the_only_one_who_counts(fault: Mapping[str, Any]) -> None:
     protocol = {"name": "authority", "authority": "hospital-3"}
     base = scenario(5, protocol=protocol)
-    assert check_bound(base, "judgement", fault) == Located(2, 3)
-    assert check_bound(base, "judgement", fault, "targeted") == Located(0, 1)
-    assert check_bound(base, "agreement", SPLIT) == Located(0, 1)
+    assert check_bound(base, "judgement", fault) == ThresholdBracket(2, 3)
+    assert check_bound(base, "judgement", fault, "targeted") == ThresholdBracket(0, 1)
+    assert check_bound(base, "agreement", SPLIT) == ThresholdBracket(0, 1)
 
 
 @pytest.mark.parametrize("protocol", VOTING)
@@ -158,24 +160,24 @@ def test_two_levels_break_where_their_sets_say(
     check_bound(base, "judgement", ACCEPT, placement, NOTHING_GOOD)
     organisation_count, inner_lost = shape[1] - shape[0] + 1, shape[3] - shape[2] + 1
     needed = organisation_count * inner_lost
-    assert threshold_theory(base, "termination", SILENCE, placement="targeted") == Located(
+    assert threshold_theory(base, "termination", SILENCE, placement="targeted") == ThresholdBracket(
         needed - 1, needed
     )
     overlap = (2 * shape[0] - shape[1]) * (2 * shape[2] - shape[3])
-    assert check_bound(base, "agreement", SPLIT) == Located(overlap - 1, overlap)
+    assert check_bound(base, "agreement", SPLIT) == ThresholdBracket(overlap - 1, overlap)
 
 
 def test_sets_that_do_not_intersect_are_split_by_nobody() -> None:
     pair = {"default": {"threshold": 1, "validators": ["hospital-1", "hospital-2"]}}
     base = scenario(2, protocol={"rule": "quorum-sets", "quorum_sets": pair})
-    assert threshold_theory(base, "agreement", SPLIT) == Located(None, 0)
+    assert threshold_theory(base, "agreement", SPLIT) == ThresholdBracket(None, 0)
     assert threshold_theory(base, "agreement", SILENCE) is None
 
 
 def test_theory_keeps_to_the_range_that_is_looked_at() -> None:
     base = scenario(10)
-    assert threshold_theory(base, "termination", SILENCE, last=2) == Located(2, None)
-    assert threshold_theory(base, "termination", SILENCE, first=5) == Located(None, 5)
+    assert threshold_theory(base, "termination", SILENCE, last=2) == ThresholdBracket(2, None)
+    assert threshold_theory(base, "termination", SILENCE, first=5) == ThresholdBracket(None, 5)
 
 
 @pytest.mark.parametrize(

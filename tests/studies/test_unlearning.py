@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from tclearn.config.load import load
 from tclearn.fl.membership_inference import attack_auc
-from tclearn.studies.unlearning import excess_of, measure_unlearning
+from tclearn.studies.unlearning import estimate_excess, measure_unlearning
 
 LOSSES = st.lists(st.integers(0, 4), min_size=1, max_size=6)
 
@@ -19,10 +19,12 @@ def test_the_auc_is_that_of_all_pairs(members, others):
 
 
 def test_the_smallest_detectable_effect_is_found_four_times_in_five():
-    samples = [excess_of(each) for each in np.random.default_rng(1).normal(size=(500, 10)).tolist()]
+    samples = [
+        estimate_excess(each) for each in np.random.default_rng(1).normal(size=(500, 10)).tolist()
+    ]
     effect = np.mean([each.detectable for each in samples])
     assert np.mean([each.low + effect > 0 for each in samples]) == pytest.approx(0.8, abs=0.06)
-    assert excess_of([0.1, 0.1, 0.1]) is None
+    assert estimate_excess([0.1, 0.1, 0.1]) is None
 
 
 def test_the_attack_finds_withdrawn_patients_until_they_are_unlearned():

@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.config import quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.studies.cell import scenario_of, trial_at
+from tclearn.studies.cell import build_scenario, trial_at
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, convict, planned, run
@@ -109,7 +109,7 @@ def test_the_deadline_counts_timeouts_after_the_network_has_healed():
     study = planned(SPLIT, *SILENT, "question.spare_timeouts=1", f"scenario.faults={cut}")
     task = study.families[0].cell(1).task
     seconds = (1 + 2 + 4) + (5 + 5) + (8 + 16)
-    assert trial_at(task, scenario_of(task, 0)).time_limit_us == seconds * 1_000_000
+    assert trial_at(task, build_scenario(task, 0)).time_limit_us == seconds * 1_000_000
 
 
 BRIDGED = """

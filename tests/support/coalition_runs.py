@@ -6,7 +6,7 @@ from pathlib import Path
 import tclearn.simulation.coalition.run as simulation
 from tclearn.config.load import parse
 from tclearn.ledger.audit import AuditReport, audit_run
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.engine.directory import RunDirectory
 
@@ -29,5 +29,5 @@ def run(
     scenario = parse(QUICK + text, "quick.yaml")
     directory = RunDirectory(folder / "run")
     directory.create("", {"replicas": None})
-    outcome = simulation.simulate(scenario, found(scenario), directory, lambda _: None, stopped)
+    outcome = simulation.simulate(scenario, bootstrap(scenario), directory, lambda _: None, stopped)
     return outcome, audit_run(directory.path)

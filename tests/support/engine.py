@@ -20,7 +20,7 @@ from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import Block, decode_block
 from tclearn.ledger.storage.segments import StoredRecord, read_records
 from tclearn.reports.console.run import exit_status
-from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import Follower, simulate
 from tclearn.simulation.coalition.wire.signer import Signer
@@ -28,7 +28,7 @@ from tclearn.simulation.engine.directory import RunDirectory, replica_name
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
 from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import ended
+from tclearn.simulation.runs.running import summarise_outcome
 from tclearn.simulation.runs.summary import Summary
 
 SMALL = """
@@ -123,7 +123,7 @@ def run(
     scenario = parse(json.dumps({**yaml.load(SMALL), **more, **changes}), "small.yaml")
     directory = RunDirectory(folder / "run")
     directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
-    coalition = found(scenario, made_by)
+    coalition = bootstrap(scenario, made_by)
     with pytest.MonkeyPatch.context() as patch:
         for name in ("fsync", "fdatasync"):  # nobody cuts the power here
             patch.setattr(os, name, lambda _: None)
@@ -135,7 +135,7 @@ def run(
 
 def status_of(outcome: Outcome) -> int:
     """The exit status of the command that ran it."""
-    facts = ended(Summary(status="running"), outcome)
+    facts = summarise_outcome(Summary(status="running"), outcome)
     return exit_status(RunResult(Path(), {}, facts, stopped_by=outcome.stopped_by))
 
 

@@ -5,14 +5,14 @@ from collections.abc import Callable, Mapping
 from tclearn.analysis.exploration.limits import Limit
 from tclearn.analysis.exploration.schedules.guided import GuidedSearch
 from tclearn.analysis.exploration.system import System
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, decision_rounds, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.sections import ProtocolSection
 from tclearn.consensus.messages import Restorable
-from tclearn.consensus.protocols.authority import trusting_only
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.authority import authority_quorum_sets
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.engine.nodes import agreement
@@ -38,8 +38,8 @@ def system(protocol: str, count: int, rule: Rule = two_thirds_of) -> System:
     )
     sets: Mapping[NodeId, QuorumSet] = dict.fromkeys(hospitals, rule(hospitals))
     if section.authority is not None:
-        sets = trusting_only(section.authority, hospitals)
-    trust = Trust(sets)
+        sets = authority_quorum_sets(section.authority, hospitals)
+    trust = CompiledQuorumSets(sets)
 
     def make(node: NodeId) -> Restorable:
         return agreement(section, node, trust)
@@ -50,6 +50,6 @@ def system(protocol: str, count: int, rule: Rule = two_thirds_of) -> System:
 def explored(
     of: System, faulty: int, cuts: int, limit: Limit = ALL, *, live: bool = False
 ) -> tuple[Lockstep, TwinsResult]:
-    lockstep = Lockstep(of, Pace())
+    lockstep = Lockstep(of, RoundTiming())
     bounds = Bounds(cuts, faulty, decision_rounds(lockstep))
     return lockstep, search(lockstep, Space(of, bounds), limit, live=live)

@@ -8,8 +8,8 @@ from tclearn.config.load import resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.simulation.coalition.bootstrap import found
-from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.monitor.recorder import Recorder
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
@@ -29,7 +29,7 @@ def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
             decided.append((core.type, core.proposer, model))
         return appended(self, block, time_us)
 
-    coalition = found(scenario, MADE_BY)
+    coalition = bootstrap(scenario, MADE_BY)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Recorder, "appended", noted)
         if whole:
@@ -38,7 +38,7 @@ def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
 
 
 def check_equal(scenario: Scenario) -> None:
-    assert why_not(scenario) is None
+    assert unsupported_reason(scenario) is None
     alone, of_alone = played(scenario, whole=False)
     together, of_whole = played(scenario, whole=True)
     assert alone == together, resolved_yaml(scenario)

@@ -41,10 +41,10 @@ from tclearn.ledger.evidence.verify import (
     Equivocation,
     Evidence,
     ForkEvidence,
+    build_evidence_notice,
     encode_evidence,
-    notice_of,
 )
-from tclearn.ledger.format.attestation import attestations
+from tclearn.ledger.format.attestation import required_attestations
 from tclearn.ledger.format.block import (
     Block,
     Core,
@@ -53,7 +53,7 @@ from tclearn.ledger.format.block import (
     decode_block,
     encode_block,
     founding_core,
-    recorded_as,
+    record_type_of,
 )
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate, UpdateEntry
@@ -69,8 +69,8 @@ from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import (
     NormRule,
     ProofFile,
+    derive_proof_params,
     encode_proof_file,
-    params_of,
     proof_context,
 )
 from tclearn.ledger.format.notice import SIGNED_WITH_NEW_KEY, EvidenceNotice, MembershipNotice
@@ -119,7 +119,7 @@ def values_of(rule: NormRule, author: NodeId, slot: int) -> NDArray[np.int64]:
 def committed(rule: NormRule, author: NodeId, slot: int) -> Opening:
     """An author's commitment to its integers in a slot."""
     seed = digest("test/commitment", [author, slot])
-    return commit(params_of(rule), values_of(rule, author, slot), seed)
+    return commit(derive_proof_params(rule), values_of(rule, author, slot), seed)
 
 
 @cache
@@ -338,13 +338,13 @@ class Forge:
 
     def notice(self, state: ChainState, notice: Candidate) -> Block:
         """A notice that is accepted; of evidence see `evidence`."""
-        core = self.core(state, recorded_as(notice), notice)
+        core = self.core(state, record_type_of(notice), notice)
         return self.seal(core, accepting=self.voters)
 
     def evidence(self, state: ChainState, evidence: Evidence, genesis: Block) -> Block:
         """A record of evidence, whose file is kept to be written with the run."""
         self.exhibits.append(encode_evidence(evidence))
-        block = self.notice(state, notice_of(evidence, genesis))
+        block = self.notice(state, build_evidence_notice(evidence, genesis))
         return Block(block.core, replace(block.seal, exhibit=sha256(self.exhibits[-1])))
 
     def seal(
@@ -363,7 +363,7 @@ class Forge:
         proposal: ProposalSeal | None = None
         if core.proposer is not None:
             assert found is not None
-            kind = recorded_as(found)
+            kind = record_type_of(found)
             accepted, rejected = (
                 core_hash(in_format(replace(core, type=each, format=CURRENT), self.format))
                 for each in (kind, RecordType.REJECTED)
@@ -375,7 +375,7 @@ class Forge:
         known = self.brought if new else self.keys
         attested = tuple(
             NodeSeal(each.node, sign_value(known[each.node], each.label, each.fields))
-            for each in attestations(found, core.chain, core.slot, core.prev, self.format)
+            for each in required_attestations(found, core.chain, core.slot, core.prev, self.format)
             if each.node in known
         )
         verdicts = tuple(

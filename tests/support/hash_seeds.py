@@ -27,10 +27,10 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.simulation.consensus_only.minimise import trace_lines
-from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, trial_of
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, build_trial
 from tclearn.simulation.engine.network.network import RoutedNetwork
-from tclearn.simulation.engine.network.partitions import disturbances_of
-from tclearn.simulation.engine.network.topology import Routes, build
+from tclearn.simulation.engine.network.partitions import collect_disturbances
+from tclearn.simulation.engine.network.topology import Routes, build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
 from tclearn.studies.replication import full_row, protocol_row
 from tests.support.exploration import attacked, explored, system
@@ -61,7 +61,7 @@ def routes() -> object:
     scenario = Scenario.model_validate(
         {"scenario": "x", "hospitals": 30, "network": {"graph": "random-regular", "degree": 4}}
     )
-    graph = build(scenario.network, scenario.hospitals, 5)
+    graph = build_graph(scenario.network, scenario.hospitals, 5)
     ways = Routes(graph)
     return [list(graph.edges), [repr(ways.between(a, b)) for a in graph for b in graph]]
 
@@ -72,10 +72,10 @@ def arrivals() -> object:
     clock = SimpyClock()
     network: RoutedNetwork[int] = RoutedNetwork(
         clock,
-        build(scenario.network, scenario.hospitals, scenario.seed),
+        build_graph(scenario.network, scenario.hospitals, scenario.seed),
         scenario.network,
         seed=scenario.seed,
-        disturbances=disturbances_of(scenario.faults),
+        disturbances=collect_disturbances(scenario.faults),
     )
     heard: list[str] = []
 
@@ -134,7 +134,7 @@ def rows() -> object:
     for name in ("majority", "pbft", "scp"):
         said: dict[str, Any] = {"hospitals": 7, "rounds": 3, "protocol": {"name": name}}
         scenario = Scenario.model_validate({"scenario": "s", "faults": lies, **said})
-        found.append(protocol_row(trial_of(scenario)))
+        found.append(protocol_row(build_trial(scenario)))
     said = {"hospitals": 4, "rounds": 2, "model": {"kind": "logistic"}}
     said["training"] = {"scheme": "fedavg", "epochs": 1}
     return [*found, full_row(Scenario.model_validate({"scenario": "s", "faults": lies, **said}))]

@@ -10,14 +10,14 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.masking import (
     Claims,
     Mask,
-    Shown,
+    RevealedValues,
     Values,
     Words,
-    added,
-    claims_of,
+    add_words,
+    apply_mask,
+    compute_claims,
+    derive_mask,
     functional,
-    mask_of,
-    masked,
     pair_of,
     word_bytes,
 )
@@ -71,15 +71,17 @@ def hand_in(
 ) -> Handed:
     """Hand in a proven vector under masks; a cheat masks something else, or with more."""
     number = NAMES.index(name)
-    mask = mask_of(PARAMS, name, own_seed(name), pair_seeds(name))
+    mask = derive_mask(PARAMS, name, own_seed(name), pair_seeds(name))
     if also is not None:
-        mask = Mask(added((mask.payload, also.payload)), added((mask.response, also.response)))
+        mask = Mask(
+            add_words((mask.payload, also.payload)), add_words((mask.response, also.response))
+        )
     opening = commit(PARAMS, vector(PARAMS, seed=number), secret(number))
-    payload = masked(distort(opening.payload.copy()), mask.payload)
+    payload = apply_mask(distort(opening.payload.copy()), mask.payload)
     responses: list[Words] = []
 
     def hide(response: Ints) -> bytes:
-        responses.append(masked(response, mask.response))
+        responses.append(apply_mask(response, mask.response))
         return sha256(word_bytes(responses[-1]))
 
     context = replace(CONTEXT, author=name, ciphertext=sha256(word_bytes(payload)))
@@ -96,16 +98,16 @@ def functionals(handed: Mapping[str, Handed]) -> dict[str, Functional]:
     }
 
 
-def shown(handed: Mapping[str, Handed]) -> dict[str, Shown]:
+def shown(handed: Mapping[str, Handed]) -> dict[str, RevealedValues]:
     """What all authors show if each tells the truth of its masks."""
     found = functionals(handed)
     return {
-        name: Shown(
+        name: RevealedValues(
             found[name],
             decode_proof(PARAMS, each.proof).z[: PARAMS.payload],
             each.masked,
             own_seed(name),
-            claims_of(name, pair_seeds(name), found),
+            compute_claims(name, pair_seeds(name), found),
         )
         for name, each in handed.items()
     }
@@ -113,12 +115,12 @@ def shown(handed: Mapping[str, Handed]) -> dict[str, Shown]:
 
 def total_of(handed: Mapping[str, Handed]) -> Words:
     """The sum of what was handed in."""
-    return added(each.masked.payload for each in handed.values())
+    return add_words(each.masked.payload for each in handed.values())
 
 
 def says(
-    said: Shown, *, own: Mapping[str, Values] = {}, others: Mapping[str, Values] = {}
-) -> Shown:
+    said: RevealedValues, *, own: Mapping[str, Values] = {}, others: Mapping[str, Values] = {}
+) -> RevealedValues:
     """The same with other claims."""
     claims = said.claims
     return replace(said, claims=Claims({**claims.own, **own}, {**claims.others, **others}))

@@ -86,7 +86,7 @@ def four_large_squares(total: int) -> tuple[int, ...]:
 def recklessness() -> Iterator[pytest.MonkeyPatch]:
     """The prover shows everything at the first attempt, however long."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(prover, "accepted", lambda *_: True)
+        patch.setattr(prover, "accept_response", lambda *_: True)
         patch.setattr(prover, "squared_norm", lambda _: 0)
         patch.setattr(prover, "largest", lambda _: 0)
         yield patch

@@ -13,9 +13,9 @@ from tclearn.crypto.keys.envelope import Signed, sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.evidence.verify import (
     Equivocation,
+    build_evidence_notice,
     encode_evidence,
     evidence_subject,
-    notice_of,
 )
 from tclearn.ledger.format.block import Block, core_hash
 from tclearn.ledger.format.body import Candidate
@@ -26,7 +26,7 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.coalition.state.evidence_pool import EvidencePool
 from tests.support.engine import SMALL
 
@@ -67,7 +67,7 @@ class Court:
 
     def true(self, node: NodeId) -> Matter:
         evidence = self.equivocation(node)
-        return notice_of(evidence, self.genesis), encode_evidence(evidence)
+        return build_evidence_notice(evidence, self.genesis), encode_evidence(evidence)
 
 
 def pool_that_says(

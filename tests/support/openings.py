@@ -9,7 +9,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.ledger.evidence.files import Opening, encode_evidence
+from tclearn.ledger.evidence.files import UnmaskingEvidence, encode_evidence
 from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
@@ -22,8 +22,8 @@ from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.masking import (
     MaskedContribution,
     UpdateContext,
-    collected,
-    hide,
+    build_collection,
+    mask_update,
 )
 from tclearn.ledger.secure_aggregation.messages import (
     AnswerMessage,
@@ -31,7 +31,7 @@ from tclearn.ledger.secure_aggregation.messages import (
     DisputeVectors,
     SeedMessage,
 )
-from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 from tclearn.ledger.state import ChainState, epoch_of
 from tests.support.forge import Forge, grow, small_rule, start, values_of
@@ -112,7 +112,7 @@ def hand_in(keys: EpochKeys, other: Ints | None = None) -> MaskedContribution:
     place = UpdateContext(SLOT, state.head, state.model.tensors)
     values = values_of(RULE, keys.node, place.slot) if other is None else other
     secrets = [sha256(f"{keys.node}/{number}".encode()) for number in range(2)]
-    return hide(RULE, THRESHOLD, values, 90, place, keys, secrets)
+    return mask_update(RULE, THRESHOLD, values, 90, place, keys, secrets)
 
 
 @cache
@@ -138,7 +138,7 @@ class Coalition:
         }
         entries = tuple(each.entry for each in self.hidden.values())
         payloads = [each.payload for each in self.hidden.values()]
-        candidate, masked = collected(entries, payloads, state)
+        candidate, masked = build_collection(entries, payloads, state)
         if off_by:
             masked = bytes([masked[0] ^ off_by]) + masked[1:]
             candidate = replace(candidate, masked=sha256(masked))
@@ -151,12 +151,12 @@ class Coalition:
         pledges = {node: each.pledge for node, each in self.hidden.items()}
         self.files = CollectionFiles(masked, proofs, pledges)
 
-    def opening(self, node: str) -> CollectionOpening:
+    def opening(self, node: str) -> CollectionUnmasking:
         """What a member knows before anybody has shown anything."""
         assert self.state.collection is not None
         place = (self.block, self.state.collection, self.files)
         summed = CollectedSum(*place, RULE, epoch_of(self.state))
-        return CollectionOpening(summed, self.keys[NodeId(node)])
+        return CollectionUnmasking(summed, self.keys[NodeId(node)])
 
     def seeds(self, node: str) -> SeedMessage:
         """What a member shows of itself."""
@@ -193,7 +193,9 @@ class Coalition:
         return AnswerMessage(SLOT + 1, answer, signature)
 
 
-def convicts(coalition: Coalition, evidence: Opening) -> tuple[Misconduct, tuple[NodeId, ...]]:
+def convicts(
+    coalition: Coalition, evidence: UnmaskingEvidence
+) -> tuple[Misconduct, tuple[NodeId, ...]]:
     """As a file, by the genesis alone."""
     found = check_evidence(decode_evidence(encode_evidence(evidence)), coalition.genesis)
     return found.misconduct, found.culprits

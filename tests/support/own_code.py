@@ -8,7 +8,7 @@ from typing import Any
 
 from tclearn.config.permission import code_allowed
 from tclearn.consensus.messages import AgreementInput, Begin, Justified, Output, Receive, Restorable
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Message, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
@@ -42,7 +42,9 @@ def allowed() -> Iterator[None]:
 
 def machine(name: str, node: NodeId = H1, arguments: Mapping[str, Any] | None = None) -> Restorable:
     """The machine of one of four hospitals."""
-    return protocol_kind(name).make(Me(node, Trust(coalition(4)), 1_000_000), arguments or {})
+    return protocol_kind(name).make(
+        Me(node, CompiledQuorumSets(coalition(4)), 1_000_000), arguments or {}
+    )
 
 
 def given(node: Restorable, *events: AgreementInput) -> tuple[Output, ...]:

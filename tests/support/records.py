@@ -2,7 +2,7 @@
 
 from hypothesis import strategies as st
 
-from tclearn.analysis.replay.audit import with_replay
+from tclearn.analysis.replay.audit import add_replay_findings
 from tclearn.config.load import parse
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.simulation.runs.walk import walk
@@ -30,7 +30,7 @@ def steps_of(path):
 
 def audit_with_data(path):
     options = AuditOptions(Level.L5)
-    return with_replay(audit_run(path, options), path, options, lambda *_: None, None)
+    return add_replay_findings(audit_run(path, options), path, options, lambda *_: None, None)
 
 
 JSON = st.recursive(

@@ -22,8 +22,8 @@ from tclearn.consensus.messages import (
     TimerExpired,
 )
 from tclearn.consensus.protocols.scp import ScpNode
-from tclearn.consensus.protocols.scp.order import contradicts, is_newer, malformed
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp.order import contradicts, find_defect, is_newer
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, two_thirds_of
 from tclearn.consensus.statements import BallotStatement, Nominate, Statement
 from tclearn.crypto.digest import Digest, sha256
@@ -33,7 +33,7 @@ SLOT = 1
 PREVIOUS = Digest(bytes(32))
 VALUES = tuple(Digest(bytes([number]) * 32) for number in (1, 2, 3))
 LATENCY_US = 50_000
-MakeNode = Callable[[NodeId, Trust], ScpNode]
+MakeNode = Callable[[NodeId, CompiledQuorumSets], ScpNode]
 
 
 def names(size: int) -> tuple[NodeId, ...]:
@@ -56,7 +56,7 @@ def two_level(organisations: int, each: int) -> dict[NodeId, QuorumSet]:
     return dict.fromkeys(nodes, QuorumSet(2 * organisations // 3 + 1, (), inner))
 
 
-def make_node(node: NodeId, trust: Trust) -> ScpNode:
+def make_node(node: NodeId, trust: CompiledQuorumSets) -> ScpNode:
     return ScpNode(node, trust)
 
 
@@ -72,7 +72,7 @@ class Network:
         forgetful: bool = False,
     ) -> None:
         self.chance = random.Random(seed)
-        self.trust = Trust(quorum_sets)
+        self.trust = CompiledQuorumSets(quorum_sets)
         self.make = make
         self.forgetful = forgetful
         self.live = [node for node in self.trust.nodes if node not in set(silent)]
@@ -211,7 +211,7 @@ def check_honest(said: list[Statement]) -> None:
     """Each statement is sane and newer than the last of its kind; no two contradict."""
     for statement in said:
         assert isinstance(statement, Nominate | BallotStatement)
-        assert malformed(statement) is None
+        assert find_defect(statement) is None
     for first, second in combinations(said, 2):
         assert isinstance(first, Nominate | BallotStatement)
         assert isinstance(second, Nominate | BallotStatement)

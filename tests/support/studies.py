@@ -11,9 +11,9 @@ from tclearn.studies.bounds.formula import AtLeast
 from tclearn.studies.cell import BatchResult, replications
 from tclearn.studies.engines.engine import Engine
 from tclearn.studies.family import Cell
-from tclearn.studies.identity import identity_of
+from tclearn.studies.identity import compute_identity
 from tclearn.studies.plan import StudyPlan, plan
-from tclearn.studies.scheduler import carry_out
+from tclearn.studies.scheduler import execute_plan
 from tclearn.studies.source import parse
 from tclearn.studies.store import StudyDirectory
 from tclearn.studies.summary import summarise
@@ -102,10 +102,10 @@ def planned(text: str = SMALL, *overrides: str) -> StudyPlan:
 
 def run(study: StudyPlan, engine: Engine, path: Path) -> dict[str, Any]:
     """Carry a study out in a directory, or go on with it; the results."""
-    identity = identity_of(study)
+    identity = compute_identity(study)
     with StudyDirectory(path) as directory:
         directory.take()
-        assert carry_out(study, directory, identity, engine, Nobody(), lambda: False)
+        assert execute_plan(study, directory, identity, engine, Nobody(), lambda: False)
         return summarise(study, directory, identity).to_json()
 
 

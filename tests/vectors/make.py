@@ -58,7 +58,7 @@ from tclearn.ledger.evidence.verify import (
     encode_evidence,
     evidence_subject,
 )
-from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.block import Block, RecordType, core_hash, core_value, encode_block
 from tclearn.ledger.format.body import CANDIDATE, Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
@@ -404,14 +404,14 @@ def preimages(forge: Forge, chain: Sequence[Block]) -> Iterator[dict[str, Any]]:
         yield entry(what, first, *signing_fields(statement, chain_id, first, quorum_set))
     for block in chain[1:]:
         body = block.core.body
-        for each in attestations(body, chain_id, block.core.slot, block.core.prev)[:1]:
+        for each in required_attestations(body, chain_id, block.core.slot, block.core.prev)[:1]:
             if block.core.type.value != "rejected":
                 yield entry(each.label.split("/")[1], each.node, each.label, each.fields)
     # The keys of a coalition follow from its label, so these are the same.
     core = proven_block(Forge(norm=small_rule())).core
     assert core.body is not None
     assert not isinstance(core.body, Genesis)
-    signed = attestations(core.body, core.chain, core.slot, core.prev)[0]
+    signed = required_attestations(core.body, core.chain, core.slot, core.prev)[0]
     yield entry("update with a proof", signed.node, signed.label, signed.fields)
     fields: list[Value] = [run.run, first, key.algorithm, key.public_key.raw]
     possession = entry("possession of a voting key", first, POSSESSION_LABEL, fields)

@@ -8,12 +8,12 @@ from collections.abc import Callable, Mapping
 from tclearn.crypto.keys.identity import NodeId
 
 from ...messages import Broadcast, Output
-from ...quorums.bitsets import Trust
+from ...quorums.bitsets import CompiledQuorumSets
 from ...statements import PbftStatement, ViewChange, ViewCommit
 from .log import Log
 from .rules import Prepared, claim_of
 
-Shown = tuple[tuple[NodeId, PbftStatement], ...]
+SupportingStatements = tuple[tuple[NodeId, PbftStatement], ...]
 """Statements of others."""
 
 
@@ -31,7 +31,9 @@ def counted_changes(
     return {node: faces for node, faces in counted.items() if faces}
 
 
-def proof_of(log: Log, trust: Trust, node: NodeId, key: Prepared | None) -> Shown:
+def collect_prepared_proof(
+    log: Log, trust: CompiledQuorumSets, node: NodeId, key: Prepared | None
+) -> SupportingStatements:
     """Others' statements that prove that a value was prepared."""
     if key is None:
         return ()
@@ -39,14 +41,20 @@ def proof_of(log: Log, trust: Trust, node: NodeId, key: Prepared | None) -> Show
     return tuple((other, log.vouched(other, key)) for other in trust.names(voters))
 
 
-def grounds_of(log: Log, trust: Trust, node: NodeId, changes: Mapping[NodeId, ViewChange]) -> Shown:
+def collect_justification(
+    log: Log, trust: CompiledQuorumSets, node: NodeId, changes: Mapping[NodeId, ViewChange]
+) -> SupportingStatements:
     """The statements of others that a new view rests on: each proof, then the view changes."""
     claims = {claim for change in changes.values() if (claim := claim_of(change))}
-    proofs = [each for claim in sorted(claims) for each in proof_of(log, trust, node, claim)]
+    proofs = [
+        each for claim in sorted(claims) for each in collect_prepared_proof(log, trust, node, claim)
+    ]
     return (*proofs, *(item for item in sorted(changes.items()) if item[0] != node))
 
 
-def shown_decision(log: Log, trust: Trust, node: NodeId, view: int) -> tuple[Output, ...]:
+def shown_decision(
+    log: Log, trust: CompiledQuorumSets, node: NodeId, view: int
+) -> tuple[Output, ...]:
     """Send the decision to a node that asks for another view, once per view."""
     # The paper's stragglers fetch a stable checkpoint; with one slot the commits are that.
     if log.decided is None or view <= log.helped:

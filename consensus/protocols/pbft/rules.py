@@ -66,7 +66,7 @@ def is_list_of_nodes(names: Sequence[NodeId]) -> bool:
     return all(before < after for before, after in pairwise(names))
 
 
-def malformed(statement: PbftStatement) -> str | None:
+def find_defect(statement: PbftStatement) -> str | None:
     """Why no correct node signs this statement in any state; None if one may."""
     match statement:
         case ViewPrepare() | ViewCommit():

@@ -15,7 +15,7 @@ BallotTally = Tally[BallotStatement, Pledge]
 BallotGroup = Group[BallotStatement, Pledge]
 
 
-def candidates_of(
+def find_prepare_candidates(
     tally: BallotTally, tops: Sequence[Ballot], useful: Callable[[Ballot], bool]
 ) -> Sequence[Ballot]:
     """The useful ballots that ``tops`` may let this node prepare, highest first.
@@ -33,7 +33,7 @@ def candidates_of(
     return [ballots[key] for key in sorted(ballots, reverse=True) if useful(ballots[key])]
 
 
-def boundaries_of(tally: BallotTally, value: Digest) -> Sequence[int]:
+def find_commit_boundaries(tally: BallotTally, value: Digest) -> Sequence[int]:
     """The counters at which the set of nodes behind the commit of a value may change."""
     boundaries: set[int] = set()
     for group in tally.groups.values():

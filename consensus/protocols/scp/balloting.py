@@ -24,12 +24,12 @@ from ...statements import COUNTER_MAX, Ballot, BallotStatement
 from .ballot_candidates import (
     BallotGroup,
     BallotTally,
-    boundaries_of,
-    candidates_of,
+    find_commit_boundaries,
+    find_prepare_candidates,
     highest_interval,
 )
 from .order import is_newer
-from .phases import Phase, check_invariants, standing_of, statement_of
+from .phases import Phase, build_statement, check_invariants, recover_state
 from .predicates import Pledge, aborts, covers, is_compatible
 from .timeouts import BALLOT_TIMER, ScpTimeouts
 
@@ -120,7 +120,7 @@ class Balloting:
         """
         if self._own is not None:
             raise ProtocolError("expected Recall before this node's first statement in the slot")
-        self.phase, self.b, self.p, self.p_prime, self.h, self.c, self.z = standing_of(statement)
+        self.phase, self.b, self.p, self.p_prime, self.h, self.c, self.z = recover_state(statement)
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         self._own = self._last_sent = statement
         self.tally.changed()
@@ -155,7 +155,7 @@ class Balloting:
         self._depth -= 1
 
     def _accept_prepared(self, hint: Pledge) -> None:
-        for ballot in candidates_of(self.tally, hint.ballots, self._may_raise_p):
+        for ballot in find_prepare_candidates(self.tally, hint.ballots, self._may_raise_p):
             # stellar-core stops at the first one and so may leave p' behind until it hears more.
             if self._may_raise_p(ballot) and self._may_accept(ballot):
                 self._set_prepared(ballot)
@@ -194,7 +194,7 @@ class Balloting:
     def _confirm_prepared(self, hint: Pledge) -> None:
         if self.phase is not Phase.PREPARE or self.p is None:
             return
-        for high in candidates_of(self.tally, hint.ballots, self._may_raise_h):
+        for high in find_prepare_candidates(self.tally, hint.ballots, self._may_raise_h):
             if self._is_prepared(high):
                 self._set_high(high, self._lowest_commit(high))
                 return
@@ -214,7 +214,7 @@ class Balloting:
         if self.c or aborts(self.p, high) or aborts(self.p_prime, high):
             return None
         lowest: Ballot | None = None
-        for ballot in candidates_of(self.tally, (high,), self._may_commit):
+        for ballot in find_prepare_candidates(self.tally, (high,), self._may_commit):
             if covers(high, ballot):
                 if not self._is_prepared(ballot):
                     break
@@ -241,7 +241,7 @@ class Balloting:
             if value != self.h.value:
                 return
             floor = self.h.counter
-        boundaries = boundaries_of(self.tally, value)
+        boundaries = find_commit_boundaries(self.tally, value)
         if not boundaries or boundaries[0] <= floor:
             return  # no interval there reaches above h
 
@@ -278,7 +278,7 @@ class Balloting:
         if self.c is None or value != self.c.value:
             return
         interval = highest_interval(
-            boundaries_of(self.tally, value),
+            find_commit_boundaries(self.tally, value),
             lambda low, high: self.tally.ratifies(
                 lambda pledge: pledge.committed(value, low, high)
             ),
@@ -343,7 +343,7 @@ class Balloting:
         self.tally.changed()
         check_invariants(self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         claim = (self._slot, self._quorum_set)
-        statement = statement_of(claim, self.phase, self.b, self.p, self.p_prime, self.h, self.c)
+        statement = build_statement(claim, self.phase, self.b, self.p, self.p_prime, self.h, self.c)
         if statement == self._own:
             return
         if self._own is not None and not is_newer(self._own, statement):

@@ -1,13 +1,21 @@
 """Empties the caches that the nodes of one process share. No result depends on them."""
 
-from .leaders import draw, leaders_of
-from .nomination import nomination_of, read
+from .leaders import draw, elect_leaders
+from .nomination import build_nomination, read
 from .order import move
-from .phases import statement_of
-from .predicates import parsed
+from .phases import build_statement
+from .predicates import parse_cached
 
 
-def forget_slots() -> None:
+def clear_slot_caches() -> None:
     """Free the entries of past slots, which a long run never needs again."""
-    for cached in (draw, leaders_of, move, nomination_of, parsed, read, statement_of):
+    for cached in (
+        draw,
+        elect_leaders,
+        move,
+        build_nomination,
+        parse_cached,
+        read,
+        build_statement,
+    ):
         cached.cache_clear()

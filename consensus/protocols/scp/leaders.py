@@ -15,7 +15,7 @@ from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 
 from ...leaders import may_lead
-from ...quorums.bitsets import SliceMask, Trust
+from ...quorums.bitsets import CompiledQuorumSets, SliceMask
 
 WEIGHT_MAX = 2**64 - 1
 """The weight of a node to itself: it is in each of its own slices."""
@@ -62,9 +62,9 @@ def weight(quorum_set: SliceMask, bit: int) -> int:
     return -(-below * quorum_set.threshold // entries) if below else 0
 
 
-def without(quorum_set: SliceMask, bit: int) -> SliceMask:
+def exclude_node(quorum_set: SliceMask, bit: int) -> SliceMask:
     """The quorum set with one node left out, which then counts as always there."""
-    inner = tuple(without(each, bit) for each in quorum_set.inner_sets)
+    inner = tuple(exclude_node(each, bit) for each in quorum_set.inner_sets)
     named = 1 if quorum_set.validators & bit else 0
     validators = quorum_set.validators & ~bit
     threshold = quorum_set.threshold - named
@@ -72,7 +72,7 @@ def without(quorum_set: SliceMask, bit: int) -> SliceMask:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Electorate:
+class LeaderWeights:
     """The possible leaders of one node, with their weights."""
 
     node: NodeId
@@ -81,9 +81,9 @@ class Electorate:
     """Each node of a weight above 0, itself included, with its weight."""
 
     @classmethod
-    def of(cls, node: NodeId, trust: Trust) -> "Electorate":
+    def of(cls, node: NodeId, trust: CompiledQuorumSets) -> "LeaderWeights":
         """The electorate of a node under the quorum set it declares."""
-        others = without(trust.mask_of(node), trust.bits[node])
+        others = exclude_node(trust.mask_of(node), trust.bits[node])
         shares = [(each, weight(others, bit)) for each, bit in trust.bits.items() if each != node]
         return cls(node, ((node, WEIGHT_MAX), *((each, share) for each, share in shares if share)))
 
@@ -102,12 +102,14 @@ class Electorate:
 
 
 @lru_cache(_ELECTIONS_MAX)
-def electorate_of(node: NodeId, trust: Trust, excluded: frozenset[NodeId]) -> Electorate:
+def compute_leader_weights(
+    node: NodeId, trust: CompiledQuorumSets, excluded: frozenset[NodeId]
+) -> LeaderWeights:
     """The electorate of a slot in which the excluded nodes lead no other node."""
     leading = {node, *may_lead(trust.nodes, excluded)}
-    weights = Electorate.of(node, trust).weights
-    return Electorate(node, tuple(each for each in weights if each[0] in leading))
+    weights = LeaderWeights.of(node, trust).weights
+    return LeaderWeights(node, tuple(each for each in weights if each[0] in leading))
 
 
-leaders_of = lru_cache(_ELECTIONS_MAX)(Electorate.leaders)
-"""`Electorate.leaders`, cached."""
+elect_leaders = lru_cache(_ELECTIONS_MAX)(LeaderWeights.leaders)
+"""`LeaderWeights.leaders`, cached."""

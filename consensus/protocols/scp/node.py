@@ -26,16 +26,16 @@ from ...messages import (
     Reject,
     TimerExpired,
 )
-from ...quorums.bitsets import SliceMask, Trust
+from ...quorums.bitsets import CompiledQuorumSets, SliceMask
 from ...quorums.sets import QuorumSet, check_sane, quorum_set_digest
 from ...statements import BallotStatement, Externalized, Nominate, ScpStatement, Statement
 from . import balloting, nomination, predicates
 from .balloting import Balloting
-from .leaders import electorate_of
+from .leaders import compute_leader_weights
 from .nomination import Combine, Nomination
-from .order import malformed, move
+from .order import find_defect, move
 from .timeouts import BALLOT_TIMER, NOMINATION_TIMER, ScpTimeouts
-from .voting import Group, MeaningT, StatementT, Tally
+from .voting import Group, ParsedT, StatementT, Tally
 
 LEARNED_MAX = 4096
 """The most quorum sets that a node keeps besides the declared ones."""
@@ -69,7 +69,7 @@ class ScpNode:
     def __init__(
         self,
         node: NodeId,
-        trust: Trust,
+        trust: CompiledQuorumSets,
         timeouts: ScpTimeouts | None = None,
         combine: Combine = max,
     ) -> None:
@@ -160,7 +160,7 @@ class ScpNode:
                 event.absent,
                 claim,
                 bit,
-                electorate_of(node, self._trust, event.excluded),
+                compute_leader_weights(node, self._trust, event.excluded),
                 self._timeouts,
                 Tally(own, self._quorum_masks, nomination.read),
             ),
@@ -239,9 +239,9 @@ class ScpNode:
 
     def _judge(
         self,
-        tally: Tally[StatementT, MeaningT],
+        tally: Tally[StatementT, ParsedT],
         sender: NodeId,
-        group: Group[StatementT, MeaningT],
+        group: Group[StatementT, ParsedT],
     ) -> tuple[bool, tuple[Output, ...]]:
         """Check a statement and compare it with the sender's latest; return whether it counts."""
         statement, latest = group.heard, tally.latest.get(sender)
@@ -264,7 +264,7 @@ class ScpNode:
             and statement.quorum_set not in self._quorum_masks
         ):
             return f"the claimed quorum set {statement.quorum_set.hex()[:16]} is not known"
-        return malformed(statement)
+        return find_defect(statement)
 
     def _after_nomination(self, slot: _Slot, outputs: tuple[Output, ...]) -> tuple[Output, ...]:
         """Pass new candidates to the ballot protocol."""

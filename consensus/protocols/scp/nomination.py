@@ -38,7 +38,7 @@ Combine = Callable[[frozenset[Digest]], Digest]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Nominated:
+class ParsedNomination:
     """A parsed nomination."""
 
     votes: frozenset[Digest]
@@ -53,7 +53,7 @@ class Nominated:
 
 
 @lru_cache(_STATEMENTS_MAX)
-def nomination_of(
+def build_nomination(
     slot: int, quorum_set: Digest, votes: frozenset[Digest], accepted: frozenset[Digest]
 ) -> Nominate:
     """The statement of a node with these values; the same object for all such nodes."""
@@ -61,13 +61,13 @@ def nomination_of(
 
 
 @lru_cache(_STATEMENTS_MAX)
-def read(statement: Nominate) -> Nominated:
+def read(statement: Nominate) -> ParsedNomination:
     """Parse a nomination."""
-    return Nominated(frozenset(statement.votes), frozenset(statement.accepted))
+    return ParsedNomination(frozenset(statement.votes), frozenset(statement.accepted))
 
 
-NominateTally = Tally[Nominate, Nominated]
-NominateGroup = Group[Nominate, Nominated]
+NominateTally = Tally[Nominate, ParsedNomination]
+NominateGroup = Group[Nominate, ParsedNomination]
 Snapshot = tuple[
     frozenset[NodeId],
     frozenset[Digest],
@@ -91,7 +91,7 @@ class Nomination:
         absent: Digest,
         quorum_set: Digest,
         bit: int,
-        electorate: leaders.Electorate,
+        electorate: leaders.LeaderWeights,
         timeouts: ScpTimeouts,
         tally: NominateTally,
     ) -> None:
@@ -221,7 +221,7 @@ class Nomination:
             if len(self.leaders) == len(self._electorate.weights):
                 return
             before = len(self.leaders)
-            self.leaders |= leaders.leaders_of(
+            self.leaders |= leaders.elect_leaders(
                 self._electorate, self._slot, self._previous, self._round
             )
             if len(self.leaders) > before:
@@ -235,7 +235,7 @@ class Nomination:
             if group is not None:
                 self._follow(group.meaning)
 
-    def _follow(self, leader: Nominated) -> None:
+    def _follow(self, leader: ParsedNomination) -> None:
         """Vote for one more value of a leader: the justified one with the highest draw.
 
         The leader's votes are considered only if none of its accepted values is justified.
@@ -251,7 +251,7 @@ class Nomination:
         lot = leaders.draw(self._slot, self._previous, leaders.Tag.VALUE, self._round, value)
         return lot, value
 
-    def _promote(self, heard: Nominated) -> None:
+    def _promote(self, heard: ParsedNomination) -> None:
         """Accept and confirm the values that a new statement may have completed."""
         self._accept(heard.votes)
         if not heard.accepted <= heard.votes:
@@ -286,7 +286,7 @@ class Nomination:
             if own is not None and (votes, accepted) == (len(own.votes), len(own.accepted)):
                 return
             named = frozenset(self._votes), frozenset(self._accepted)
-            self._own = nomination_of(self._slot, self._quorum_set, *named)
+            self._own = build_nomination(self._slot, self._quorum_set, *named)
             group = self.tally.group(self._own)
             self.tally.record(self._node, self._bit, group)
             self._promote(group.meaning)

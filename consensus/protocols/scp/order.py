@@ -33,7 +33,7 @@ _RANK = {Prepare: 0, Confirm: 1, Externalized: 2}
 """PREPARE < CONFIRM < EXTERNALIZE."""
 
 
-def malformed(statement: ScpStatement) -> str | None:
+def find_defect(statement: ScpStatement) -> str | None:
     """Say which rule a statement breaks in itself, or None if it is sane."""
     match statement:
         case Nominate():

@@ -25,7 +25,7 @@ class Phase(Enum):
 
 
 @lru_cache(_STATEMENTS_MAX)
-def statement_of(
+def build_statement(
     claim: tuple[int, Digest],
     phase: Phase,
     b: Ballot | None,
@@ -48,7 +48,7 @@ def statement_of(
             return Externalized(*claim, c or NO_BALLOT, high)
 
 
-def standing_of(
+def recover_state(
     statement: BallotStatement,
 ) -> tuple[
     Phase, Ballot, Ballot | None, Ballot | None, Ballot | None, Ballot | None, Digest | None

@@ -102,11 +102,11 @@ class Pledge:
 
 def read(statement: BallotStatement) -> Pledge:
     """Parse a statement."""
-    return parsed(statement)
+    return parse_cached(statement)
 
 
 @lru_cache(_READ_MAX)
-def parsed(statement: BallotStatement) -> Pledge:
+def parse_cached(statement: BallotStatement) -> Pledge:
     """The pledge of a statement, cached."""
     match statement:
         case Prepare():

@@ -27,7 +27,7 @@ from ...quorums.bitsets import (
 from ...statements import Externalized, ScpStatement
 
 
-class Meaning(Protocol):
+class ParsedStatement(Protocol):
     """A parsed statement."""
 
     @property
@@ -37,7 +37,7 @@ class Meaning(Protocol):
 
 
 StatementT = TypeVar("StatementT", bound=ScpStatement)
-MeaningT = TypeVar("MeaningT", bound=Meaning)
+ParsedT = TypeVar("ParsedT", bound=ParsedStatement)
 
 _SINGLETON = SliceMask(threshold=0, validators=0, inner_sets=(), blocking=1)
 """The quorum set {self} of each sender of EXTERNALIZE: satisfied wherever its sender is."""
@@ -47,12 +47,12 @@ _MANY = 1 << 62
 
 
 @dataclass(slots=True, eq=False)
-class Group(Generic[StatementT, MeaningT]):
+class Group(Generic[StatementT, ParsedT]):
     """Nodes whose latest statements are equal."""
 
     statement: StatementT
     """Their latest statement."""
-    meaning: MeaningT
+    meaning: ParsedT
     """The statement, parsed once."""
     claim: Digest | None
     """The quorum set that it claims; None for the {sender} of EXTERNALIZE."""
@@ -60,7 +60,7 @@ class Group(Generic[StatementT, MeaningT]):
     """The equal object that arrived last, which is recognised by identity."""
     members: int = 0
     """The bits of the nodes."""
-    follows: "set[Group[StatementT, MeaningT] | None]" = field(default_factory=set)
+    follows: "set[Group[StatementT, ParsedT] | None]" = field(default_factory=set)
     """The groups from which a move to this one was found to be legal; None for no group."""
     quiet_version: int = -1
     """The version of the tally in which all queries about this statement were false."""
@@ -68,29 +68,29 @@ class Group(Generic[StatementT, MeaningT]):
     """The number of the last message up to which they stay false."""
 
 
-class Tally(Generic[StatementT, MeaningT]):
+class Tally(Generic[StatementT, ParsedT]):
     """The latest statement of each node in one slot, and one node's quorum queries over them."""
 
     def __init__(
         self,
         own: SliceMask,
         quorum_masks: Mapping[Digest, SliceMask],
-        read: Callable[[StatementT], MeaningT],
+        read: Callable[[StatementT], ParsedT],
     ) -> None:
         """Start without statements.
 
         `own` is the quorum set of the querying node. `quorum_masks` has the quorum sets that
         statements may claim, and may grow. `read` parses a statement for the predicates.
         """
-        self.groups: dict[StatementT, Group[StatementT, MeaningT]] = {}
+        self.groups: dict[StatementT, Group[StatementT, ParsedT]] = {}
         """Each distinct latest statement with its senders."""
-        self.latest: dict[NodeId, Group[StatementT, MeaningT]] = {}
+        self.latest: dict[NodeId, Group[StatementT, ParsedT]] = {}
         """The group of each node that has sent a statement."""
         self._own = own
         self._quorum_masks = quorum_masks
         self._read = read
         self._claims: dict[Digest | None, int] = {}
-        self._heard: dict[int, Group[StatementT, MeaningT]] = {}
+        self._heard: dict[int, Group[StatementT, ParsedT]] = {}
         self._one_by_one = names_each_once(own)
         self._version = 0
         self._recorded = 0
@@ -98,7 +98,7 @@ class Tally(Generic[StatementT, MeaningT]):
         self._unanswered = 0
         self._lacking = _MANY
 
-    def group(self, statement: StatementT) -> Group[StatementT, MeaningT]:
+    def group(self, statement: StatementT) -> Group[StatementT, ParsedT]:
         """The group of a statement: a new, empty one if no node's latest statement is equal."""
         group = self._heard.get(id(statement))
         if group is not None and group.heard is statement:
@@ -112,7 +112,7 @@ class Tally(Generic[StatementT, MeaningT]):
         claim = None if isinstance(statement, Externalized) else statement.quorum_set
         return Group(statement, self._read(statement), claim, statement)
 
-    def record(self, node: NodeId, bit: int, group: Group[StatementT, MeaningT]) -> bool:
+    def record(self, node: NodeId, bit: int, group: Group[StatementT, ParsedT]) -> bool:
         """Make a statement a node's latest; return whether a query may become true (see `rest`)."""
         self._recorded += 1
         latest = self.latest
@@ -132,7 +132,7 @@ class Tally(Generic[StatementT, MeaningT]):
         return group.quiet_version != self._version or self._recorded > group.quiet_until
 
     def _claim(
-        self, bit: int, old: Group[StatementT, MeaningT] | None, claim: Digest | None
+        self, bit: int, old: Group[StatementT, ParsedT] | None, claim: Digest | None
     ) -> None:
         """Note that a node claims another quorum set than before."""
         if old is not None:
@@ -143,7 +143,7 @@ class Tally(Generic[StatementT, MeaningT]):
                 del self._claims[old.claim]
         self._claims[claim] = self._claims.get(claim, 0) | bit
 
-    def _open(self, group: Group[StatementT, MeaningT]) -> None:
+    def _open(self, group: Group[StatementT, ParsedT]) -> None:
         """Open a group; if it causes new queries, earlier results are invalid."""
         terms = group.meaning.terms
         there = [each.meaning.terms for each in self.groups.values()]
@@ -163,7 +163,7 @@ class Tally(Generic[StatementT, MeaningT]):
         for node, statement in sorted(statements, key=_by_node):
             self.record(node, bits[node], self.group(statement))
 
-    def senders(self, predicate: Callable[[MeaningT], bool]) -> int:
+    def senders(self, predicate: Callable[[ParsedT], bool]) -> int:
         """The bits of the nodes whose latest statement satisfies ``predicate``."""
         self._unanswered += 1
         senders = 0
@@ -173,14 +173,14 @@ class Tally(Generic[StatementT, MeaningT]):
         return senders
 
     def accepts(
-        self, voted: Callable[[MeaningT], bool], accepted: Callable[[MeaningT], bool]
+        self, voted: Callable[[ParsedT], bool], accepted: Callable[[ParsedT], bool]
     ) -> bool:
         """Whether this node accepts: a v-blocking set accepted, or a quorum voted or accepted."""
         accepting = self.senders(accepted)
         # SCP paper, definition of accepting: case 2 is cheaper and goes first, then case 1.
         return self.blocks(accepting) or self.convinces(accepting | self.senders(voted))
 
-    def ratifies(self, accepted: Callable[[MeaningT], bool]) -> bool:
+    def ratifies(self, accepted: Callable[[ParsedT], bool]) -> bool:
         """Whether this node confirms: a quorum accepted (SCP paper, definition of confirming)."""
         return self.convinces(self.senders(accepted))
 
@@ -228,7 +228,7 @@ class Tally(Generic[StatementT, MeaningT]):
         self._unanswered = 0
         self._lacking = _MANY
 
-    def rest(self, group: Group[StatementT, MeaningT]) -> None:
+    def rest(self, group: Group[StatementT, ParsedT]) -> None:
         """If all queries were false, note how long they stay false for statements of this group.
 
         Each message adds at most one node to any set of senders, and removing a node makes no query

@@ -18,9 +18,9 @@ from .clusters import ClosedForm, closed_form, common_form, flat, symmetric_clus
 from .deadline import Deadline, never
 from .engine import Engine, missing_solvers
 from .errors import SolverMissingError, UndecidedError
-from .fbas import Fbas, restricted
+from .fbas import Fbas, restrict_fbas
 from .graph import core, satisfiable
-from .grouped import Merged, merged
+from .grouped import GroupAnalysis, analyse_groups
 from .intactness import befouled, dispensable_sets, intact, intertwined, is_dispensable
 from .intersection import disjoint_quorums
 from .minimum import Minimum
@@ -35,12 +35,13 @@ __all__ = [
     "Engine",
     "Family",
     "Fbas",
-    "Merged",
+    "GroupAnalysis",
     "Minimum",
     "Orbit",
     "SolverMissingError",
     "UndecidedError",
     "all_quorums",
+    "analyse_groups",
     "befouled",
     "closed_form",
     "common_form",
@@ -51,7 +52,6 @@ __all__ = [
     "intact",
     "intertwined",
     "is_dispensable",
-    "merged",
     "minimal_blocking_sets",
     "minimal_quorums",
     "minimal_splitting_sets",
@@ -60,7 +60,7 @@ __all__ = [
     "minimum_splitting_set",
     "missing_solvers",
     "never",
-    "restricted",
+    "restrict_fbas",
     "satisfiable",
     "symmetric_clusters",
     "top_tier",

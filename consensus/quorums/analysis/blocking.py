@@ -17,9 +17,9 @@ from .engine import Engine, by_engine, solver_wanted
 from .fbas import ALWAYS, Fbas, TrustStructure, bits, closure, level_of, weight
 from .graph import core
 from .hitting import minimum_blocking_by_sat
-from .minimum import Minimum, least
-from .quorums import Classes, shrunk
-from .symmetry import Family, collected, prefix, thresholds_of
+from .minimum import Minimum, find_minimum
+from .quorums import Classes, shrink_quorum
+from .symmetry import Family, class_thresholds, collect_family, prefix
 
 _WORK_MAX = 400_000
 """The most levels of quorum sets examined to find any blocking set, about half a second."""
@@ -34,7 +34,7 @@ def minimal_blocking_sets(fbas: Fbas, deadline: Deadline = never) -> Family:
         deadline: On expiry, the family is incomplete.
     """
     search = _Search.of(core(fbas).trust)
-    return collected(fbas, search.blockers.parts, search.masks(None, deadline))
+    return collect_family(fbas, search.blockers.parts, search.masks(None, deadline))
 
 
 def minimum_blocking_set(
@@ -50,7 +50,7 @@ def minimum_blocking_set(
     solver = solver_wanted(engine, sat.MODULE, sat.GAIN)
     return by_engine(
         engine,
-        lambda until: least(
+        lambda until: find_minimum(
             core_fbas,
             search.blockers.takes,
             lambda size: search.masks(size, until),
@@ -78,7 +78,7 @@ class _Search:
     def of(cls, trust: TrustStructure) -> "_Search":
         """Prepare the search in a core."""
         quorums = Classes.of(trust)
-        thresholds = thresholds_of(trust, quorums.parts)
+        thresholds = class_thresholds(trust, quorums.parts)
         takes = tuple(map(partial(_possible_counts, trust), quorums.parts, thresholds))
         return cls(trust, quorums, Classes(quorums.parts, takes))
 
@@ -99,7 +99,7 @@ class _Search:
             if not left:
                 yield chosen
                 continue
-            quorum = shrunk(trust, self.quorums, left)
+            quorum = shrink_quorum(trust, self.quorums, left)
             if size_max is not None:
                 room = size_max - chosen.bit_count()
                 if self._price(quorum, left, decided, room) > room:
@@ -130,7 +130,7 @@ class _Search:
             if price > room:
                 break
             left = closure(self.trust, left & ~self._undecided_classes(quorum, decided))
-            quorum = shrunk(self.trust, self.quorums, left) if left else 0
+            quorum = shrink_quorum(self.trust, self.quorums, left) if left else 0
         return price
 
     def _undecided_classes(self, quorum: int, decided: int) -> int:

@@ -4,7 +4,7 @@ If every node appears once in a quorum set, the cheapest entries at every level 
 slice. If a node appears twice, entries overlap and no bound is claimed.
 """
 
-from .fbas import Level, TrustStructure, named, satisfied
+from .fbas import Level, TrustStructure, is_satisfied, named_nodes
 
 
 def each_once(level: Level) -> bool:
@@ -15,7 +15,7 @@ def each_once(level: Level) -> bool:
             return False
         seen |= layer
     for each in level.inner:
-        inside = named(each)
+        inside = named_nodes(each)
         if seen & inside or not each_once(each):
             return False
         seen |= inside
@@ -27,7 +27,7 @@ def plain_demands(trust: TrustStructure) -> tuple[tuple[Level, int], ...]:
     return tuple((level, owners) for level, owners in trust.demands if each_once(level))
 
 
-def still_needed(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
+def missing_nodes_bound(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
     """A lower bound on the further nodes of a quorum that contains ``chosen``."""
     return max(
         (_missing(level, chosen) for level, owners in plain if owners & chosen),
@@ -37,7 +37,7 @@ def still_needed(plain: tuple[tuple[Level, int], ...], chosen: int) -> int:
 
 def _missing(level: Level, chosen: int) -> int:
     """A lower bound on the further nodes that satisfy a level together with ``chosen``."""
-    if satisfied(level, chosen):
+    if is_satisfied(level, chosen):
         return 0
     own = level.layers[0] if level.layers else 0
     missing = level.threshold - (own & chosen).bit_count()

@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..sets import QuorumSet, nodes_of
 from .bounds import each_once
-from .fbas import Fbas, Level, bits, closure, named, simple
+from .fbas import Fbas, Level, bits, closure, named_nodes, simplify
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,17 +83,17 @@ def _clusters(fbas: Fbas) -> list[Level]:
     return [
         level
         for level, owners in claims.items()
-        if (everybody := named(level)) and not everybody & ~owners
+        if (everybody := named_nodes(level)) and not everybody & ~owners
         if closure(trust, everybody) == everybody
     ]
 
 
 def _with_itself(level: Level, bit: int) -> Level:
     """The same quorum set with the node itself added; it is in each of its quorums anyway."""
-    if named(level) & bit or not level.threshold:
+    if named_nodes(level) & bit or not level.threshold:
         return level
     first, *rest = level.layers or (0,)
-    return simple(level.threshold + 1, (first | bit, *rest), level.inner)
+    return simplify(level.threshold + 1, (first | bit, *rest), level.inner)
 
 
 def _quorum_set(fbas: Fbas, level: Level) -> QuorumSet:

@@ -34,7 +34,7 @@ class Optimum:
     """Whether the search is finished: the model is optimal, or there is none."""
 
 
-def fewest(clauses: Sequence[Clause], counted: Sequence[int], deadline: Deadline) -> Optimum:
+def minimise_true(clauses: Sequence[Clause], counted: Sequence[int], deadline: Deadline) -> Optimum:
     """A model of a formula in which as few of the counted variables as possible are true.
 
     The deadline is checked between time slices; on expiry the best model so far is returned.

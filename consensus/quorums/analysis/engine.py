@@ -40,19 +40,19 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
     """
     if engine is Engine.PYTHON:
         return False
-    if installed(module):
+    if is_installed(module):
         return True
     if engine is Engine.SOLVER:
-        raise SolverMissingError(f"{module} is not installed; {advice(gain)}")
+        raise SolverMissingError(f"{module} is not installed; {installation_hint(gain)}")
     return False
 
 
-def installed(module: str) -> bool:
+def is_installed(module: str) -> bool:
     """Whether a solver is installed, without loading it."""
     return find_spec(module) is not None
 
 
-def advice(gain: str) -> str:
+def installation_hint(gain: str) -> str:
     """The command that installs a solver, and its benefit."""
     return f"{pip_install('ortools', 'python-sat')} {gain}"
 
@@ -60,7 +60,11 @@ def advice(gain: str) -> str:
 def missing_solvers() -> tuple[str, ...]:
     """The installation advice for each missing solver."""
     solvers = ((sat.MODULE, sat.GAIN), (cp.MODULE, cp.GAIN))
-    return tuple(f"{module}: {advice(gain)}" for module, gain in solvers if not installed(module))
+    return tuple(
+        f"{module}: {installation_hint(gain)}"
+        for module, gain in solvers
+        if not is_installed(module)
+    )
 
 
 def by_engine(

@@ -93,7 +93,7 @@ class Fbas:
         return self.names(self.trust.members)
 
 
-def restricted(fbas: Fbas, members: int) -> Fbas:
+def restrict_fbas(fbas: Fbas, members: int) -> Fbas:
     """The same network with only these members; the others are dropped from every quorum set."""
     if members & fbas.trust.members == fbas.trust.members:
         return fbas
@@ -138,10 +138,10 @@ def _level(quorum_set: QuorumSet, places: Mapping[NodeId, int], depth: int) -> L
             if bit:
                 layers.append(bit)
     inner = [_level(each, places, depth + 1) for each in quorum_set.inner_sets]
-    return simple(quorum_set.threshold, layers, inner)
+    return simplify(quorum_set.threshold, layers, inner)
 
 
-def simple(threshold: int, layers: Iterable[int], inner: Iterable[Level]) -> Level:
+def simplify(threshold: int, layers: Iterable[int], inner: Iterable[Level]) -> Level:
     """Normalise a level: no empty mask, no inner level that is always or never satisfied."""
     kept_layers = tuple(layer for layer in layers if layer)
     kept_inner: list[Level] = []
@@ -177,7 +177,7 @@ def restrict(trust: TrustStructure, members: int) -> TrustStructure:
 
 def _restrict(level: Level, members: int) -> Level:
     layers = (layer & members for layer in level.layers)
-    return simple(level.threshold, layers, (_restrict(each, members) for each in level.inner))
+    return simplify(level.threshold, layers, (_restrict(each, members) for each in level.inner))
 
 
 def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
@@ -198,10 +198,10 @@ def delete(trust: TrustStructure, helpers: int, gone: int) -> TrustStructure:
 def _delete(level: Level, helpers: int, members: int) -> Level:
     threshold = level.threshold - sum((layer & helpers).bit_count() for layer in level.layers)
     layers = (layer & members & ~helpers for layer in level.layers)
-    return simple(threshold, layers, (_delete(each, helpers, members) for each in level.inner))
+    return simplify(threshold, layers, (_delete(each, helpers, members) for each in level.inner))
 
 
-def satisfied(level: Level, members: int) -> bool:
+def is_satisfied(level: Level, members: int) -> bool:
     """Whether ``members`` satisfies at least as many entries as the threshold says."""
     missing = level.threshold
     for layer in level.layers:
@@ -211,7 +211,7 @@ def satisfied(level: Level, members: int) -> bool:
     if missing > len(level.inner):
         return False
     for each in level.inner:
-        if satisfied(each, members):
+        if is_satisfied(each, members):
             missing -= 1
             if missing <= 0:
                 return True
@@ -223,7 +223,7 @@ def closure(trust: TrustStructure, pool: int, helpers: int = 0) -> int:
     for _ in range(_PASSES_MAX):
         able = 0
         for level, owners in trust.demands:
-            if owners & pool and satisfied(level, pool | helpers):
+            if owners & pool and is_satisfied(level, pool | helpers):
                 able |= owners
         if not pool & ~able:
             return pool
@@ -236,15 +236,15 @@ def _closure_by_dependents(trust: TrustStructure, pool: int, helpers: int) -> in
     naming: dict[int, list[tuple[Level, int]]] = {}
     lost = 0
     for level, owners in trust.demands:
-        for place in bits(named(level)):
+        for place in bits(named_nodes(level)):
             naming.setdefault(place, []).append((level, owners))
-        if not satisfied(level, pool | helpers):
+        if not is_satisfied(level, pool | helpers):
             lost |= owners & pool
     while lost:
         pool &= ~lost
         fallen, lost = lost, 0
         for level, owners in (each for place in bits(fallen) for each in naming.get(place, ())):
-            if owners & pool & ~lost and not satisfied(level, pool | helpers):
+            if owners & pool & ~lost and not is_satisfied(level, pool | helpers):
                 lost |= owners & pool
     return pool
 
@@ -257,11 +257,11 @@ def level_of(trust: TrustStructure, bit: int) -> Level:
     return NEVER
 
 
-def named(level: Level) -> int:
+def named_nodes(level: Level) -> int:
     """Every node that a level names, at any depth."""
     mask = level.layers[0] if level.layers else 0
     for each in level.inner:
-        mask |= named(each)
+        mask |= named_nodes(each)
     return mask
 
 

@@ -8,8 +8,8 @@ need no slice of their own. A class of n nodes has room for both quorums if p + 
 from dataclasses import dataclass
 from itertools import pairwise
 
-from .fbas import Level, TrustStructure, named
-from .symmetry import classes_of, prefix
+from .fbas import Level, TrustStructure, named_nodes
+from .symmetry import find_symmetry_classes, prefix
 
 Clause = list[int]
 """Literals of which one must hold: a variable, or its negation as a negative number."""
@@ -113,10 +113,10 @@ def split_formula(trust: TrustStructure, *, lies: bool) -> Split:
     """Two disjoint quorums among the members; Byzantine nodes are allowed only with ``lies``."""
     everybody = 0
     for level, _ in trust.demands:
-        everybody |= named(level)
+        everybody |= named_nodes(level)
     parts = tuple(
         part if part & everybody else prefix(part, min(2, part.bit_count()))
-        for part in classes_of(trust)
+        for part in find_symmetry_classes(trust)
     )
     clauses = Clauses()
     sides = tuple(tuple(clauses.unary(part.bit_count()) for part in parts) for _ in range(2))

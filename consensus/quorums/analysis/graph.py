@@ -7,12 +7,12 @@ quorums; so almost every analysis is about one component, the *core*.
 
 from collections.abc import Mapping
 
-from .fbas import Fbas, TrustStructure, bits, closure, named, restrict, restricted
+from .fbas import Fbas, TrustStructure, bits, closure, named_nodes, restrict, restrict_fbas
 
 
 def satisfiable(fbas: Fbas) -> Fbas:
     """The network of those nodes that some quorum contains."""
-    return restricted(fbas, closure(fbas.trust, fbas.trust.members))
+    return restrict_fbas(fbas, closure(fbas.trust, fbas.trust.members))
 
 
 def core(fbas: Fbas) -> Fbas:
@@ -20,7 +20,7 @@ def core(fbas: Fbas) -> Fbas:
     mask = 0
     for component in quorum_components(fbas.trust):
         mask |= component
-    return restricted(fbas, mask)
+    return restrict_fbas(fbas, mask)
 
 
 def quorum_components(trust: TrustStructure) -> tuple[int, ...]:
@@ -37,7 +37,7 @@ def _components(trust: TrustStructure) -> list[int]:
     """
     named_by: dict[int, int] = {}
     for level, owners in trust.demands:
-        targets = named(level)
+        targets = named_nodes(level)
         for place in bits(owners):
             named_by[place] = targets
     return _tarjan(named_by)

@@ -13,14 +13,14 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .deadline import Deadline, check, never
 from .errors import UndecidedError
-from .fbas import Fbas, Level, TrustStructure, bits, closure, simple
+from .fbas import Fbas, Level, TrustStructure, bits, closure, simplify
 from .graph import core
 from .splitting import contains_splitting
 from .symmetry import Choice, Family, Orbit
 
 
 @dataclass(frozen=True, slots=True)
-class Merged:
+class GroupAnalysis:
     """The minimal sets of groups."""
 
     quorums: Family
@@ -31,7 +31,9 @@ class Merged:
     """Groups that can split the rest if they are Byzantine."""
 
 
-def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never) -> Merged:
+def analyse_groups(
+    fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never
+) -> GroupAnalysis:
     """The minimal sets of groups in the core of a network.
 
     Args:
@@ -46,8 +48,8 @@ def merged(fbas: Fbas, groups: Mapping[NodeId, str], deadline: Deadline = never)
             masks[groups[node]] = masks.get(groups[node], 0) | 1 << place
     search = _Search(trust, masks, deadline)
     if not trust.members:
-        return Merged(Family(()), Family((Orbit(()),)), Family(()))
-    return Merged(
+        return GroupAnalysis(Family(()), Family((Orbit(()),)), Family(()))
+    return GroupAnalysis(
         search.family(lambda nodes: closure(trust, nodes) != 0),
         search.family(lambda nodes: not closure(trust, trust.members & ~nodes)),
         search.family(lambda nodes: contains_splitting(trust, nodes, deadline)),
@@ -139,7 +141,7 @@ def _interchangeable(trust: TrustStructure, one: int, other: int) -> bool:
         return mask
 
     def changed(level: Level) -> Level:
-        return simple(level.threshold, map(moved, level.layers), map(changed, level.inner))
+        return simplify(level.threshold, map(moved, level.layers), map(changed, level.inner))
 
     demands = frozenset(trust.demands)
     return all((changed(level), moved(owners)) in demands for level, owners in trust.demands)

@@ -10,7 +10,7 @@ from .errors import UndecidedError
 from .fbas import Fbas, closure
 from .formula import Clauses
 from .minimum import Minimum
-from .quorums import Classes, shrunk
+from .quorums import Classes, shrink_quorum
 from .sat import Sat
 from .symmetry import prefix
 
@@ -42,7 +42,7 @@ def minimum_blocking_by_sat(fbas: Fbas, some: int, deadline: Deadline) -> Minimu
                 # Add many quorums per solver call: each is hit in the class that was hit least so
                 # far.
                 while left := closure(trust, trust.members & ~hit):
-                    demand = _demand(classes, shrunk(trust, classes, left))
+                    demand = _demand(classes, shrink_quorum(trust, classes, left))
                     solver.add(
                         [[n[least - 1] for n, least in zip(taken, demand, strict=True) if least]]
                     )

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from tclearn.crypto.keys.identity import NodeId
 
 from .deadline import Deadline, check, never
-from .fbas import Fbas, TrustStructure, closure, delete, named, satisfied
+from .fbas import Fbas, TrustStructure, closure, delete, is_satisfied, named_nodes
 from .intersection import disjoint_masks
 from .quorums import all_quorums
 
@@ -141,8 +141,8 @@ def _find_disjoint_quorums(
 def _wanted_bit(trust: TrustStructure, chosen: int, undecided: int) -> int:
     """An undecided node that an unsatisfied node names."""
     for level, owners in trust.demands:
-        if owners & chosen and not satisfied(level, chosen):
-            wanted = named(level) & undecided
+        if owners & chosen and not is_satisfied(level, chosen):
+            wanted = named_nodes(level) & undecided
             if wanted:
                 return wanted & -wanted
     return undecided & -undecided

@@ -8,13 +8,13 @@ whose size is bounded from below by the cheapest slice of its members.
 from tclearn.crypto.keys.identity import NodeId
 
 from . import sat
-from .bounds import plain_demands, still_needed
+from .bounds import missing_nodes_bound, plain_demands
 from .deadline import Deadline, check, never
 from .engine import Engine, by_engine, solver_wanted
 from .fbas import Fbas, TrustStructure, closure, restrict
 from .formula import split_formula, value
 from .graph import core, quorum_components
-from .quorums import Classes, decisions, next_class, shrunk
+from .quorums import Classes, decisions, next_class, shrink_quorum
 from .sat import Sat
 from .symmetry import prefix
 
@@ -53,7 +53,7 @@ def disjoint_masks(trust: TrustStructure, deadline: Deadline = never) -> Pair | 
     components = quorum_components(trust)
     if len(components) > 1:
         first, second = (
-            shrunk(part, Classes.of(part), part.members)
+            shrink_quorum(part, Classes.of(part), part.members)
             for part in (restrict(trust, each) for each in components[:2])
         )
         return first, second
@@ -83,8 +83,8 @@ def disjoint_inside(trust: TrustStructure, deadline: Deadline) -> Pair | None:
         if not rest:
             continue
         if inside:
-            return shrunk(trust, classes, inside), shrunk(trust, classes, rest)
-        if chosen.bit_count() + still_needed(plain, chosen) > size_max:
+            return shrink_quorum(trust, classes, inside), shrink_quorum(trust, classes, rest)
+        if chosen.bit_count() + missing_nodes_bound(plain, chosen) > size_max:
             continue
         place = next_class(trust, classes, chosen, open_, decided)
         if place is not None:
@@ -116,4 +116,4 @@ def disjoint_by_sat(trust: TrustStructure, deadline: Deadline) -> Pair | None:
         one |= taken
         other |= prefix(part & ~taken, value(yours, model))
     classes = Classes.of(trust)
-    return shrunk(trust, classes, one), shrunk(trust, classes, other)
+    return shrink_quorum(trust, classes, one), shrink_quorum(trust, classes, other)

@@ -33,7 +33,7 @@ NONE = Minimum(None, None)
 """There is no such set, and this is proved."""
 
 
-def least(
+def find_minimum(
     fbas: Fbas,
     takes: Iterable[tuple[int, ...]],
     sets_up_to: Callable[[int], Iterator[int]],

@@ -10,13 +10,13 @@ from dataclasses import dataclass
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .bounds import plain_demands, still_needed
+from .bounds import missing_nodes_bound, plain_demands
 from .deadline import Deadline, check, never
 from .errors import UndecidedError
-from .fbas import Fbas, Level, TrustStructure, closure, named, restrict, satisfied
+from .fbas import Fbas, Level, TrustStructure, closure, is_satisfied, named_nodes, restrict
 from .graph import quorum_components
-from .minimum import NONE, Minimum, least
-from .symmetry import Family, Orbit, classes_of, collected, prefix, useful_counts
+from .minimum import NONE, Minimum, find_minimum
+from .symmetry import Family, Orbit, collect_family, find_symmetry_classes, prefix, useful_counts
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class Classes:
     @classmethod
     def of(cls, trust: TrustStructure) -> "Classes":
         """The classes of these members."""
-        parts = classes_of(trust)
+        parts = find_symmetry_classes(trust)
         takes = (
             tuple(prefix(part, count) for count in counts)
             for part, counts in zip(parts, useful_counts(trust, parts), strict=True)
@@ -50,7 +50,7 @@ def minimal_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
     for component in quorum_components(fbas.trust):
         trust = restrict(fbas.trust, component)
         classes = Classes.of(trust)
-        family = collected(fbas, classes.parts, minimal_quorum_masks(trust, classes, deadline))
+        family = collect_family(fbas, classes.parts, minimal_quorum_masks(trust, classes, deadline))
         orbits.extend(family.orbits)
         complete = complete and family.complete
     return Family(tuple(sorted(orbits, key=lambda orbit: orbit.size)), complete)
@@ -66,12 +66,12 @@ def minimum_quorum(fbas: Fbas, deadline: Deadline = never) -> Minimum:
             yield from minimal_quorum_masks(trust, classes, deadline, size)
 
     def any_quorum() -> int:
-        return min((shrunk(*each, each[0].members) for each in searches), key=int.bit_count)
+        return min((shrink_quorum(*each, each[0].members) for each in searches), key=int.bit_count)
 
     if not searches:
         return NONE
     takes = [each for _, classes in searches for each in classes.takes]
-    return least(fbas, takes, up_to, any_quorum)
+    return find_minimum(fbas, takes, up_to, any_quorum)
 
 
 def top_tier(fbas: Fbas, deadline: Deadline = never) -> frozenset[NodeId]:
@@ -93,9 +93,9 @@ def all_quorums(fbas: Fbas, deadline: Deadline = never) -> Family:
         deadline: On expiry, the family is incomplete.
     """
     trust = restrict(fbas.trust, closure(fbas.trust, fbas.trust.members))
-    parts = classes_of(trust)
+    parts = find_symmetry_classes(trust)
     every = tuple(tuple(prefix(each, k) for k in range(each.bit_count() + 1)) for each in parts)
-    return collected(fbas, parts, _quorum_masks(trust, Classes(parts, every), deadline))
+    return collect_family(fbas, parts, _quorum_masks(trust, Classes(parts, every), deadline))
 
 
 def _quorum_masks(trust: TrustStructure, classes: Classes, deadline: Deadline) -> Iterator[int]:
@@ -125,7 +125,10 @@ def minimal_quorum_masks(
     while stack:
         check(deadline)
         chosen, open_, decided = stack.pop()
-        if size_max is not None and chosen.bit_count() + still_needed(plain, chosen) > size_max:
+        if (
+            size_max is not None
+            and chosen.bit_count() + missing_nodes_bound(plain, chosen) > size_max
+        ):
             continue
         open_ = closure(trust, open_)
         if not open_ or chosen & ~open_:
@@ -159,7 +162,7 @@ def is_minimal(trust: TrustStructure, classes: Classes, quorum: int) -> bool:
     )
 
 
-def shrunk(trust: TrustStructure, classes: Classes, pool: int) -> int:
+def shrink_quorum(trust: TrustStructure, classes: Classes, pool: int) -> int:
     """A minimal quorum inside a pool that contains one."""
     quorum = closure(trust, pool)
     for part in classes.parts:
@@ -179,13 +182,13 @@ def next_class(
     if not undecided:
         return None
     for level, owners in trust.demands:
-        if owners & chosen and not satisfied(level, chosen):
+        if owners & chosen and not is_satisfied(level, chosen):
             wanted = _useful_nodes(level, chosen, undecided)
             if wanted:
                 return _class_of(classes, wanted)
     if chosen:
         return _class_of(classes, undecided)
-    naming = [(named(level), (owners & open_).bit_count()) for level, owners in trust.demands]
+    naming = [(named_nodes(level), (owners & open_).bit_count()) for level, owners in trust.demands]
     return max(
         (place for place, part in enumerate(classes.parts) if part & undecided),
         key=lambda place: sum(count for mask, count in naming if mask & classes.parts[place]),
@@ -198,7 +201,7 @@ def _useful_nodes(level: Level, chosen: int, undecided: int) -> int:
     if own:
         return own
     for each in level.inner:
-        if not satisfied(each, chosen) and satisfied(each, chosen | undecided):
+        if not is_satisfied(each, chosen) and is_satisfied(each, chosen | undecided):
             wanted = _useful_nodes(each, chosen, undecided)
             if wanted:
                 return wanted

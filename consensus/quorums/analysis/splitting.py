@@ -16,14 +16,14 @@ from itertools import combinations_with_replacement
 
 from . import cp, sat
 from .deadline import Deadline, after, check, never
-from .engine import Engine, by_engine, installed, solver_wanted
+from .engine import Engine, by_engine, is_installed, solver_wanted
 from .errors import UndecidedError
-from .fbas import Fbas, TrustStructure, bits, delete, named, weight
+from .fbas import Fbas, TrustStructure, bits, delete, named_nodes, weight
 from .intersection import disjoint_masks
-from .minimum import Minimum, least
+from .minimum import Minimum, find_minimum
 from .quorums import Classes
 from .splitting_by_solver import minimum_splitting_by_cp, minimum_splitting_by_sat, splitting_by_sat
-from .symmetry import Family, classes_of, collected, prefix, thresholds_of
+from .symmetry import Family, class_thresholds, collect_family, find_symmetry_classes, prefix
 
 _PATIENCE = 40
 """Steps before a solver is used; each step is one search for disjoint quorums."""
@@ -56,8 +56,8 @@ def minimal_splitting_sets(
     solver = solver_wanted(engine, sat.MODULE, sat.GAIN)
     return by_engine(
         engine,
-        lambda until: collected(fbas, classes.parts, _masks(trust, classes, None, until)),
-        (lambda until: collected(fbas, classes.parts, splitting_by_sat(trust, until)))
+        lambda until: collect_family(fbas, classes.parts, _masks(trust, classes, None, until)),
+        (lambda until: collect_family(fbas, classes.parts, splitting_by_sat(trust, until)))
         if solver
         else None,
         deadline,
@@ -76,13 +76,13 @@ def minimum_splitting_set(
     trust = fbas.trust
     classes = _candidates(trust)
     by_solver: Callable[[Deadline], Minimum] | None = None
-    if engine is not Engine.PYTHON and not installed(sat.MODULE) and installed(cp.MODULE):
+    if engine is not Engine.PYTHON and not is_installed(sat.MODULE) and is_installed(cp.MODULE):
         by_solver = partial(minimum_splitting_by_cp, fbas)
     elif solver_wanted(engine, sat.MODULE, sat.GAIN):
         by_solver = partial(minimum_splitting_by_sat, fbas)
     return by_engine(
         engine,
-        lambda until: least(
+        lambda until: find_minimum(
             fbas,
             classes.takes,
             lambda size: _masks(trust, classes, size, until),
@@ -114,7 +114,7 @@ def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = n
     lone = [1 << place for place in bits(_representatives(trust, liars, 1))]
     if any(splits(trust, liars & ~each, deadline) for each in lone):
         return True
-    pairs = combinations_with_replacement(classes_of(trust), 2)
+    pairs = combinations_with_replacement(find_symmetry_classes(trust), 2)
     return any(
         splits(trust, liars & ~left, deadline)
         for first, second in pairs
@@ -125,7 +125,7 @@ def contains_splitting(trust: TrustStructure, liars: int, deadline: Deadline = n
 def _representatives(trust: TrustStructure, mask: int, count: int) -> int:
     """Up to ``count`` nodes of each class."""
     representatives = 0
-    for part in classes_of(trust):
+    for part in find_symmetry_classes(trust):
         representatives |= prefix(part & mask, min(count, (part & mask).bit_count()))
     return representatives
 
@@ -180,7 +180,7 @@ def any_splitting(trust: TrustStructure, classes: Classes) -> int | None:
     until = after(min(_STEPS_MAX, _WORK_MAX // max(1, work)))
     liars: int | None = None
     try:
-        for first, second in combinations_with_replacement(classes_of(trust), 2):
+        for first, second in combinations_with_replacement(find_symmetry_classes(trust), 2):
             check(until)
             left = _pick_pair(first, second, first == second)
             if left and splits(trust, trust.members & ~left, until):
@@ -207,15 +207,17 @@ def _is_minimal(trust: TrustStructure, classes: Classes, liars: int, deadline: D
 
 def _candidates(trust: TrustStructure) -> Classes:
     """The nodes that can be in a minimal splitting set: those named, the most named first."""
-    weights = [(named(level), owners.bit_count()) for level, owners in trust.demands]
+    weights = [(named_nodes(level), owners.bit_count()) for level, owners in trust.demands]
     parts = [
-        part for part in classes_of(trust) if any(part & everybody for everybody, _ in weights)
+        part
+        for part in find_symmetry_classes(trust)
+        if any(part & everybody for everybody, _ in weights)
     ]
     parts.sort(
         key=lambda part: sum(weight for everybody, weight in weights if part & everybody),
         reverse=True,
     )
-    thresholds = thresholds_of(trust, tuple(parts))
+    thresholds = class_thresholds(trust, tuple(parts))
     return Classes(tuple(parts), tuple(map(_possible_counts, parts, thresholds)))
 
 

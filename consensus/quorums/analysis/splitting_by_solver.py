@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from . import cp
 from .deadline import Deadline
-from .engine import installed
+from .engine import is_installed
 from .errors import UndecidedError
 from .fbas import Fbas, TrustStructure
 from .formula import Split, split_formula, value
@@ -57,7 +57,7 @@ def minimum_splitting_by_sat(fbas: Fbas, deadline: Deadline) -> Minimum:
             above = clauses.at_most(liars, some.bit_count())
             solver.add(clauses.items[clause_count:])
             while size < some.bit_count():
-                if size == _LIARS_MANY and installed(cp.MODULE):
+                if size == _LIARS_MANY and is_installed(cp.MODULE):
                     some = _improve(split, liars, some, deadline)
                 model = solver.model([-above[size]], deadline)
                 if model is not None:
@@ -73,7 +73,7 @@ def minimum_splitting_by_cp(fbas: Fbas, deadline: Deadline) -> Minimum:
     """The same without a SAT solver."""
     split = split_formula(fbas.trust, lies=True)
     liars = [each for number in split.liars for each in number]
-    best = cp.fewest(split.clauses.items, liars, deadline)
+    best = cp.minimise_true(split.clauses.items, liars, deadline)
     if best.model is None:
         return NONE if best.closed else Minimum(None, best.lower)
     return Minimum(fbas.names(_mask_from_counts(split, _counts(split, best.model))), best.lower)
@@ -88,7 +88,7 @@ def _improve(split: Split, liars: list[int], some: int, deadline: Deadline) -> i
         slices += 1
         return slices > 1 or deadline()
 
-    best = cp.fewest(split.clauses.items, liars, once)
+    best = cp.minimise_true(split.clauses.items, liars, once)
     if best.model is None:
         return some
     return min(some, _mask_from_counts(split, _counts(split, best.model)), key=int.bit_count)

@@ -102,7 +102,7 @@ class Family:
             yield from orbit
 
 
-def classes_of(trust: TrustStructure) -> tuple[int, ...]:
+def find_symmetry_classes(trust: TrustStructure) -> tuple[int, ...]:
     """The members divided into classes of interchangeable nodes.
 
     Two nodes are in one class if they are in the same masks, of claimants and of levels.
@@ -154,7 +154,7 @@ def orbit_of(fbas: Fbas, classes: tuple[int, ...], mask: int) -> Orbit:
     )
 
 
-def collected(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Family:
+def collect_family(fbas: Fbas, classes: tuple[int, ...], masks: Iterator[int]) -> Family:
     """The family of sets that a search finds, smallest first; incomplete after the deadline."""
     collected_masks: list[int] = []
     complete = True
@@ -172,7 +172,7 @@ def useful_counts(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[tup
     A class that is alone wherever it is named is only ever compared with thresholds: one node more
     than a threshold, or between two of them, changes nothing. Elsewhere every number may matter.
     """
-    for part, thresholds in zip(parts, thresholds_of(trust, parts), strict=True):
+    for part, thresholds in zip(parts, class_thresholds(trust, parts), strict=True):
         size = part.bit_count()
         if thresholds is None:
             yield tuple(range(size + 1))
@@ -182,7 +182,9 @@ def useful_counts(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[tup
         yield tuple(sorted({0} | alone | {t for t in thresholds if t <= size}))
 
 
-def thresholds_of(trust: TrustStructure, parts: tuple[int, ...]) -> Iterator[frozenset[int] | None]:
+def class_thresholds(
+    trust: TrustStructure, parts: tuple[int, ...]
+) -> Iterator[frozenset[int] | None]:
     """For each class, the thresholds of the levels that name it; None if it shares a level."""
     alone: dict[int, set[int]] = {part: set() for part in parts}
     mixed = 0

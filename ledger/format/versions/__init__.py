@@ -29,7 +29,7 @@ OTHER_DRAFT = "a draft, written by an unreleased version of tclearn"
 """The description of a draft ledger, which only the commit that wrote it can audit."""
 
 
-def format_of(core: Mapping[str, Any]) -> Format:
+def detect_format(core: Mapping[str, Any]) -> Format:
     """The format of a record.
 
     Args:

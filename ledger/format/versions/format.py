@@ -31,6 +31,6 @@ class Format:
     """Whether the signed content of a notice includes its slot."""
     notices_change_members: bool = True
     """Whether membership notices change the deciding members; otherwise they are only recorded."""
-    refusals_settle: bool = True
+    rejection_clears_count: bool = True
     """Whether a rejected quarantine clears the count that led to it, and only a model's proposer is
     responsible for it. Otherwise every rejected model counts against its only author."""

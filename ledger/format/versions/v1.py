@@ -15,7 +15,7 @@ from typing import Any
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..scalars import DIGEST, INTEGER_MAX, Implied, misfit
+from ..scalars import DIGEST, INTEGER_MAX, Implied, schema_violation
 from .format import Map
 from .v4 import FORMAT_4
 
@@ -45,7 +45,7 @@ def _upgrade(core: Map) -> Map:
 
 def _upgrade_genesis(body: Map) -> Map:
     if body.keys() != _GENESIS:
-        raise misfit(f"a map of {', '.join(sorted(_GENESIS))}", body)
+        raise schema_violation(f"a map of {', '.join(sorted(_GENESIS))}", body)
     norm, data = body["norm"], body["data"]
     return {
         **body,
@@ -81,5 +81,5 @@ FORMAT_1 = replace(
     signer=_signer,
     notices_name_slot=False,
     notices_change_members=False,
-    refusals_settle=False,
+    rejection_clears_count=False,
 )

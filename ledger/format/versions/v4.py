@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ..scalars import misfit
+from ..scalars import schema_violation
 from .format import Map
 from .v5 import FORMAT_5
 
@@ -20,9 +20,9 @@ def _upgrade(core: Map) -> Map:
         if body.get("protocol") == "own":
             later.add("protocol own")
         if later:
-            raise misfit("a genesis without features of format 5", min(later))
+            raise schema_violation("a genesis without features of format 5", min(later))
         if type(candidate := body.get("candidate")) is dict and "recall" in candidate:
-            raise misfit("a rollback without features of format 5", "recall")
+            raise schema_violation("a rollback without features of format 5", "recall")
     return FORMAT_5.as_now(core)
 
 

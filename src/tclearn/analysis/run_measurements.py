@@ -15,7 +15,7 @@ from tclearn.consensus.quorums.analysis.deadline import after
 from tclearn.consensus.quorums.analysis.engine import Engine
 from tclearn.crypto.keys.algorithm import ML_DSA
 from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -85,7 +85,7 @@ class TrafficTotals:
 
 
 @dataclass(frozen=True, slots=True)
-class Measured:
+class RunMeasurements:
     """The measurements behind the radar and the table of principles."""
 
     recorded: LedgerCounts | None
@@ -122,7 +122,7 @@ class Measured:
         return max(0.0, 1 - len(broken) / total) if total else None
 
 
-def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) -> Measured:
+def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) -> RunMeasurements:
     """Measure a run and audit it up to level L3; `progress` receives the bytes just read.
 
     Raises:
@@ -130,7 +130,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
     """
     traffic, busy_us = _sum_traffic(run)
     hospitals, protection = run.scenario.hospitals, run.scenario.protection
-    return Measured(
+    return RunMeasurements(
         recorded=_count_ledger(run),
         audit=audit_run(run.path, AuditOptions(Level.L3), progress),
         traffic=traffic,
@@ -186,7 +186,7 @@ def _invariants(run: RunResult) -> Mapping[str, Status]:
 
 def _count_ledger(run: RunResult) -> LedgerCounts | None:
     """Count over the valid prefix of the reference replica."""
-    directory = reference_of(run.path).directory
+    directory = choose_reference(run.path).directory
     count = _Count()
     for step in walk(directory):
         if isinstance(step, ChainStep):

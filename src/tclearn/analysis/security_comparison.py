@@ -10,7 +10,7 @@ from tclearn.simulation.runs.results import RunResult
 
 from .replay.comparison import Comparison, ComparisonRow, compare
 from .run_measurements import measure
-from .security_scores import dimensions
+from .security_scores import score_security
 
 
 def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
@@ -19,7 +19,7 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
     Raises:
         ReportError: There are too few or too many runs, or a table is damaged.
     """
-    comparison, measures = compare(runs), [security_of(run) for run in runs]
+    comparison, measures = compare(runs), [measure_security(run) for run in runs]
     names = dict.fromkeys(name for each in measures for name in each)
     lines = tuple(
         ComparisonRow(name, "ppm", tuple(each.get(name) for each in measures), "more")
@@ -28,10 +28,10 @@ def compare_with_security(runs: Sequence[RunResult]) -> Comparison:
     return replace(comparison, sections={**comparison.sections, "security": lines})
 
 
-def security_of(run: RunResult) -> dict[str, int | None]:
+def measure_security(run: RunResult) -> dict[str, int | None]:
     """The six measures of a run by name, in millionths; empty if its ledger cannot be read."""
     try:
-        measures = dimensions(measure(run))
+        measures = score_security(measure(run))
     except (ReportError, LedgerError, CryptoError):
         return {}
     return {each.name: None if each.value is None else round(each.value * 1e6) for each in measures}

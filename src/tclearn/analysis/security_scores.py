@@ -10,13 +10,13 @@ from dataclasses import dataclass
 
 from tclearn.formatting.humanize import percent_of_one
 
-from .run_measurements import Measured, is_post_quantum
+from .run_measurements import RunMeasurements, is_post_quantum
 
 Number = int | float | str
 
 
 @dataclass(frozen=True, slots=True)
-class Dimension:
+class SecurityScore:
     """One measure."""
 
     name: str
@@ -30,12 +30,12 @@ class Dimension:
     """Its meaning for this run."""
 
 
-def dimensions(measured: Measured) -> tuple[Dimension, ...]:
+def score_security(measured: RunMeasurements) -> tuple[SecurityScore, ...]:
     """The measures of a run, in the order of the article."""
     return tuple(each(measured) for each in _DIMENSIONS)
 
 
-def _quantum_resistance(measured: Measured) -> Dimension:
+def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
     name, formula = "quantum resistance", "post-quantum signatures / signatures"
     recorded = measured.recorded
     total = 0 if recorded is None else sum(recorded.signatures.values())
@@ -48,10 +48,10 @@ def _quantum_resistance(measured: Measured) -> Dimension:
         "post-quantum"
     )
     inputs = (("post-quantum signatures", sound), ("signatures", total))
-    return Dimension(name, sound / total, formula, inputs, sentence)
+    return SecurityScore(name, sound / total, formula, inputs, sentence)
 
 
-def _byzantine_tolerance(measured: Measured) -> Dimension:
+def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
     name = "Byzantine tolerance"
     formula = "min(1, tolerated / third) * invariants held / invariants"
     tolerated, third, total = (
@@ -78,10 +78,10 @@ def _byzantine_tolerance(measured: Measured) -> Dimension:
         ("invariants held", measured.held_count),
         ("invariants", total),
     )
-    return Dimension(name, ratio * measured.held_count / total, formula, inputs, sentence)
+    return SecurityScore(name, ratio * measured.held_count / total, formula, inputs, sentence)
 
 
-def _gradient_privacy(measured: Measured) -> Dimension:
+def _gradient_privacy(measured: RunMeasurements) -> SecurityScore:
     name, formula = "gradient privacy", "1 - updates that an eavesdropper reads / updates"
     recorded, traffic = measured.recorded, measured.traffic
     if recorded is None or traffic is None:
@@ -113,15 +113,15 @@ def _gradient_privacy(measured: Measured) -> Dimension:
         ("updates", recorded.update_count),
         ("updates that an eavesdropper reads", round(exposed, 6)),
     )
-    return Dimension(name, 1 - exposed / recorded.update_count, formula, inputs, sentence)
+    return SecurityScore(name, 1 - exposed / recorded.update_count, formula, inputs, sentence)
 
 
-def _channel_confidentiality(measured: Measured) -> Dimension:
+def _channel_confidentiality(measured: RunMeasurements) -> SecurityScore:
     sentence = "{clear} of {size} bytes can be read by an eavesdropper{why}"
     return _score_readable_bytes(measured, "channel confidentiality", "readable bytes", sentence)
 
 
-def _verifiability(measured: Measured) -> Dimension:
+def _verifiability(measured: RunMeasurements) -> SecurityScore:
     name = "verifiability"
     formula = "(sound records / records + proven updates / updates) / 2"
     recorded, sound = measured.recorded, measured.sound_share
@@ -142,10 +142,10 @@ def _verifiability(measured: Measured) -> Dimension:
         ("proven updates", proven_count),
         ("verdict of the audit", measured.audit.judgement.value),
     )
-    return Dimension(name, (sound + proven) / 2, formula, inputs, sentence)
+    return SecurityScore(name, (sound + proven) / 2, formula, inputs, sentence)
 
 
-def _long_term_security(measured: Measured) -> Dimension:
+def _long_term_security(measured: RunMeasurements) -> SecurityScore:
     sentence = (
         "an attacker with recorded traffic and a quantum computer reads {clear} of {size} "
         "bytes{why}"
@@ -154,7 +154,7 @@ def _long_term_security(measured: Measured) -> Dimension:
     return _score_readable_bytes(measured, "long-term security", read, sentence, later=True)
 
 
-_DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
+_DIMENSIONS: tuple[Callable[[RunMeasurements], SecurityScore], ...] = (
     _quantum_resistance,
     _byzantine_tolerance,
     _gradient_privacy,
@@ -165,8 +165,8 @@ _DIMENSIONS: tuple[Callable[[Measured], Dimension], ...] = (
 
 
 def _score_readable_bytes(
-    measured: Measured, name: str, read: str, sentence: str, *, later: bool = False
-) -> Dimension:
+    measured: RunMeasurements, name: str, read: str, sentence: str, *, later: bool = False
+) -> SecurityScore:
     """One minus the share of readable bytes.
 
     Args:
@@ -188,10 +188,10 @@ def _score_readable_bytes(
         clear = size if later and not measured.post_quantum_transport else clear
         why = " (this follows from `protection.transport`; the run did not measure it)"
     explanation = sentence.format(clear=f"{clear:,}", size=f"{size:,}", why=why)
-    return Dimension(
+    return SecurityScore(
         name, 1 - clear / size, formula, (("bytes sent", size), (read, clear)), explanation
     )
 
 
-def _unmeasured(name: str, formula: str, why: str) -> Dimension:
-    return Dimension(name, None, formula, (), f"not measured: {why}")
+def _unmeasured(name: str, formula: str, why: str) -> SecurityScore:
+    return SecurityScore(name, None, formula, (), f"not measured: {why}")

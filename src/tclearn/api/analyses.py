@@ -7,16 +7,16 @@ from typing import Any, TypeVar
 
 from tclearn.analysis.quorums.inputs import (
     attribute_named,
-    deadlines,
-    graph_of,
+    load_trust_graph,
+    parse_time_limit_us,
     scenario_trust,
-    time_limit_us,
+    share_time_limit,
 )
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.analysis.security_comparison import compare_with_security
 from tclearn.config.load import scenario_from
-from tclearn.config.source import Source, given_document, is_named
+from tclearn.config.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport, audit_run
@@ -64,18 +64,18 @@ class PrintedQuorums(Displayable, QuorumAnalysis):
         return analysis_output(self).parts
 
 
-def audited(run: "RunResult | str | Path") -> PrintedAudit:
+def audit_directory(run: "RunResult | str | Path") -> PrintedAudit:
     """Audit a run, levels L0 to L3."""
     return _convert(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
 
 
-def compared(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
+def compare_results(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:
     """Compare runs, given as results or as their directories."""
     results = [each if isinstance(each, RunResult) else load_run(each) for each in runs]
     return _convert(PrintedComparison, compare_with_security(results))
 
 
-def quorums_of(
+def analyse_quorums(
     source: Source,
     merge_by: str | None,
     without: Sequence[str],
@@ -83,12 +83,13 @@ def quorums_of(
 ) -> PrintedQuorums:
     """Analyse the trust graph of a file or a scenario."""
     if not is_named(source):
-        graph = scenario_trust(scenario_from(given_document(source)))
+        graph = scenario_trust(scenario_from(read_python_source(source)))
     else:
-        graph = graph_of(str(source))
+        graph = load_trust_graph(str(source))
     groups = None if merge_by is None else graph.groups(attribute_named(merge_by))
     return _convert(
-        PrintedQuorums, analyse(graph, deadlines(time_limit_us(limit)), graph.find(without), groups)
+        PrintedQuorums,
+        analyse(graph, share_time_limit(parse_time_limit_us(limit)), graph.find(without), groups),
     )
 
 

@@ -12,15 +12,15 @@ from tclearn.config.data import data_warnings
 from tclearn.config.document import Document
 from tclearn.config.fields import NAME_PATTERN
 from tclearn.config.load import scenario_from
-from tclearn.config.python_overrides import Settings, as_typed
-from tclearn.config.source import UNNAMED, Kind, Source, given_document, is_named
-from tclearn.formatting.shell import command_line, shell_word
-from tclearn.osutil.directories import numbered
-from tclearn.osutil.signals import Stop, say, stop_on_signal
+from tclearn.config.python_overrides import Settings, to_cli_settings
+from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
+from tclearn.formatting.shell import command_line, quote_word
+from tclearn.osutil.directories import iter_numbered_paths
+from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import run
-from tclearn.simulation.runs.summary_text import repeating, without_places
+from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
 
 if TYPE_CHECKING:
     from pandas import DataFrame
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from tclearn.studies.results import StudyResults
 
 
-def run_given(
+def run_from_source(
     source: Source,
     out: Path | None,
     settings: Settings,
@@ -46,29 +46,31 @@ def run_given(
         source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
     )
     if out is not None and place != out:
-        say(f"{shell_word(str(out))} already exists; this run is in {shell_word(str(place))}")
-    chosen = as_typed(settings, place)
+        write_stderr(
+            f"{quote_word(str(out))} already exists; this run is in {quote_word(str(place))}"
+        )
+    chosen = to_cli_settings(settings, place)
     if seed is not None:
         chosen = (*chosen, f"seed={seed}")
     if data is not None:
-        from tclearn.simulation.runs.dataframe_input import written
+        from tclearn.simulation.runs.dataframe_input import write_frame
 
-        chosen = (*written(data, Path(f"{place}.csv"), roles), *chosen)
+        chosen = (*write_frame(data, Path(f"{place}.csv"), roles), *chosen)
     scenario = scenario_from(document, chosen)
     for warning in data_warnings(scenario.data):
-        say(warning)
+        write_stderr(warning)
     repeat = None
     if data is None and is_named(source):
-        repeat = command_line(without_places(repeating(str(source), scenario, chosen)))
+        repeat = command_line(strip_directories(repeat_command(str(source), scenario, chosen)))
     with document.locating():
         result = run(scenario, place, stopping=_catch_signals, repeat=repeat)
     if result.stopped_by is not None:
-        say(f"the partial run is in {shell_word(str(result.path))}")
+        write_stderr(f"the partial run is in {quote_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)
     return result
 
 
-def study_given(
+def run_study_from_source(
     source: Source, out: Path | None, settings: Settings, seed: int | None, workers: int | None
 ) -> "StudyResults":
     """Run a study, given in any form; resume it if `out` is not empty."""
@@ -85,7 +87,7 @@ def study_given(
     document, place = _open_source(
         source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
     )
-    overrides = as_typed(settings, place)
+    overrides = to_cli_settings(settings, place)
     file = study_from(document, overrides if seed is None else (*overrides, f"seed={seed}"))
     if is_named(source):
         repeat = study_command(str(source), overrides, seed, workers=workers)
@@ -103,7 +105,7 @@ def study_given(
                 repeat=repeat,
             )
     except StudyInterruptedError:
-        say(f"to resume, call study() again with out={str(place)!r}")
+        write_stderr(f"to resume, call study() again with out={str(place)!r}")
         signal.raise_signal(stop.signal() or signal.SIGINT)
         raise
 
@@ -118,8 +120,8 @@ def _open_source(
         return place_of(name if re.match(NAME_PATTERN, name) else UNNAMED)
 
     if isinstance(source, Mapping):  # code in it is saved next to the directory
-        return given_document(source, kind, place(source)), place(source)
-    document = given_document(source, kind)
+        return read_python_source(source, kind, place(source)), place(source)
+    document = read_python_source(source, kind)
     return document, place(document.tree)
 
 
@@ -131,7 +133,7 @@ def _free(place: Path, suffixes: Sequence[str]) -> Path:
     """The first numbered folder that is free, together with the files next to it."""
     return next(
         path
-        for path in numbered(place)
+        for path in iter_numbered_paths(place)
         if not any(_is_taken(Path(f"{path}{suffix}")) for suffix in suffixes)
     )
 

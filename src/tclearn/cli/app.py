@@ -16,9 +16,9 @@ from .commands import (
     unlearning,
     vault,
 )
-from .root import empty_app
+from .root import create_root_app
 
-app = empty_app()
+app = create_root_app()
 app.add_typer(runs.commands)
 app.add_typer(audit.commands)
 app.add_typer(studies.commands)

@@ -18,7 +18,7 @@ from rich.progress import (
 
 from tclearn.formatting.parts import Text
 from tclearn.formatting.terminal import write
-from tclearn.osutil.signals import say
+from tclearn.osutil.signals import write_stderr
 
 from .output import console
 
@@ -61,7 +61,7 @@ class Bar(Progress):
         if self._speaks and monotonic() - self._spoke_s >= SILENCE_MAX_S:
             self._spoke_s = monotonic()
             task = self._tasks[task_id]
-            say(f"{task.description}, {task.percentage:.0f} %")
+            write_stderr(f"{task.description}, {task.percentage:.0f} %")
 
 
 def progress_bar(

@@ -12,7 +12,7 @@ from typer.core import TyperGroup
 from tclearn.config.permission import code_allowed
 from tclearn.formatting.parts import Output
 
-from .output import show, stdout_reserved
+from .output import reserve_stdout, show
 
 _Function = TypeVar("_Function", bound=Callable[..., Output])
 
@@ -71,7 +71,7 @@ def command(
         @wraps(function)
         def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
             with code_allowed(allow_code), _eof_is_a_bug():
-                with stdout_reserved() if json else nullcontext():
+                with reserve_stdout() if json else nullcontext():
                     output = function(**options)
                 raise typer.Exit(show(output, as_json=json))
 

@@ -14,7 +14,7 @@ from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.formatting.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
 from tclearn.installing import pip_install
 
-from .libraries import MODULES, failures
+from .libraries import MODULES, find_import_failures
 
 _TORCH_HINT: Final = (
     'for torch on Linux, add the --index-url for "CPU" from PyTorch\'s "Get Started" page'
@@ -129,7 +129,9 @@ def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
 def _find_broken_packages(names: Sequence[str]) -> dict[str, str]:
     """The packages that are installed and cannot be loaded, and why."""
     modules = {MODULES[name]: name for name in names if name in MODULES}
-    return {modules[module]: reason for module, reason in failures(list(modules)).items()}
+    return {
+        modules[module]: reason for module, reason in find_import_failures(list(modules)).items()
+    }
 
 
 def _packages(part: str | None = None) -> dict[str, str | None]:

@@ -59,7 +59,7 @@ _MARK: Final = "tclearn: "
 """Stands before our lines; libraries print what they like."""
 
 
-def unloadable(error: BaseException) -> str | None:
+def explain_import_failure(error: BaseException) -> str | None:
     """Say which library could not be loaded, if that is what went wrong.
 
     An exception comes out of an import where a module of somebody else is the last to have begun.
@@ -79,7 +79,7 @@ def unloadable(error: BaseException) -> str | None:
     return f"{loading[-1]} cannot be loaded: {_reason(error)}"
 
 
-def failures(modules: Sequence[str]) -> dict[str, str]:
+def find_import_failures(modules: Sequence[str]) -> dict[str, str]:
     """Load modules in two parallel processes; return the reason for each that fails."""
     groups = (
         [name for name in modules if name in _WITH_TORCH],

@@ -16,7 +16,7 @@ from types import FrameType
 from typing import Never, TextIO
 
 from tclearn.osutil.gc_tuning import collect_rarely
-from tclearn.osutil.signals import SIGNALS, say
+from tclearn.osutil.signals import SIGNALS, write_stderr
 
 USAGE_STATUS = 2
 """An error of usage, input or output."""
@@ -44,21 +44,21 @@ def main() -> Never:
 def run() -> None:
     """Run a command; report errors that the user can fix without a traceback."""
     # They load here, where a signal finds its handler.
-    from tclearn.config.errors import LeftOutWarning, ScenarioError, SimulationError
+    from tclearn.config.errors import DroppedSettingWarning, ScenarioError, SimulationError
     from tclearn.consensus.errors import ConsensusError
     from tclearn.crypto.errors import CryptoError
     from tclearn.fl.errors import FlError
     from tclearn.ledger.errors import LedgerError
 
     from .output import OutputError, ReaderGone
-    from .startup import app_for
+    from .startup import build_app_for
 
     ours = (ConsensusError, CryptoError, FlError, LedgerError, ScenarioError, SimulationError)
     try:
         with warnings.catch_warnings():
-            warnings.filterwarnings("default", category=LeftOutWarning)
+            warnings.filterwarnings("default", category=DroppedSettingWarning)
             warnings.showwarning = _tell
-            app_for(sys.argv[1:])(prog_name="tclearn")
+            build_app_for(sys.argv[1:])(prog_name="tclearn")
     except ReaderGone:
         _drop_output()
         sys.exit(128 + signal.SIGPIPE)
@@ -88,30 +88,30 @@ def _tell(
     line: str | None = None,
 ) -> None:
     """Print a warning without its source location."""
-    say(str(message))
+    write_stderr(str(message))
 
 
 def _report_fault(error: Exception) -> Never:
     """Report a broken library or a bug in tclearn."""
     _check_libraries(error)
     traceback.print_exception(error)
-    say("this is a bug in tclearn; please report it with the lines above")
+    write_stderr("this is a bug in tclearn; please report it with the lines above")
     sys.exit(FAULT_STATUS)
 
 
 def _check_libraries(error: Exception) -> None:
     """Exit with status 2 if an error is that of a library which cannot be loaded."""
-    from .libraries import unloadable
+    from .libraries import explain_import_failure
 
-    sentence = unloadable(error)
+    sentence = explain_import_failure(error)
     if sentence is not None:
-        say(f"{sentence}\nsee tclearn doctor")
+        write_stderr(f"{sentence}\nsee tclearn doctor")
         sys.exit(USAGE_STATUS)
 
 
 def fail(error: Exception) -> Never:
     """Say what went wrong, where, and what to do; exit with status 2."""
-    say("\n".join([_sentence(error), *getattr(error, "__notes__", [])]))
+    write_stderr("\n".join([_sentence(error), *getattr(error, "__notes__", [])]))
     sys.exit(USAGE_STATUS)
 
 
@@ -132,7 +132,7 @@ def _handle(handler: Callable[[int, FrameType | None], None] | signal.Handlers) 
 def _end(number: int, _: FrameType | None) -> Never:
     """Exit after cleaning up; a second signal exits immediately."""
     _handle(_end_now)
-    say("interrupted")
+    write_stderr("interrupted")
     sys.exit(128 + number)
 
 

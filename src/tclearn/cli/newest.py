@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.formatting.shell import command_line, shell_word
-from tclearn.osutil.signals import say
+from tclearn.formatting.shell import command_line, quote_word
+from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 
 _SUMMARY_FILE: Final = "run.json"
@@ -39,7 +39,7 @@ def newest_runs(count: int, beside: Sequence[Path] = ()) -> Sequence[Path]:
             "tclearn run quickstart"
         )
     runs = "run" if count == 1 else "runs"
-    say(f"using the newest {runs}: {command_line(map(str, newest))}")
+    write_stderr(f"using the newest {runs}: {command_line(map(str, newest))}")
     return newest
 
 
@@ -50,7 +50,7 @@ def newer_run_note(run: Path) -> list[str]:
     alike = re.compile(rf"{re.escape(stem)}(-\d+)?")
     namesakes = [path for path in _by_age(place.parent) if alike.fullmatch(path.name)]
     if place in namesakes[:-1]:
-        newest = shell_word(os.path.relpath(namesakes[-1]))
+        newest = quote_word(os.path.relpath(namesakes[-1]))
         return [f"this was an older run; the newest of its name is {newest}"]
     return []
 
@@ -58,7 +58,7 @@ def newer_run_note(run: Path) -> list[str]:
 def numbered_run_note(run: Path, scenario: str) -> list[str]:
     """Return a note if a run is not in the directory named after its scenario."""
     if run != RUNS_FOLDER / scenario:
-        other, this = (shell_word(str(path)) for path in (RUNS_FOLDER / scenario, run))
+        other, this = (quote_word(str(path)) for path in (RUNS_FOLDER / scenario, run))
         return [f"{other} is another run; this is {this}"]
     return []
 

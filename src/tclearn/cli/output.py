@@ -11,7 +11,7 @@ from rich.console import Console
 
 from tclearn.formatting.parts import Output
 from tclearn.formatting.terminal import write
-from tclearn.osutil.signals import say
+from tclearn.osutil.signals import write_stderr
 
 WIDTH_MIN = 40
 """Characters of the narrowest table; in less, rich drops words."""
@@ -60,7 +60,7 @@ def show(output: Output, *, as_json: bool = False) -> int:
         with _flush_stdout_after():
             sys.stdout.write(json.dumps(data, indent=2) + "\n")
     for note in output.notes:
-        say(note)
+        write_stderr(note)
     return output.status
 
 
@@ -76,7 +76,7 @@ def _flush_stdout_after() -> Iterator[None]:
 
 
 @contextmanager
-def stdout_reserved() -> Iterator[None]:
+def reserve_stdout() -> Iterator[None]:
     """Keep stdout free for JSON: send all output to stderr, including that of C libraries."""
     sys.stdout.flush()
     saved_stdout = os.dup(1)

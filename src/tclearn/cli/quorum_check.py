@@ -5,9 +5,9 @@ import time
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.analysis import Fbas, UndecidedError, disjoint_quorums
-from tclearn.crypto.keys.identity import natural
-from tclearn.formatting.humanize import first_of
-from tclearn.osutil.signals import say
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names
+from tclearn.osutil.signals import write_stderr
 
 _TIME_LIMIT_S = 2.0
 """The longest wait for the answer; after it, the run starts without one."""
@@ -29,9 +29,10 @@ def warn_of_disjoint_quorums(scenario: Scenario) -> None:
         return
     if quorums is not None:
         first, second = (
-            f"{{{first_of(sorted(side, key=natural), _NAMES_MAX)}}}" for side in quorums
+            f"{{{abbreviate_names(sorted(side, key=natural_sort_key), _NAMES_MAX)}}}"
+            for side in quorums
         )
-        say(
+        write_stderr(
             f"warning: {first} and {second} are disjoint quorums: they can decide differently "
             "even if all hospitals are honest\nsee tclearn quorums, or expect: "
             f"{{agreement: violated}}"

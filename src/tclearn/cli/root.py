@@ -7,7 +7,7 @@ import typer
 from .command import Commands, epilog
 
 
-def empty_app() -> typer.Typer:
+def create_root_app() -> typer.Typer:
     """Return the program without commands."""
     return typer.Typer(
         name="tclearn",

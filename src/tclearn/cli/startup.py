@@ -6,7 +6,7 @@ from typing import Final
 
 import typer
 
-from .root import empty_app
+from .root import create_root_app
 
 SHORTCUTS: Final[Mapping[str, str]] = {
     "list": "catalog",
@@ -19,10 +19,10 @@ SHORTCUTS: Final[Mapping[str, str]] = {
 """The module in `commands` of each frequent command."""
 
 
-def app_for(arguments: Sequence[str]) -> typer.Typer:
+def build_app_for(arguments: Sequence[str]) -> typer.Typer:
     """Return a program that treats these arguments as the whole program does."""
     if arguments and arguments[0] in SHORTCUTS:
-        part = empty_app()
+        part = create_root_app()
         part.add_typer(import_module(f".commands.{SHORTCUTS[arguments[0]]}", __package__).commands)
         return part
     from .app import app

@@ -1,11 +1,11 @@
 """Progress of a study: a bar with the remaining time on a terminal, occasional lines elsewhere."""
 
-from tclearn.studies.axes import named
+from tclearn.studies.axes import name_cell
 from tclearn.studies.family import Cell, Family
 from tclearn.studies.plan import StudyPlan
 from tclearn.studies.scheduler import Progress
 from tclearn.studies.statistics import probes_max
-from tclearn.studies.stopping import rule_of
+from tclearn.studies.stopping import choose_stopping_rule
 from tclearn.studies.work import Job, SafetyThresholdSearch, Search, Source
 
 from .bar import Bar
@@ -45,7 +45,7 @@ class StudyProgress(Progress):
         if not self._searches or cell.question.search == "every":
             rate = f"{job.hits} of {job.count} {cell.question.status}"
             counted = cell.question.kind in ("rate", "threshold")
-            self._say(named(cell.axes), rate if counted else f"{job.count} replications")
+            self._say(name_cell(cell.axes), rate if counted else f"{job.count} replications")
 
     def source(self, source: Source) -> None:
         """Report a finished threshold search, or the finished cells of a family."""
@@ -54,7 +54,7 @@ class StudyProgress(Progress):
             before = self._done_of.get(family.number, 0.0)
             self._progress.update(self._task, advance=self._expected[family.number] - before)
             self._done_of[family.number] = self._expected[family.number]
-            self._say(named(family.axes), _describe_search(source))
+            self._say(name_cell(family.axes), _describe_search(source))
 
     def _say(self, where: str, what: str) -> None:
         self._results += 1
@@ -86,7 +86,7 @@ def _weigh(cell: Cell) -> float:
 
 def _count_expected(plan: StudyPlan, family: Family) -> float:
     """The estimated cost of a family."""
-    rule = rule_of(family)
+    rule = choose_stopping_rule(family)
     counts = family.counts or (0,)
     cells = probes_max(0, len(counts) - 1) if family.bisects else len(counts)
     each = rule.least if family.bisects else rule.most

@@ -5,9 +5,9 @@ from pathlib import Path
 
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.delimited import read_delimited
-from tclearn.fl.readers.table import Table, in_form
+from tclearn.fl.readers.table import Table, normalise_column
 
-from .errors import shown
+from .errors import sanitise_input
 from .units import PPM
 
 _HEIGHT = re.compile(r"([0-9]{1,9})(?:[.,]0)?")
@@ -29,7 +29,9 @@ def read_answers(path: Path) -> dict[int, int]:
         number = _HEIGHT.fullmatch(height)
         if number is None:
             expected = "expected the height of a model, as in tclearn ledger log"
-            raise DataError(f"{table.at(row, 'height')}: {expected}, found '{shown(height)}'")
+            raise DataError(
+                f"{table.at(row, 'height')}: {expected}, found '{sanitise_input(height)}'"
+            )
         value = _parse_rating(rating, table.at(row, "rating"))
         if answers.setdefault(int(number[1]), value) != value:
             raise DataError(f"{table.at(row, 'rating')}: height {height} has two different ratings")
@@ -41,7 +43,7 @@ def read_answers(path: Path) -> dict[int, int]:
 def _cells(table: Table, name: str) -> list[str]:
     heading = next((each for each in table.names if each.casefold() == name), name)
     table.check(heading, "column")
-    cells: list[str] = in_form(table.cells(heading)).to_pylist()
+    cells: list[str] = normalise_column(table.cells(heading)).to_pylist()
     return cells
 
 
@@ -50,4 +52,6 @@ def _parse_rating(text: str, place: str) -> int:
         value = float(match[1].replace(",", ".")) / (100 if match[2] else 1)
         if value <= 1:
             return round(value * PPM)
-    raise DataError(f"{place}: expected 0 to 1, such as 0.8 or 80 %, found '{shown(text)}'")
+    raise DataError(
+        f"{place}: expected 0 to 1, such as 0.8 or 80 %, found '{sanitise_input(text)}'"
+    )

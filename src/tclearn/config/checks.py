@@ -15,11 +15,11 @@ from .data_section import (
     DATA_SETS,
     PLANNING,
     DataSection,
-    breaks_in_source,
-    of_no_kind,
-    of_tables,
+    describe_unsupported_file,
+    problems_in_source,
+    table_settings,
 )
-from .errors import shown
+from .errors import sanitise_input
 from .fields import NAME_PATTERN
 from .learning_sections import ValidationSection
 from .models import LogisticModel, MlpModel, Model
@@ -32,7 +32,7 @@ from .sections import (
 Path: TypeAlias = tuple[str | int, ...]
 """The keys and indices that lead to a value of a scenario file."""
 
-Break: TypeAlias = tuple[Path, str]
+Problem: TypeAlias = tuple[Path, str]
 """A cross-field error: its YAML path and one sentence."""
 
 DEFAULT: Final = "default"
@@ -45,7 +45,7 @@ PROFILE_SUFFIX: Final = ".yaml"
 """The suffix of a cost profile."""
 
 
-def known_as(name: str, names: Collection[str]) -> str:
+def suggest_known(name: str, names: Collection[str]) -> str:
     """Suggest a known name for an unknown one, or list a few that are known."""
     near = get_close_matches(name, names, n=1)
     if near:
@@ -54,11 +54,11 @@ def known_as(name: str, names: Collection[str]) -> str:
     return f"known names: {', '.join(shown)}{', …' if len(names) > len(shown) else ''}"
 
 
-def breaks_in_names(
+def problems_in_names(
     hospitals: Sequence[str], validation: ValidationSection, costs: str
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that names are unique and not reserved."""
-    for index in repeated(hospitals):
+    for index in find_repeats(hospitals):
         yield ("hospitals", index), f"two hospitals are named '{hospitals[index]}'"
     if DEFAULT in hospitals:
         index = hospitals.index(DEFAULT)
@@ -66,31 +66,34 @@ def breaks_in_names(
             ("hospitals", index),
             f"'{DEFAULT}' is reserved and cannot name a hospital; choose another",
         )
-    for index in repeated(validation.checks):
+    for index in find_repeats(validation.checks):
         yield ("validation", "checks", index), f"'{validation.checks[index]}' is listed twice"
     if not costs.endswith(PROFILE_SUFFIX) and not re.match(NAME_PATTERN, costs):
         yield (
             ("costs",),
-            f"expected a name or a path that ends in {PROFILE_SUFFIX}, found '{shown(costs)}'",
+            (
+                f"expected a name or a path that ends in {PROFILE_SUFFIX}, found "
+                f"'{sanitise_input(costs)}'"
+            ),
         )
 
 
-def breaks_in_data(data: DataSection) -> Iterator[Break]:
+def problems_in_data(data: DataSection) -> Iterator[Problem]:
     """Check that the source is known, and that each option applies to the chosen source."""
     if not data.files and data.source not in DATA_SETS:
         source = str(data.source)
         if re.search(r"[/\\]|\.\w{1,8}$", source):
-            yield ("data", "source"), of_no_kind(shown(source))
+            yield ("data", "source"), describe_unsupported_file(sanitise_input(source))
             return  # its column keys are then not reported
-        advice = known_as(source, DATA_SETS)
-        problem, ends = f"unknown data set '{shown(source)}'", ", ".join(DATA_SUFFIXES)
+        advice = suggest_known(source, DATA_SETS)
+        problem, ends = f"unknown data set '{sanitise_input(source)}'", ", ".join(DATA_SUFFIXES)
         yield ("data", "source"), f"{problem}; {advice} (the path of a file ends in {ends})"
         return
-    yield from breaks_in_source(data)
+    yield from problems_in_source(data)
     suffixes = set(map(suffix_of, data.files.values()))
     if suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
         arrays = "; an .npz file stores `sites` and `patients` next to `labels`"
-        for key in of_tables(data):
+        for key in table_settings(data):
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""
             yield ("data", key), f"applies to a table (.csv, .xlsx, .parquet) only; remove it{more}"
     if not data.files and data.sha256 is not None:
@@ -111,9 +114,9 @@ def breaks_in_data(data: DataSection) -> Iterator[Break]:
         )
 
 
-def breaks_in_planning(
+def problems_in_planning(
     data: DataSection, model: Model, score: str, others: Mapping[str, object | None]
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that dose planning, and only it, trains a policy; it excludes the `others`."""
     plans = data.source == PLANNING
     if plans is not (score == "return"):
@@ -131,7 +134,7 @@ def breaks_in_planning(
             yield (key,), "applies to classification, not to a dosing policy; remove it"
 
 
-def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
+def problems_in_screening(data: DataSection, model: Model) -> Iterator[Problem]:
     """Check that there are patients to screen, and that the model fits the encryption's depth."""
     if not data.test_fraction_ppm and ARRAYS_SUFFIX not in {
         suffix_of(each) for each in data.files.values()
@@ -145,9 +148,9 @@ def breaks_in_screening(data: DataSection, model: Model) -> Iterator[Break]:
         yield ("model", "hidden"), f"{what}, and screening supports 2; use one hidden layer"
 
 
-def breaks_in_combination(
+def problems_in_combination(
     *, combines: bool, admits: bool, scheme: str, proven: bool
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that aggregation rules and filters have individual updates to work on."""
     for key in (*(["combination"] if combines else []), *(["admission"] if admits else [])):
         if scheme != "fedavg":
@@ -159,9 +162,9 @@ def breaks_in_combination(
             )
 
 
-def breaks_in_tags(
+def problems_in_tags(
     tags: Mapping[str, Mapping[str, Sequence[str]]], hospitals: Sequence[str]
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that tags name hospitals, and that a hospital has at most one value per tag."""
     hospital_names = frozenset(hospitals)
     for tag, values in tags.items():
@@ -170,7 +173,7 @@ def breaks_in_tags(
             for word in (tag, value):
                 if not re.match(NAME_PATTERN, word):
                     expected = "expected lower-case letters, digits and hyphens"
-                    yield ("tags", tag, value), f"{expected}, found '{shown(word)}'"
+                    yield ("tags", tag, value), f"{expected}, found '{sanitise_input(word)}'"
             for index, name in enumerate(names):
                 path: Path = ("tags", tag, value, index)
                 yield from unknown_hospital(path, name, hospital_names)
@@ -179,7 +182,7 @@ def breaks_in_tags(
                 seen[name] = value
 
 
-def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Break]:
+def problems_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check that quorum sets match the rule, are well-formed, and cover every hospital."""
     yield from _breaks_in_authority(protocol, hospitals)
     yield from _breaks_in_quorum(protocol, len(hospitals))
@@ -194,12 +197,12 @@ def breaks_in_protocol(protocol: ProtocolSection, hospitals: Sequence[str]) -> I
         if bare:
             others = f" and {len(bare) - 1} more" if len(bare) > 1 else ""
             yield path, f"no quorum set for '{bare[0]}'{others}; add them or a '{DEFAULT}'"
-    yield from breaks_in_quorum_sets(path, sets, frozenset(hospitals))
+    yield from problems_in_quorum_sets(path, sets, frozenset(hospitals))
 
 
-def breaks_in_quorum_sets(
+def problems_in_quorum_sets(
     path: Path, sets: Mapping[str, QuorumSetSection], hospitals: Collection[str]
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that quorum sets are well-formed, and name known hospitals."""
     for owner, quorum_set in sets.items():
         if owner != DEFAULT:
@@ -207,7 +210,7 @@ def breaks_in_quorum_sets(
         yield from _breaks_in_quorum_set((*path, owner), quorum_set, hospitals, set(), 1)
 
 
-def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterator[Break]:
+def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterator[Problem]:
     """Check that a quorum size matches the rule, and does not exceed the hospitals."""
     path: Path = ("protocol", "quorum")
     if protocol.rule != QUORUM:
@@ -220,7 +223,7 @@ def _breaks_in_quorum(protocol: ProtocolSection, hospital_count: int) -> Iterato
         yield path, f"expected at most {hospital_count} (all hospitals), {problem}"
 
 
-def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Break]:
+def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     path: Path = ("protocol", "authority")
     if protocol.name == "authority" and protocol.authority is None:
         yield path, f"missing; name the hospital that decides, such as '{hospitals[0]}'"
@@ -232,7 +235,7 @@ def _breaks_in_authority(protocol: ProtocolSection, hospitals: Sequence[str]) ->
 
 def _breaks_in_quorum_set(
     path: Path, quorum_set: QuorumSetSection, hospitals: Collection[str], seen: set[str], depth: int
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check one level and its inner sets; ``seen`` collects the validators of the whole tree."""
     if depth > DEPTH_MAX:
         yield path, f"expected quorum sets nested at most {DEPTH_MAX} deep"
@@ -254,12 +257,12 @@ def _breaks_in_quorum_set(
         yield from _breaks_in_quorum_set(here, inner, hospitals, seen, depth + 1)
 
 
-def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Iterator[Break]:
+def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Iterator[Problem]:
     """Check that a hospital is known."""
     if name not in hospitals:
-        yield path, f"unknown hospital '{shown(name)}'; {known_as(name, hospitals)}"
+        yield path, f"unknown hospital '{sanitise_input(name)}'; {suggest_known(name, hospitals)}"
 
 
-def repeated(names: Sequence[str]) -> list[int]:
+def find_repeats(names: Sequence[str]) -> list[int]:
     """Return the indices of names that repeat an earlier one."""
     return [index for index, name in enumerate(names) if name in names[:index]]

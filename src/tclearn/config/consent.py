@@ -29,7 +29,7 @@ class PatientIndex:
     """The number of its patient's hospital."""
 
 
-def homes_of(dataset: Dataset, division: Division, patients: Labels) -> Labels:
+def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> Labels:
     """The hospital of each row. Patients of G and T are dealt to the hospitals of their site."""
     homes = np.full(len(dataset), -1, np.int64)
     for number, (train, local) in enumerate(division.hospitals):

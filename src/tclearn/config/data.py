@@ -15,23 +15,23 @@ from tclearn.fl.data import (
     Dataset,
     Dirichlet,
     Division,
-    Fitted,
+    FittedPreprocessing,
     Fractions,
     Iid,
     Partition,
     Preparation,
     Quantity,
     breast_cancer,
-    check_apart,
+    build_cohort,
+    check_disjoint,
     check_rows,
-    cohort_of,
     divide,
-    fitted_on,
+    fit_on_division,
     zkfl_pq,
 )
 from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.arrivals import first_block
-from tclearn.fl.data.column_warnings import warnings_of
+from tclearn.fl.data.column_warnings import collect_warnings
 from tclearn.fl.data.expert_sets import with_expert_sets
 from tclearn.fl.data.patient_ids import ids_in_tables
 from tclearn.fl.data.scanners import centred, low_dose, scanners
@@ -41,15 +41,15 @@ from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
 from tclearn.fl.planning.patients import dose_planning
 from tclearn.fl.readers.files import FILE_BYTES_MAX
-from tclearn.fl.watermarking.signed_files import check_sealed
+from tclearn.fl.watermarking.signed_files import check_signed
 
 from .checks import Path as YamlPath
 from .data_section import DataSection, LabelSection
 from .errors import MisfitError, ScenarioError
 from .rng import stream, stream_seed
 from .scenario import Scenario
-from .site_names import hospitals_of
-from .timeline import blocks_of, laid_out
+from .site_names import name_hospitals_by_site
+from .timeline import assign_blocks, build_timeline
 
 if TYPE_CHECKING:
     from tclearn.fl.readers.table import Table
@@ -121,10 +121,10 @@ def _content_key(data: DataSection) -> tuple[object, ...] | None:
 
 def data_warnings(data: DataSection) -> list[str]:
     """Return what was skipped in the files of a scenario, and names that may be misread."""
-    return [f"data: {each}" for each in warnings_of(read_data(data))] if data.files else []
+    return [f"data: {each}" for each in collect_warnings(read_data(data))] if data.files else []
 
 
-def drawn_data(data: DataSection, seed: int) -> Dataset:
+def draw_data(data: DataSection, seed: int) -> Dataset:
     """Read the data of one run: with `redraw`, those of its seed. Raises what `read_data` does."""
     if data.redraw:
         return _BY_NAME[str(data.source)](seed=stream_seed(seed, "redraw"))
@@ -137,11 +137,11 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
         return _BY_NAME[data.source](), (), None
     if data.signer is not None and not data.digests:  # a stated digest makes the seal unnecessary
         for file in data.files.values():
-            check_sealed(file, data.signer)
-    return files_described(data.files, spec_of(data))
+            check_signed(file, data.signer)
+    return files_described(data.files, optional_table_spec(data))
 
 
-def remembering() -> Read:
+def make_caching_reader() -> Read:
     """Return a reader that caches every data set."""
     datasets: dict[str, Dataset] = {}
 
@@ -171,7 +171,7 @@ def cohort_seed(scenario: Scenario) -> int:
     return stream_seed(scenario.seed, "cohort")
 
 
-def divided(scenario: Scenario) -> Cohort:
+def split_cohort(scenario: Scenario) -> Cohort:
     """Read the data of a scenario and divide them over its hospitals.
 
     If records arrive or are withdrawn, these are the data of the last round.
@@ -182,9 +182,11 @@ def divided(scenario: Scenario) -> Cohort:
     """
     seed = cohort_seed(scenario)
     if scenario.keeps_blocks:
-        return timeline_of(scenario, seed).cohort_at(scenario.rounds)
-    dataset = drawn_data(scenario.data, seed)
-    cohort = cohort_of(dataset, division_of(scenario, dataset, seed), _preparation(scenario.data))
+        return load_timeline(scenario, seed).cohort_at(scenario.rounds)
+    dataset = draw_data(scenario.data, seed)
+    cohort = build_cohort(
+        dataset, divide_dataset(scenario, dataset, seed), _preparation(scenario.data)
+    )
     if not scenario.data.expert_fraction_ppm:
         return cohort
     try:
@@ -193,25 +195,25 @@ def divided(scenario: Scenario) -> Cohort:
         raise MisfitError(("data", "expert_fraction"), str(error)) from None
 
 
-def timeline_of(scenario: Scenario, seed: int) -> Timeline:
+def load_timeline(scenario: Scenario, seed: int) -> Timeline:
     """Read and divide the data of a scenario, with their arrivals and withdrawals."""
     data, ids = scenario.data, None
     if data.patient is None:
-        dataset = drawn_data(data, seed)
+        dataset = draw_data(data, seed)
     else:
         dataset, tables, _ = read_described(data)
-        ids = ids_in_tables(tables, columns_of(data), data.patient)
-    division = division_of(scenario, dataset, seed)
-    return laid_out(scenario, dataset, division, ids, _preparation(data), seed)
+        ids = ids_in_tables(tables, build_table_spec(data), data.patient)
+    division = divide_dataset(scenario, dataset, seed)
+    return build_timeline(scenario, dataset, division, ids, _preparation(data), seed)
 
 
-def fitted_by(scenario: Scenario) -> Fitted:
-    """Return the preprocessing of a scenario's features; raises like `divided`."""
+def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
+    """Return the preprocessing of a scenario's features; raises like `split_cohort`."""
     seed = cohort_seed(scenario)
-    dataset = drawn_data(scenario.data, seed)
-    division = division_of(scenario, dataset, seed)
-    first = first_block(division, blocks_of(scenario, dataset, division, seed))
-    return fitted_on(dataset, first, _preparation(scenario.data))
+    dataset = draw_data(scenario.data, seed)
+    division = divide_dataset(scenario, dataset, seed)
+    first = first_block(division, assign_blocks(scenario, dataset, division, seed))
+    return fit_on_division(dataset, first, _preparation(scenario.data))
 
 
 def _preparation(data: DataSection) -> Preparation:
@@ -219,7 +221,7 @@ def _preparation(data: DataSection) -> Preparation:
     return Preparation(prepare.fit, prepare.impute, prepare.indicators, prepare.scale)
 
 
-def division_of(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
+def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
     """Divide a data set over the hospitals of a scenario, and check that nothing leaks.
 
     Raises:
@@ -230,10 +232,10 @@ def division_of(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
         division = divide(
             dataset, len(scenario.hospitals), _partition(data), fractions_of(data), seed
         )
-    check_apart(dataset, division)
+    check_disjoint(dataset, division)
     if data.partition == "by-site":
         with suppress(ScenarioError):  # hospitals need not be named after their sites
-            of_sites = hospitals_of(dataset.site_names, data.wards)
+            of_sites = name_hospitals_by_site(dataset.site_names, data.wards)
             if set(of_sites) == set(scenario.hospitals):
                 order = [of_sites.index(hospital) for hospital in scenario.hospitals]
                 return replace(
@@ -242,12 +244,12 @@ def division_of(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
     return division
 
 
-def spec_of(data: DataSection) -> TableSpec | None:
+def optional_table_spec(data: DataSection) -> TableSpec | None:
     """Return the column rules of a scenario; None if its source needs none."""
-    return None if data.label is None and not data.merge else columns_of(data)
+    return None if data.label is None and not data.merge else build_table_spec(data)
 
 
-def columns_of(data: DataSection) -> TableSpec:
+def build_table_spec(data: DataSection) -> TableSpec:
     """Return the column rules of a scenario, which may be empty."""
     label = data.label
     declared = label if isinstance(label, LabelSection) else None

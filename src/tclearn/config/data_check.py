@@ -8,18 +8,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from tclearn.fl.data import Dataset, Fractions, hospital_count
-from tclearn.fl.data.dictionary import Dictionary, dictionary_of
+from tclearn.fl.data.dictionary import ColumnDictionary, build_dictionary
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, UNREAD_SUFFIXES, suffix_of
 
-from .data import columns_of, fractions_of, read_data, read_described
-from .data_section import of_no_kind
+from .data import build_table_spec, fractions_of, read_data, read_described
+from .data_section import describe_unsupported_file
 from .errors import ScenarioError
 from .fields import NAME_PATTERN
-from .load import document_of, validated
+from .load import parse_document, validate_document
 from .scenario import BY_SITE, Scenario
-from .site_names import hospitals_of
+from .site_names import name_hospitals_by_site
 from .yaml_loader import as_yaml
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ class DataCheck:
 
     dataset: Dataset
     """The training data."""
-    dictionary: Dictionary
+    dictionary: ColumnDictionary
     hospitals: Mapping[str, str]
     """The hospital of each site, if sites are hospitals."""
     first_scenario: str | None = None
@@ -52,7 +52,7 @@ def is_data_file(name: str) -> bool:
     return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES)
 
 
-def check_of_scenario(scenario: Scenario) -> DataCheck:
+def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     """Describe the data of a scenario.
 
     Raises:
@@ -65,13 +65,15 @@ def check_of_scenario(scenario: Scenario) -> DataCheck:
     names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))
     with suppress(
         ScenarioError
-    ):  # as in `division_of`: a hospital named after a site gets that site
-        own = dict(zip(dataset.site_names, hospitals_of(dataset.site_names, 1), strict=True))
+    ):  # as in `divide_dataset`: a hospital named after a site gets that site
+        own = dict(
+            zip(dataset.site_names, name_hospitals_by_site(dataset.site_names, 1), strict=True)
+        )
         names = own if set(own.values()) == set(names.values()) else names
-    return DataCheck(dataset, dictionary_of(dataset, tables, spec), names)
+    return DataCheck(dataset, build_dictionary(dataset, tables, spec), names)
 
 
-def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
+def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
     """Describe a data file without a scenario, given overrides such as ``data.label=outcome``.
 
     Raises:
@@ -80,27 +82,27 @@ def check_of_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
     """
     path = Path(name)
     if suffix_of(path) in UNREAD_SUFFIXES:
-        raise ScenarioError(of_no_kind(name))
-    document = document_of(
+        raise ScenarioError(describe_unsupported_file(name))
+    document = parse_document(
         as_yaml({"scenario": "x", "data": {"source": name}}), name, Path(), overrides
     )
     is_table = suffix_of(path) in TABLE_SUFFIXES
     section = document.tree["data"]
     if is_table and isinstance(section, dict):
         section.setdefault("label", _UNKNOWN)
-    data = validated(document).data
+    data = validate_document(document).data
     if not is_table:
         dataset = read_data(data)
         count = hospital_count(dataset, fractions_of(data))
         first = _propose_scenario(path.stem, count, {"source": name})
-        return DataCheck(dataset, dictionary_of(dataset), {}, first)
+        return DataCheck(dataset, build_dictionary(dataset), {}, first)
     declared_section = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
-    declared = columns_of(declared_section)
+    declared = build_table_spec(declared_section)
     table = read_table(next(iter(data.files.values()), path), declared)
-    return check_of_table(table, path.stem, declared, fractions_of(data), name)[0]
+    return inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
 
 
-def check_of_table(
+def inspect_table(
     table: "Table", name: str, declared: TableSpec, fractions: Fractions, source: str
 ) -> tuple[DataCheck, TableSpec]:
     """Describe a table with few known column rules, and return the proposed rules.
@@ -110,10 +112,10 @@ def check_of_table(
         declared: The known column rules.
         source: The file name to put into the scenario.
     """
-    from tclearn.fl.data.column_inference import proposed  # Arrow loads here
+    from tclearn.fl.data.column_inference import infer_columns  # Arrow loads here
 
-    inferred = proposed(table, name, declared, fractions)
-    described = dictionary_of(inferred.dataset, [table], inferred.spec)
+    inferred = infer_columns(table, name, declared, fractions)
+    described = build_dictionary(inferred.dataset, [table], inferred.spec)
     described = replace(described, remarks=(*described.remarks, *inferred.remarks))
     first = _propose_scenario(
         name, inferred.hospital_count, {"source": source, **_as_scenario_keys(inferred.spec)}
@@ -122,7 +124,7 @@ def check_of_table(
     if inferred.hospital_count is None:
         try:
             sites = inferred.dataset.site_names
-            names = dict(zip(sites, hospitals_of(sites, 1), strict=True))
+            names = dict(zip(sites, name_hospitals_by_site(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))
             first = _propose_scenario(

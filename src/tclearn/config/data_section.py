@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
 from tclearn.fl.readers.encodings import is_encoding
-from tclearn.fl.readers.rules import Order, Sign
+from tclearn.fl.readers.rules import DateOrder, DecimalSeparator
 from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, suffix_of
 
 from .fields import (
@@ -20,9 +20,9 @@ from .fields import (
     PartPpm,
     Section,
     Sha256,
-    given,
-    kind_of,
+    describe_value,
     refusal,
+    yaml_default,
 )
 
 DATA_SETS: Final = (
@@ -55,7 +55,7 @@ def _word(value: object) -> object:
         return str(value)
     if isinstance(value, str):
         return value
-    raise refusal(f"expected text or a number, found {kind_of(value)}; put it in quotes")
+    raise refusal(f"expected text or a number, found {describe_value(value)}; put it in quotes")
 
 
 def _several(value: object) -> object:
@@ -130,7 +130,7 @@ class ColumnsSection(Section):
     )
     """The unit that may follow a column's numbers: `{weight: kg}` reads `73.3 kg`."""
 
-    dates: Mapping[str, Order] = Field(default={})
+    dates: Mapping[str, DateOrder] = Field(default={})
     """Date columns, read as days, each with its order: `year-first`, `day-first` or
     `month-first`."""
 
@@ -157,7 +157,7 @@ class DriftSection(Section):
     scanner: Annotated[float, Field(ge=0, le=10)] = 0.0
     """The standard deviation of the yearly change of each feature's gain and offset."""
 
-    population_ppm: FractionPpm = Field(default=given("0 %"), alias="population")
+    population_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="population")
     """The fraction of patients who arrive sorted by class, so that the last class becomes more
     common; not with `column`."""
 
@@ -171,7 +171,7 @@ class ArrivalsSection(Section):
     blocks_per_year: Annotated[int, Field(ge=1, le=366)] = 1
     """The blocks of records that arrive in one year."""
 
-    first_ppm: OpenFractionPpm = Field(default=given("20 %"), alias="first")
+    first_ppm: OpenFractionPpm = Field(default=yaml_default("20 %"), alias="first")
     """The fraction of the records that exist from the start."""
 
     rate_ppm: OpenFractionPpm | None = Field(default=None, alias="rate")
@@ -225,7 +225,7 @@ class DataSection(Section):
     columns: ColumnsSection = Field(default_factory=ColumnsSection)
     """Columns that are not plain numeric features."""
 
-    decimal: Sign | None = None
+    decimal: DecimalSeparator | None = None
     """The decimal separator, if the table leaves it ambiguous."""
 
     encoding: Annotated[Line, Field(min_length=1, max_length=LINE_MAX)] | None = None
@@ -260,19 +260,19 @@ class DataSection(Section):
     wards: Annotated[int, Field(ge=1, le=1000)] = 1
     """With `by-site`, the number of hospitals into which each site is split at random."""
 
-    global_fraction_ppm: PartPpm = Field(default=given("20 %"), alias="global_fraction")
+    global_fraction_ppm: PartPpm = Field(default=yaml_default("20 %"), alias="global_fraction")
     """The fraction of all patients in the validation set G that every hospital knows."""
 
-    test_fraction_ppm: FractionPpm = Field(default=given("20 %"), alias="test_fraction")
+    test_fraction_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="test_fraction")
     """The fraction of all patients in the test set T, which no hospital ever sees."""
 
-    root_fraction_ppm: FractionPpm = Field(default=given("0 %"), alias="root_fraction")
+    root_fraction_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="root_fraction")
     """The fraction of all patients in the shared training set of the rule `trust-root`."""
 
-    local_fraction_ppm: PartPpm = Field(default=given("25 %"), alias="local_fraction")
+    local_fraction_ppm: PartPpm = Field(default=yaml_default("25 %"), alias="local_fraction")
     """The fraction of a hospital's patients in its validation set L; at least five."""
 
-    expert_fraction_ppm: FractionPpm = Field(default=given("0 %"), alias="expert_fraction")
+    expert_fraction_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="expert_fraction")
     """The fraction of a hospital's training patients that is set aside for its experts."""
 
     arrivals: ArrivalsSection | None = None
@@ -304,7 +304,7 @@ class DataSection(Section):
         return self.model_copy(update={"source": places if several else places[""]})
 
 
-def breaks_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
+def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
     """Check that the source is known, and that column keys are used only with a table."""
     if data.redraw and data.source not in REDRAWN:
         yield ("data", "redraw"), f"needs a generated data set: {', '.join(REDRAWN)}"
@@ -314,7 +314,7 @@ def breaks_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]
     suffixes = set(map(suffix_of, files.values()))
     for site, file in files.items():
         if not str(file).lower().endswith(DATA_SUFFIXES):
-            yield ("data", "source", site), of_no_kind(str(file))
+            yield ("data", "source", site), describe_unsupported_file(str(file))
     if data.encoding is not None and not is_encoding(data.encoding):
         actual = f"found '{data.encoding}'"
         yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {actual}"
@@ -327,13 +327,13 @@ def breaks_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]
         yield ("data", "sha256"), "expected the SHA-256 of each file under its site, or none"
 
 
-def of_no_kind(file: str) -> str:
+def describe_unsupported_file(file: str) -> str:
     """The error message for an unsupported file type."""
     ends = ", ".join(DATA_SUFFIXES)
     return f"expected a file that ends in {ends}, found '{file}'; save it as .csv or .xlsx"
 
 
-def of_tables(data: DataSection) -> dict[str, Any]:
+def table_settings(data: DataSection) -> dict[str, Any]:
     """The column keys that are set, with their values."""
     keys = {
         "label": data.label,

@@ -10,12 +10,12 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from tclearn.fl.readers.missing_values import is_usual
-from tclearn.fl.text import formed
+from tclearn.fl.readers.missing_values import is_missing_marker
+from tclearn.fl.text import normalise_text
 
 from . import units
 from .document import read_file
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 from .network import DELAYS_MAX
 
 DELAYS_SIZE_MAX: Final = 4 * 2**20
@@ -82,14 +82,14 @@ class _Layout(NamedTuple):
         """Return the cell of a line that contains the delay."""
         if self.column is None:
             raise ScenarioError(
-                f"expected one column named delay, found {shown(', '.join(self.names))}"
+                f"expected one column named delay, found {sanitise_input(', '.join(self.names))}"
             )
         if not self.names and "," in text:
-            raise ScenarioError(f"'{shown(text)}' may be one number or two; add a heading")
+            raise ScenarioError(f"'{sanitise_input(text)}' may be one number or two; add a heading")
         cells, width = _cells(text, self.separator), max(1, len(self.names))
         if not self.column < len(cells) <= width:
             raise ScenarioError(f"found {len(cells)} cells, expected {width}; check the heading")
-        if is_usual(cells[self.column]):
+        if is_missing_marker(cells[self.column]):
             raise ScenarioError(f"the delay is missing ('{cells[self.column]}'); remove the line")
         return cells[self.column]
 
@@ -105,7 +105,9 @@ def _with_heading(layout: _Layout, line: _Line) -> _Layout:
     if unit := units.time_unit(below_name.strip("()[]")):
         return layout._replace(names=layout.names or names, unit=unit)
     if _DELAY.search("".join(layout.names)) and not _DELAY.search(line.text):
-        raise ScenarioError(f"expected a delay such as '50 ms', found '{shown(line.text)}'")
+        raise ScenarioError(
+            f"expected a delay such as '50 ms', found '{sanitise_input(line.text)}'"
+        )
     if len(names) == 2 and _DELAY.search(names[0]) and units.time_unit(names[1]):
         names, separator = [line.text], ";"  # "delay, s"
     layout = layout._replace(names=names, separator=separator)
@@ -114,19 +116,21 @@ def _with_heading(layout: _Layout, line: _Line) -> _Layout:
 
 
 def _is_data(text: str) -> bool:
-    return bool(text) and (is_usual(text) or bool(_HAS_VALUE.search(text)))
+    return bool(text) and (is_missing_marker(text) or bool(_HAS_VALUE.search(text)))
 
 
 def _cells(text: str, separator: str) -> list[str]:
-    return [formed(cell) for cell in next(csv.reader([text], delimiter=separator))]
+    return [normalise_text(cell) for cell in next(csv.reader([text], delimiter=separator))]
 
 
 def _lines(content: str) -> Iterator[_Line]:
     for number, line in enumerate(content.splitlines(), 1):
         text, mark, comment = line.partition("#")
-        if comment.strip("# ") and is_usual(mark + comment.rstrip(",;")):
+        if comment.strip("# ") and is_missing_marker(mark + comment.rstrip(",;")):
             text, comment = line, ""  # a spreadsheet's #N/A is a missing value
         if not text.startswith(("sep=", "```")):
             yield _Line(
-                number, text.rstrip(",;\t ") if text.strip('",;\t ') else "", formed(comment)
+                number,
+                text.rstrip(",;\t ") if text.strip('",;\t ') else "",
+                normalise_text(comment),
             )

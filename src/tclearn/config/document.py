@@ -14,13 +14,13 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 from tclearn.ledger.storage.durability import open_regular
 
 from .checks import Path as YamlPath
-from .error_messages import Grammar, default_at, sentences
-from .errors import MisfitError, ScenarioError, shown
-from .fields import kind_of
+from .error_messages import Grammar, default_at, describe_errors
+from .errors import MisfitError, ScenarioError, sanitise_input
+from .fields import describe_value
 from .plugin_refs import file_part
 from .withdrawals import without_ids
 from .yaml_loader import DEPTH_MAX, Tree, dotted, read_yaml
@@ -150,7 +150,7 @@ def read_document(text: str, name: str, what: str, folder: Path = Path()) -> Doc
         raise ScenarioError(f"{name}: expected a {what}, found nothing; begin with '{what}: …'")
     if not isinstance(tree, dict):
         raise ScenarioError(
-            f"{name}: expected keys and values such as '{what}: …', found {kind_of(tree)}"
+            f"{name}: expected keys and values such as '{what}: …', found {describe_value(tree)}"
         )
     document.tree.update(tree)
     return document
@@ -182,8 +182,8 @@ def override(
         raise ScenarioError(f"--set: expected at most {OVERRIDES_MAX}, found {len(settings)}")
     for setting in settings:
         key, equals, text = setting.partition("=")
-        key, text = formed(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
-        place = f"--set {shown(without_ids(setting))}"
+        key, text = normalise_text(key), '","' if text.strip() == "," else text.lstrip("\u00a0")
+        place = f"--set {sanitise_input(without_ids(setting))}"
         if not (key and equals):
             raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
         value = read_yaml(text, lambda _, place=place: place, {})  # type: ignore[misc]  # a default binds it now
@@ -284,11 +284,14 @@ class _Setter:
 
     def _no_container(self, actual: Tree, path: YamlPath) -> ScenarioError:
         return ScenarioError(
-            f"{self._place}: {dotted(path)}: expected a mapping or a list, found {kind_of(actual)}"
+            f"{self._place}: {dotted(path)}: expected a mapping or a list, found "
+            f"{describe_value(actual)}"
         )
 
 
-def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder: Path) -> None:
+def anchor_paths(
+    document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder: Path
+) -> None:
     """Make the paths of files absolute, and normalise all other text.
 
     Args:
@@ -309,7 +312,8 @@ def anchor(document: Document, files: Mapping[YamlPath, tuple[str, ...]], folder
                 if value.isprintable() and not absolute.isprintable():
                     raise ScenarioError(
                         f"{document.place(path)}: {dotted(path)}: the name of its folder is not "
-                        f"printable text: {shown(str(Path(absolute).parent))}; rename the folder"
+                        f"printable text: {sanitise_input(str(Path(absolute).parent))}; "
+                        "rename the folder"
                     )
                 section[path[-1]] = absolute + name
     for key, value in document.tree.items():
@@ -325,7 +329,11 @@ def _resolve_path(folder: Path, value: str) -> Path:
     for part in path.parts[1:]:
         if not exists(there / part):
             with suppress(OSError):
-                alike = (each.name for each in there.iterdir() if formed(each.name) == formed(part))
+                alike = (
+                    each.name
+                    for each in there.iterdir()
+                    if normalise_text(each.name) == normalise_text(part)
+                )
                 part = next(alike, part)
         there /= part
     return there
@@ -339,10 +347,10 @@ def _normalise(key: object, value: Tree) -> Tree:
         return {name: _normalise(name, each) for name, each in value.items()}
     if isinstance(value, list):
         return [_normalise(key, each) for each in value]
-    return formed(value) if isinstance(value, str) and not value.startswith("/") else value
+    return normalise_text(value) if isinstance(value, str) and not value.startswith("/") else value
 
 
-def keep_places(document: Document, section: str, origins: Sequence[int]) -> None:
+def remap_lines(document: Document, section: str, origins: Sequence[int]) -> None:
     """Update the line numbers of a rebuilt list; `origins` has each entry's former index."""
     for places in (document.lines, document.overrides):
         _move(places, section, origins)
@@ -383,7 +391,7 @@ def at(tree: Any, path: YamlPath) -> Any:
 
 def report(document: Document, error: ValidationError, grammar: Grammar) -> str:
     """Format the errors of a document, in the order of their lines."""
-    problems = sorted(sentences(error, grammar), key=lambda item: document.line(item[0]))
+    problems = sorted(describe_errors(error, grammar), key=lambda item: document.line(item[0]))
     lines = [
         f"{document.place(path)}: {dotted(path)}: {sentence}"
         for path, sentence in problems[:ERRORS_MAX]

@@ -12,9 +12,9 @@ from typing import Any, Final, TypeAlias
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
-from .checks import Break, Path
+from .checks import Path, Problem
 from .errors import suggestion
-from .fields import kind_of
+from .fields import describe_value
 
 Grammar: TypeAlias = Mapping[str, Any]
 """A JSON Schema."""
@@ -24,7 +24,7 @@ _MAPPING: Final = frozenset({"properties", "additionalProperties"})
 """The JSON Schema keywords that mark a mapping."""
 
 
-def sentences(error: ValidationError, grammar: Grammar) -> Iterator[Break]:
+def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Problem]:
     """Return the YAML path and the sentence of each error."""
     for details in error.errors(include_url=False):
         path, schemas = _follow(details["loc"], grammar)
@@ -69,7 +69,7 @@ def _describe_missing(schemas: list[Grammar]) -> str:
     )
 
 
-def _describe_wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Break:
+def _describe_wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Problem:
     """Describe an error in the key that selects the kind of a section."""
     key = details["ctx"]["discriminator"].strip("'")
     tags = [
@@ -93,7 +93,7 @@ def _one_of(choices: list[str]) -> str:
 
 def _not_one_of(choices: list[str], actual: object) -> str:
     advice = suggestion(actual, choices) if isinstance(actual, str) else ""
-    return f"expected {_one_of(choices)}, found {kind_of(actual)}{advice}"
+    return f"expected {_one_of(choices)}, found {describe_value(actual)}{advice}"
 
 
 def _describe_literal(details: ErrorDetails) -> str:
@@ -109,7 +109,7 @@ def _describe_expected(what: str) -> Callable[[ErrorDetails], str]:
             name: f"{limit:g}" if isinstance(limit, float) else limit
             for name, limit in details.get("ctx", {}).items()
         }
-        return f"expected {what.format(**limits)}, found {kind_of(details['input'])}"
+        return f"expected {what.format(**limits)}, found {describe_value(details['input'])}"
 
     return phrase
 
@@ -126,7 +126,10 @@ def _describe_length(bound: str, limit: str) -> Callable[[ErrorDetails], str]:
 
 
 def _use_pydantic_message(details: ErrorDetails) -> str:
-    return f"{details['msg'][:1].lower()}{details['msg'][1:]}, found {kind_of(details['input'])}"
+    return (
+        f"{details['msg'][:1].lower()}{details['msg'][1:]}, found "
+        f"{describe_value(details['input'])}"
+    )
 
 
 _PHRASES: Final[Mapping[str, Callable[[ErrorDetails], str]]] = {

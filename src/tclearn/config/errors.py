@@ -13,7 +13,7 @@ SHOWN_MAX: Final = 80
 """The most characters of user input that a message quotes."""
 
 
-def shown(text: str) -> str:
+def sanitise_input(text: str) -> str:
     """Prepare user input for a message: one line, printable, of limited length."""
     escaped = text if text.isprintable() else repr(text)[1:-1]
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
@@ -44,7 +44,7 @@ class MisfitError(ScenarioError):
         return f"{'.'.join(map(str, path))}: {sentence}"
 
 
-class LeftOutWarning(UserWarning):
+class DroppedSettingWarning(UserWarning):
     """An override has dropped a part of the scenario."""
 
 

@@ -14,11 +14,11 @@ from warnings import warn
 from pydantic import ValidationError
 
 from .checks import Path as YamlPath
-from .document import Document, at, keep_places
-from .error_messages import Grammar, sentences
-from .errors import LeftOutWarning, shown
+from .document import Document, at, remap_lines
+from .error_messages import Grammar, describe_errors
+from .errors import DroppedSettingWarning, sanitise_input
 from .scenario import Scenario
-from .tags import hospitals_of, name_positions, name_tagged
+from .tags import expand_positions, expand_tags, read_hospitals
 from .yaml_loader import Tree
 
 _SIZES: Final = ("rounds", "hospitals")
@@ -34,7 +34,7 @@ _Wrong: TypeAlias = Mapping[YamlPath, Collection[YamlPath]]
 """The paths with errors in each entry of a section."""
 
 
-def fitted(document: Document, grammar: Grammar) -> Scenario:
+def prune_and_check(document: Document, grammar: Grammar) -> Scenario:
     """Check a document, after resolving selectors and dropping what overrides have cut off.
 
     Raises:
@@ -79,7 +79,7 @@ def _is_smaller(document: Document) -> bool:
 
 def _size(key: str, value: "Tree | None") -> int:
     if key == "hospitals":
-        return len(hospitals_of(value))
+        return len(read_hospitals(value))
     return value if isinstance(value, int) else _ROUNDS
 
 
@@ -97,8 +97,8 @@ def _relax_expectations(document: Document) -> None:
 
 
 def _name_hospitals(document: Document) -> None:
-    name_positions(document)
-    name_tagged(document)
+    expand_positions(document)
+    expand_tags(document)
 
 
 def _as_in_file(document: Document) -> Document:
@@ -131,7 +131,7 @@ def _beyond(
 
 def _group_by_entry(error: ValidationError, grammar: Grammar) -> _Wrong:
     by_entry: dict[YamlPath, set[YamlPath]] = {}
-    for path, _ in sentences(error, grammar):
+    for path, _ in describe_errors(error, grammar):
         by_entry.setdefault(path[:2], set()).add(path[2:])
     return by_entry
 
@@ -157,7 +157,7 @@ def _shorten(document: Document, wrong: _Wrong) -> Iterator[YamlPath]:
 
 def _describe(document: Document, entry: YamlPath) -> str:
     fields: Any = at(document.tree, entry)
-    words = [shown(str(fields[key])) for key in ("kind", "hospital") if key in fields]
+    words = [sanitise_input(str(fields[key])) for key in ("kind", "hospital") if key in fields]
     words = words if "kind" in fields else [str(entry[0]), *words]
     return f"{' of '.join(words)} ({document.place(entry)})"
 
@@ -167,11 +167,11 @@ def _remove(document: Document, beyond: Collection[YamlPath]) -> None:
         entries: Any = document.tree[section]
         remaining = [index for index in range(len(entries)) if (section, index) not in beyond]
         document.tree[section] = [entries[index] for index in remaining]
-        keep_places(document, section, remaining)
+        remap_lines(document, section, remaining)
 
 
 def _warn(document: Document, left_out: Sequence[str]) -> None:
     settings = " and ".join(document.overrides[key,] for key in _changed(document))
     more = [f"{len(left_out) - _NAMED_MAX} more"] if len(left_out) > _NAMED_MAX else []
     names = ", ".join([*left_out[:_NAMED_MAX], *more])
-    warn(f"{settings} drops {names}", LeftOutWarning, stacklevel=2)
+    warn(f"{settings} drops {names}", DroppedSettingWarning, stacklevel=2)

@@ -27,7 +27,7 @@ from tclearn.crypto.keys.identity import NodeId, node_id
 
 from . import units
 from .descriptions import describe
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 
 FACTOR_MAX: Final = 1e6
 """The largest factor or deviation of an attack."""
@@ -78,7 +78,7 @@ class Section(BaseModel):
         return schema
 
 
-def given(value: Any) -> Any:
+def yaml_default(value: Any) -> Any:
     """Mark a default that is written as in a file, such as ``5 s``."""
     return value
 
@@ -88,16 +88,16 @@ def refusal(sentence: str) -> PydanticCustomError:
     return PydanticCustomError("sentence", "{sentence}", {"sentence": sentence})
 
 
-def kind_of(value: object) -> str:
+def describe_value(value: object) -> str:
     """Name a YAML value in a message: its kind, and the value itself if it is short."""
     if value is None:
         return "nothing"
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, (int, float)):
-        return shown(str(value))
+        return sanitise_input(str(value))
     if isinstance(value, str):
-        return f"'{shown(value)}'"
+        return f"'{sanitise_input(value)}'"
     return "a mapping" if isinstance(value, dict) else "a list"
 
 
@@ -108,7 +108,7 @@ def _quantity(parse: Callable[[str], int], kind: str, example: str) -> BeforeVal
         if isinstance(value, (int, float)) and not isinstance(value, bool):
             value = str(value)
         if not isinstance(value, str):
-            raise refusal(f"expected a {kind} such as '{example}', found {kind_of(value)}")
+            raise refusal(f"expected a {kind} such as '{example}', found {describe_value(value)}")
         try:
             return parse(value)
         except ScenarioError as error:
@@ -120,7 +120,7 @@ def _quantity(parse: Callable[[str], int], kind: str, example: str) -> BeforeVal
 def _read_fraction(value: object) -> int:
     if isinstance(value, bool) or not isinstance(value, (int, float, str)):
         expected = "expected a fraction from 0 to 1, such as 0.05 or 5 %"
-        raise refusal(f"{expected}, found {kind_of(value)}")
+        raise refusal(f"{expected}, found {describe_value(value)}")
     try:
         return units.parse_fraction(value)
     except ScenarioError as error:
@@ -166,7 +166,7 @@ def _one_line(value: str) -> str:
 
 def _hexadecimal(value: str) -> str:
     if not re.fullmatch(SHA256_PATTERN, value):
-        raise refusal(f"expected 64 hexadecimal digits, found {kind_of(value)}")
+        raise refusal(f"expected 64 hexadecimal digits, found {describe_value(value)}")
     return value
 
 

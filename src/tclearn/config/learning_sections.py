@@ -4,8 +4,8 @@ from typing import Annotated, Final, Literal, TypeAlias, get_args
 
 from pydantic import AfterValidator, Field
 
-from .fields import FractionPpm, Listed, OpenFractionPpm, Section, given, refusal
-from .plugin_refs import or_own
+from .fields import FractionPpm, Listed, OpenFractionPpm, Section, refusal, yaml_default
+from .plugin_refs import or_plugin
 
 BuiltInRule: TypeAlias = Literal[
     "mean",
@@ -22,8 +22,8 @@ BuiltInRule: TypeAlias = Literal[
 ]
 """The rules of `fl.aggregation.rules`; the last one needs `data.root_fraction`."""
 
-RuleName: TypeAlias = or_own(get_args(BuiltInRule), "a rule")  # type: ignore[valid-type]
-CheckName: TypeAlias = or_own(("global", "local"), "a check")  # type: ignore[valid-type]
+RuleName: TypeAlias = or_plugin(get_args(BuiltInRule), "a rule")  # type: ignore[valid-type]
+CheckName: TypeAlias = or_plugin(("global", "local"), "a check")  # type: ignore[valid-type]
 
 
 class TrainingSection(Section):
@@ -108,7 +108,7 @@ class PrivacySection(Section):
     """The largest norm of a unit's gradient, or of a hospital's update; noise scales with it."""
 
     sampling_ppm: Annotated[OpenFractionPpm, AfterValidator(_often_enough)] = Field(
-        default=given("25 %"), alias="sampling"
+        default=yaml_default("25 %"), alias="sampling"
     )
     """The probability that a patient or row is in a step, at least 1 %; replaces `batch_size`."""
 
@@ -120,7 +120,7 @@ class ConformalSection(Section):
     """A loss of score is rejected if it exceeds those of this many earlier candidates. With fewer,
     only `epsilon_*` apply."""
 
-    at_least_ppm: FractionPpm = Field(default=given("0.5 %"), alias="at_least")
+    at_least_ppm: FractionPpm = Field(default=yaml_default("0.5 %"), alias="at_least")
     """A loss of score that is always accepted."""
 
 
@@ -143,10 +143,10 @@ class ValidationSection(Section):
     """The metric. `likelihood` is exp(-cross-entropy), `class-likelihood` is that of the worst
     class, and `return` is the expected outcome of a policy."""
 
-    epsilon_global_ppm: FractionPpm = Field(default=given("3 %"), alias="epsilon_global")
+    epsilon_global_ppm: FractionPpm = Field(default=yaml_default("3 %"), alias="epsilon_global")
     """The tolerated loss of score on G, compared with the best accepted model."""
 
-    epsilon_local_ppm: FractionPpm = Field(default=given("20 %"), alias="epsilon_local")
+    epsilon_local_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="epsilon_local")
     """The tolerated loss of score on L, compared with the last accepted model."""
 
     conformal: ConformalSection | None = None

@@ -11,13 +11,13 @@ from pydantic import ValidationError
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.readers.suffixes import DATA_SUFFIXES
 
-from .checks import PROFILE_SUFFIX, breaks_in_data, known_as
+from .checks import PROFILE_SUFFIX, problems_in_data, suggest_known
 from .checks import Path as YamlPath
 from .data_section import DataSection
 from .digest_defaults import drop_unused
 from .document import (
     Document,
-    anchor,
+    anchor_paths,
     at,
     canonical,
     is_file,
@@ -28,19 +28,19 @@ from .document import (
     report,
     without_none,
 )
-from .errors import MisfitError, ScenarioError, shown
-from .fault_pruning import fitted
-from .faults import LIARS, SAID, Equivocate, OwnLie
+from .errors import MisfitError, ScenarioError, sanitise_input
+from .fault_pruning import prune_and_check
+from .faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
 from .fields import NAME_PATTERN
 from .library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
 from .network_files import FILE_SUFFIXES, check_files
 from .notices import ANSWER_SUFFIXES
 from .optional_proofs import drop_proofs
 from .permission import code_is_allowed
-from .plugin_refs import SUFFIX, file_part, is_own
-from .plugins import content, own, refusal_of, sources_of, words_in
+from .plugin_refs import SUFFIX, file_part, is_plugin
+from .plugins import describe_refusal, load_plugin, read_content, read_sources, read_string_literals
 from .scenario import BY_SITE, Scenario, SchemaWithoutNull
-from .site_names import hospitals_of
+from .site_names import name_hospitals_by_site
 from .source import open_document
 from .withdrawals import LIST_SUFFIXES
 from .yaml_loader import as_yaml, dotted
@@ -96,7 +96,7 @@ def parse(
     text: str, name: str, folder: Path | None = None, overrides: Sequence[str] = ()
 ) -> Scenario:
     """Like `load`, for YAML text that messages call `name`, with paths relative to `folder`."""
-    return check(document_of(text, name, folder or Path(), overrides))
+    return check(parse_document(text, name, folder or Path(), overrides))
 
 
 def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario:
@@ -114,10 +114,10 @@ def check(document: Document) -> Scenario:
     if document.tree.get("hospitals") == BY_SITE:
         _name_hospitals(document)
     try:
-        scenario = fitted(document, grammar())
+        scenario = prune_and_check(document, grammar())
     except ValidationError as error:
         raise ScenarioError(report(document, error, grammar())) from None
-    for path, file in files_of(scenario):
+    for path, file in iter_files(scenario):
         if not is_file(file):
             where = f"{document.place(path)}: {dotted(path)}"
             raise ScenarioError(f"{where}: expected a file, found none at '{file}'")
@@ -142,7 +142,7 @@ def _name_hospitals(document: Document) -> None:
         data = DataSection.model_validate(document.tree.get("data", {}))
     except ValidationError:
         return  # reported later with all other errors
-    if any(breaks_in_data(data)) or not all(map(is_file, data.files.values())):
+    if any(problems_in_data(data)) or not all(map(is_file, data.files.values())):
         return  # likewise
     sites = read_data(data).site_names
     if not sites:
@@ -152,7 +152,7 @@ def _name_hospitals(document: Document) -> None:
             "under data.site, or give a file for each site"
         )
     try:
-        document.tree["hospitals"] = list(hospitals_of(sites, data.wards))
+        document.tree["hospitals"] = list(name_hospitals_by_site(sites, data.wards))
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('hospitals',))}: hospitals: {error}") from None
     section = document.tree.setdefault("data", {})
@@ -170,7 +170,7 @@ def _check_data(document: Document, scenario: Scenario) -> None:
             raise ScenarioError(f"{where}: expected {stated}, found {actual} of '{file}'")
 
 
-def validated(document: Document) -> Scenario:
+def validate_document(document: Document) -> Scenario:
     """Check the values of a document without reading the files that it names.
 
     Raises:
@@ -187,7 +187,7 @@ def library() -> Sequence[LibraryEntry]:
     return entries(SCENARIOS)
 
 
-def resolved(scenario: Scenario) -> dict[str, Any]:
+def resolve_scenario(scenario: Scenario) -> dict[str, Any]:
     """Return a scenario in its file form, with every default spelled out in its units."""
     fields: dict[str, Any] = without_none(scenario.model_dump(mode="json"))
     return fields
@@ -195,7 +195,7 @@ def resolved(scenario: Scenario) -> dict[str, Any]:
 
 def resolved_yaml(scenario: Scenario) -> str:
     """Write a scenario with every default spelled out; it loads back to an equal scenario."""
-    return as_yaml(resolved(scenario))
+    return as_yaml(resolve_scenario(scenario))
 
 
 def scenario_digest(scenario: Scenario) -> Digest:
@@ -210,10 +210,10 @@ def scenario_digest(scenario: Scenario) -> Digest:
     del fields["data"]["sha256"]
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
-    for path, file in files_of(scenario):
+    for path, file in iter_files(scenario):
         stated = scenario.data.digests.get(site_of(path)) if is_data(path) else None
         file_digest = (
-            sha256(content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
+            sha256(read_content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
         )
         section = at(fields, path[:-1])
         _, name = file_part(section[path[-1]])
@@ -242,7 +242,7 @@ def grammar() -> dict[str, Any]:
     return read_schema(SCENARIO_SCHEMA)
 
 
-def document_of(text: str, name: str, folder: Path, overrides: Sequence[str] = ()) -> Document:
+def parse_document(text: str, name: str, folder: Path, overrides: Sequence[str] = ()) -> Document:
     """Like `parse`, without checking the values."""
     return _complete(read_document(text, name, _WHAT, folder), overrides)
 
@@ -250,23 +250,23 @@ def document_of(text: str, name: str, folder: Path, overrides: Sequence[str] = (
 def _complete(document: Document, overrides: Sequence[str]) -> Document:
     override(document, overrides, grammar(), "protocol.rule=majority")
     drop_proofs(document)
-    anchor(document, FILES, document.folder)
+    anchor_paths(document, FILES, document.folder)
     return document
 
 
-def brings_code(scenario: Scenario) -> bool:
+def has_plugins(scenario: Scenario) -> bool:
     """Whether the scenario names Python files, which run only with ``--allow-code``."""
-    return any(is_own(file.name) for _, file in files_of(scenario))
+    return any(is_plugin(file.name) for _, file in iter_files(scenario))
 
 
-def code_of(scenario: Scenario) -> Mapping[str, bytes]:
+def read_plugin_sources(scenario: Scenario) -> Mapping[str, bytes]:
     """The Python files that a scenario names, by path, for workers and later replays.
 
     Raises:
         MisfitError: Running them is not allowed.
     """
     check_code(scenario)
-    return sources_of(str(file) for _, file in files_of(scenario))
+    return read_sources(str(file) for _, file in iter_files(scenario))
 
 
 def check_code(scenario: Scenario) -> None:
@@ -276,30 +276,36 @@ def check_code(scenario: Scenario) -> None:
         MisfitError: A file is not allowed (the message has its SHA-256), or a fault does not fit
             it.
     """
-    for path, file in files_of(scenario):
-        if is_own(file.name) and not code_is_allowed():
-            raise MisfitError(path, refusal_of(str(file), content(file)))
+    for path, file in iter_files(scenario):
+        if is_plugin(file.name) and not code_is_allowed():
+            raise MisfitError(path, describe_refusal(str(file), read_content(file)))
     _check_phases(scenario)
     _check_adversaries(scenario)
 
 
 def _check_phases(scenario: Scenario) -> None:
     for index, fault in enumerate(scenario.faults):
-        if not isinstance(fault, Equivocate) or fault.what in SAID:
+        if not isinstance(fault, Equivocate) or fault.what in EQUIVOCATION_TARGETS:
             continue
-        words = words_in(scenario.protocol.name)
+        words = read_string_literals(scenario.protocol.name)
         if fault.what not in words:
             path = ("faults", index, "what")
-            advice = known_as(fault.what, [each for each in words if re.match(NAME_PATTERN, each)])
+            advice = suggest_known(
+                fault.what, [each for each in words if re.match(NAME_PATTERN, each)]
+            )
             protocol = Path(scenario.protocol.name).name
-            raise MisfitError(path, f"{protocol} has no phase '{shown(fault.what)}'; {advice}")
+            raise MisfitError(
+                path, f"{protocol} has no phase '{sanitise_input(fault.what)}'; {advice}"
+            )
 
 
 def _check_adversaries(scenario: Scenario) -> None:
     """Check that there is at most one stateful adversary, and that it acts in all rounds."""
     first = ""
     for index, fault in enumerate(scenario.faults):
-        if not isinstance(fault, OwnLie) or not isinstance(own(fault.file, *LIARS).made, type):
+        if not isinstance(fault, PluginLie) or not isinstance(
+            load_plugin(fault.file, *LIARS).made, type
+        ):
             continue
         if fault.from_round != 1 or fault.until_round is not None:
             problem = "a stateful adversary chooses when it acts; remove the rounds"
@@ -320,7 +326,7 @@ def site_of(path: YamlPath) -> str:
     return str(path[-1]) if len(path) > len(DATA) else ""
 
 
-def files_of(scenario: Scenario) -> Iterator[tuple[YamlPath, Path]]:
+def iter_files(scenario: Scenario) -> Iterator[tuple[YamlPath, Path]]:
     """Yield each file of a scenario with its field; lists of patients stay private."""
     tree = scenario.model_dump(mode="python", exclude={"withdraw"})
     for pattern, suffixes in FILES.items():

@@ -6,9 +6,9 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
 
-from .errors import shown
-from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, kind_of, refusal
-from .plugin_refs import SUFFIX, reference
+from .errors import sanitise_input
+from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, describe_value, refusal
+from .plugin_refs import SUFFIX, parse_reference
 
 PARAMETERS_MAX: Final = 100_000_000
 """The most parameters of a model, as in `fl.model`."""
@@ -62,19 +62,21 @@ class CnnModel(Section):
 
 def _python_file(value: str) -> str:
     if not value.endswith(SUFFIX):
-        raise refusal(f"expected the path of a Python file ({SUFFIX}), found '{shown(value)}'")
+        raise refusal(
+            f"expected the path of a Python file ({SUFFIX}), found '{sanitise_input(value)}'"
+        )
     return value
 
 
 def _class_name(value: str) -> str:
     if not value.isidentifier():
-        raise refusal(f"expected the name of a Python class, found '{shown(value)}'")
+        raise refusal(f"expected the name of a Python class, found '{sanitise_input(value)}'")
     return value
 
 
 def _argument(value: object) -> object:
     if not isinstance(value, str | int | float):
-        raise refusal(f"expected text, a number, true or false, found {kind_of(value)}")
+        raise refusal(f"expected text, a number, true or false, found {describe_value(value)}")
     return value
 
 
@@ -104,7 +106,7 @@ class ModuleModel(Section):
 
 def _accept_plugin(value: object) -> object:
     """Accept a user's file instead of the kind of a model."""
-    plugin_ref = reference(str(value.get("kind", ""))) if isinstance(value, Mapping) else None
+    plugin_ref = parse_reference(str(value.get("kind", ""))) if isinstance(value, Mapping) else None
     if plugin_ref is None or not isinstance(value, Mapping):
         return value
     named = {"name": plugin_ref.name} if plugin_ref.name else {}

@@ -17,8 +17,8 @@ from .fields import (
     Line,
     Listed,
     Section,
-    given,
     refusal,
+    yaml_default,
 )
 
 EDGES_MAX: Final = 100_000
@@ -216,7 +216,7 @@ class RegionsSection(Section):
     places: Mapping[str, str] = Field(default={})
     """The region of each hospital; the others are assigned to the regions in turn."""
 
-    jitter_ppm: FractionPpm = Field(default=given("10 %"), alias="jitter")
+    jitter_ppm: FractionPpm = Field(default=yaml_default("10 %"), alias="jitter")
     """The standard deviation of a delay as a fraction of its mean; above zero it is lognormal."""
 
     def __hash__(self) -> int:
@@ -235,29 +235,29 @@ class NetworkSection(Section):
     """The links of each hospital, with the graph `random-regular` only."""
 
     latency: Latency = Field(
-        default=given({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
+        default=yaml_default({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
     )
     """The delay of one message on one link; not used with `regions`."""
 
     regions: RegionsSection | None = None
     """Locations of the hospitals, which determine the latencies."""
 
-    bandwidth_bits_per_s: Bandwidth = Field(default=given("unlimited"), alias="bandwidth")
+    bandwidth_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="bandwidth")
     """The bandwidth of each link."""
 
-    loss_ppm: FractionPpm = Field(default=given("0 %"), alias="loss")
+    loss_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="loss")
     """The fraction of messages that each link loses."""
 
-    retransmit_us: HealUs = Field(default=given("200 ms"), alias="retransmit")
+    retransmit_us: HealUs = Field(default=yaml_default("200 ms"), alias="retransmit")
     """The interval before a lost message is sent again; it doubles with each attempt."""
 
-    duplication_ppm: FractionPpm = Field(default=given("0 %"), alias="duplication")
+    duplication_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="duplication")
     """The fraction of messages that arrive twice."""
 
     order: Literal["free", "fifo"] = "free"
     """Whether messages from one instance to another may overtake each other, or arrive in order."""
 
-    reordering_ppm: FractionPpm = Field(default=given("0 %"), alias="reordering")
+    reordering_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="reordering")
     """The fraction of messages that are delayed twice, so that others overtake them."""
 
     gst_us: DurationUs | None = Field(default=None, alias="gst")

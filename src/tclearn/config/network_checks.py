@@ -5,8 +5,8 @@ Each function returns its errors as a YAML path and one sentence.
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from .checks import Break, Path, known_as, unknown_hospital
-from .errors import shown
+from .checks import Path, Problem, suggest_known, unknown_hospital
+from .errors import sanitise_input
 from .network import (
     DELAYS_SUFFIXES,
     Constant,
@@ -24,7 +24,7 @@ from .network import (
 from .region_presets import region_preset
 
 
-def breaks_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Break]:
+def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check the latencies, the degree of a regular graph and that edges connect the hospitals."""
     yield from _breaks_in_latency(("network", "latency"), network.latency)
     yield from _breaks_in_delivery(network)
@@ -42,10 +42,10 @@ def breaks_in_network(network: NetworkSection, hospitals: Sequence[str]) -> Iter
     elif degree * count % 2:
         yield path, f"expected an even number with {count} hospitals, found {degree}"
     if not isinstance(network.graph, str):
-        yield from breaks_in_edges(network.graph, hospitals)
+        yield from problems_in_edges(network.graph, hospitals)
 
 
-def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
+def _breaks_in_delivery(network: NetworkSection) -> Iterator[Problem]:
     """Check the keys for loss, stabilisation time and message order."""
     if network.retransmit_us == 0:
         yield ("network", "retransmit"), "expected more than zero, or never"
@@ -61,17 +61,20 @@ def _breaks_in_delivery(network: NetworkSection) -> Iterator[Break]:
         yield from _breaks_in_latency(("network", "before_gst", "latency"), before.latency)
 
 
-def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Break]:
+def _breaks_in_regions(section: RegionsSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     hospital_names = frozenset(hospitals)
     regions = region_preset(section.preset).regions
     for hospital, region in section.places.items():
         path: Path = ("network", "regions", "places", hospital)
         yield from unknown_hospital(path, hospital, hospital_names)
         if region not in regions:
-            yield path, f"unknown region '{shown(region)}'; {known_as(region, regions)}"
+            yield (
+                path,
+                f"unknown region '{sanitise_input(region)}'; {suggest_known(region, regions)}",
+            )
 
 
-def breaks_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Break]:
+def problems_in_edges(edges: Sequence[Edge], hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check that edges join known hospitals, each pair once, and connect them all."""
     path: Path = ("network", "graph")
     hospital_names = frozenset(hospitals)
@@ -112,7 +115,7 @@ def _find_reachable(neighbours: Mapping[str, set[str]], start: str) -> set[str]:
     return reached
 
 
-def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Break]:
+def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Problem]:
     match latency:
         case Uniform():
             if latency.low_us > latency.high_us:
@@ -126,6 +129,9 @@ def _breaks_in_latency(path: Path, latency: Latency) -> Iterator[Break]:
                 yield path, f"expected 'delays' or 'file', found {actual}"
             if file is not None and not file.lower().endswith(DELAYS_SUFFIXES):
                 ends = " or ".join(DELAYS_SUFFIXES)
-                yield (*path, "file"), f"expected a path that ends in {ends}, found '{shown(file)}'"
+                yield (
+                    (*path, "file"),
+                    f"expected a path that ends in {ends}, found '{sanitise_input(file)}'",
+                )
         case Constant() | Normal():
             pass

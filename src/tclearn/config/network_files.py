@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import folded
+from tclearn.fl.text import fold_text
 
 from . import units
 from .checks import Path as YamlPath
 from .delay_files import read_delays
 from .document import read_bytes, read_file
-from .errors import ScenarioError, shown, suggestion
+from .errors import ScenarioError, sanitise_input, suggestion
 from .network import (
     DELAYS_SUFFIXES,
     EDGES_MAX,
@@ -33,7 +33,7 @@ from .network import (
     Lognormal,
     NetworkSection,
 )
-from .network_checks import breaks_in_edges
+from .network_checks import problems_in_edges
 from .site_names import hospital_name
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
         hosts = [graph.nodes[end].get(key) for end in ends for key in _HOST_BANDWIDTHS]
         link = _read_link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
         edges.append(Edge(NodeId(first), NodeId(second), link))
-    for _, sentence in breaks_in_edges(edges, hospitals):
+    for _, sentence in problems_in_edges(edges, hospitals):
         raise ScenarioError(f"{path}: {sentence}")
     return tuple(sorted(edges, key=lambda edge: (edge.first, edge.second)))
 
@@ -151,7 +151,7 @@ def _parse(path: Path) -> "nx.Graph[Any]":
             for *_, attributes in parsed.edges(data=True):
                 attributes.update(defaults | attributes)
     except Exception as error:  # networkx raises whatever its parsers raise
-        reason = shown((str(error) or type(error).__name__).splitlines()[0])
+        reason = sanitise_input((str(error) or type(error).__name__).splitlines()[0])
         raise ScenarioError(f"{path}: not {suffix[1:].upper()}: {reason}") from None
     return parsed
 
@@ -187,7 +187,8 @@ def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict
         if name not in hospitals:
             advice = suggestion(name, hospitals)
             raise ScenarioError(
-                f"{path}: node '{shown(str(node))}': unknown hospital '{shown(name)}'{advice}"
+                f"{path}: node '{sanitise_input(str(node))}': unknown hospital "
+                f"'{sanitise_input(name)}'{advice}"
             )
     ordered = sorted(names.values())
     for first, second in pairwise(ordered):
@@ -210,13 +211,17 @@ def _supported_attributes(attributes: Mapping[str, Any], place: str) -> dict[str
     supported: dict[str, tuple[str, str]] = {}
     for key, value in attributes.items():
         name, unit = units.split_unit(str(key))
-        attribute = _ATTRIBUTES.get(folded(name))
+        attribute = _ATTRIBUTES.get(fold_text(name))
         if attribute is None:
-            for near in get_close_matches(folded(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
-                raise ScenarioError(f"{place}: {shown(key)}: unknown key; did you mean '{near}'?")
+            for near in get_close_matches(fold_text(name), _ATTRIBUTES.values(), n=1, cutoff=0.8):
+                raise ScenarioError(
+                    f"{place}: {sanitise_input(key)}: unknown key; did you mean '{near}'?"
+                )
         elif key == attribute or attribute not in attributes:
             if attribute in supported:
-                raise ScenarioError(f"{place}: {shown(key)}: a second {attribute}; keep one")
+                raise ScenarioError(
+                    f"{place}: {sanitise_input(key)}: a second {attribute}; keep one"
+                )
             supported[attribute] = str(value), unit
     return supported
 

@@ -8,8 +8,8 @@ from pydantic import Field
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
-from .checks import DEFAULT, Break, Path, breaks_in_quorum_sets, unknown_hospital
-from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, given
+from .checks import DEFAULT, Path, Problem, problems_in_quorum_sets, unknown_hospital
+from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, yaml_default
 from .sections import ProtocolSection, QuorumSetSection
 
 NOTICES_MAX: Final = 10_000
@@ -39,7 +39,7 @@ class NoticeSection(Section):
     """The hospitals that vote against it."""
 
 
-class Changing(NoticeSection):
+class MembershipChange(NoticeSection):
     """A notice that changes the members or their quorum sets."""
 
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
@@ -47,14 +47,14 @@ class Changing(NoticeSection):
     theirs."""
 
 
-class Join(Changing):
+class Join(MembershipChange):
     """A hospital becomes a member."""
 
     kind: Literal["join"]
     """The hospital asks to join; until then it only reads the ledger."""
 
 
-class Leave(Changing):
+class Leave(MembershipChange):
     """A member leaves."""
 
     kind: Literal["leave"]
@@ -76,7 +76,7 @@ class Replace(NoticeSection):
     it."""
 
 
-class Trust(Changing):
+class Trust(MembershipChange):
     """A member changes its quorum set."""
 
     kind: Literal["trust"]
@@ -97,7 +97,7 @@ class Withdraw(NoticeSection):
     """The hospital drops random training rows. The top-level key `withdraw` removes whole
     patients."""
 
-    fraction_ppm: FractionPpm = Field(default=given("20 %"), alias="fraction")
+    fraction_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="fraction")
     """The fraction of its remaining training rows to drop; at least one row."""
 
 
@@ -149,9 +149,9 @@ def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple
     return tuple(each for each in hospitals if not isinstance(first.get(each), Join))
 
 
-def breaks_in_notices(
+def problems_in_notices(
     notices: Sequence[Notice], hospitals: Sequence[NodeId], rounds: int, protocol: ProtocolSection
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that notices name existing hospitals and rounds, and fit the quorum rule."""
     hospital_names = frozenset(hospitals)
     if hospitals and not founders_of(hospitals, notices):
@@ -173,11 +173,11 @@ def breaks_in_notices(
             yield from _breaks_in_answers((*path, "answers"), notice, notices)
         if isinstance(notice, Replace):
             yield from _breaks_in_loss(path, notice, notices, protocol)
-        if isinstance(notice, Changing):
+        if isinstance(notice, MembershipChange):
             yield from _breaks_in_trust(path, notice, hospital_names, protocol)
 
 
-def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Break]:
+def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -> Iterator[Problem]:
     if not str(notice.answers).lower().endswith(ANSWER_SUFFIXES):
         yield path, f"expected a file whose name ends in {', '.join(ANSWER_SUFFIXES)}"
     if notice.rating_ppm is not None:
@@ -188,19 +188,19 @@ def _breaks_in_answers(path: Path, notice: Opinion, notices: Sequence[Notice]) -
 
 def _breaks_in_loss(
     path: Path, notice: Replace, notices: Sequence[Notice], protocol: ProtocolSection
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """The lost key must be unambiguous: the first key of a member that never changed."""
     name = notice.hospital
     if name == protocol.authority:
         yield (*path, "hospital"), f"'{name}' is the authority and must keep its key"
     others = (each for each in notices if each is not notice and each.hospital == name)
-    if any(isinstance(each, Changing | Rotate | Replace) for each in others):
+    if any(isinstance(each, MembershipChange | Rotate | Replace) for each in others):
         yield (*path, "hospital"), f"'{name}' loses its key; remove its other changes of membership"
 
 
 def _breaks_in_trust(
-    path: Path, notice: Changing, hospitals: Collection[str], protocol: ProtocolSection
-) -> Iterator[Break]:
+    path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
+) -> Iterator[Problem]:
     declares = protocol.rule == "quorum-sets"
     if protocol.authority is None and protocol.rule not in _CHANGING:
         rules = "'majority', 'two-thirds' and 'quorum-sets'"
@@ -221,4 +221,4 @@ def _breaks_in_trust(
         yield (*path, "quorum_sets"), missing
     elif notice.quorum_sets and not declares:
         yield (*path, "quorum_sets"), f"requires rule 'quorum-sets', found '{protocol.rule}'"
-    yield from breaks_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)
+    yield from problems_in_quorum_sets((*path, "quorum_sets"), notice.quorum_sets, hospitals)

@@ -10,7 +10,7 @@ from warnings import warn
 
 from .checks import Path as YamlPath
 from .document import Document, at, matches
-from .errors import LeftOutWarning
+from .errors import DroppedSettingWarning
 
 
 def has_optional_proofs(document: Document) -> bool:
@@ -32,7 +32,7 @@ def drop_proofs(document: Document) -> None:
         path, reason = conflict
         del document.tree["proof"]
         sentence = f"{document.place(path)} disables the norm proofs: {reason}"
-        warn(sentence, LeftOutWarning, stacklevel=2)
+        warn(sentence, DroppedSettingWarning, stacklevel=2)
 
 
 def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:

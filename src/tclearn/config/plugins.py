@@ -21,10 +21,10 @@ from typing import Any, Final, Never
 from tclearn.crypto.digest import sha256
 
 from .document import read_bytes
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 from .permission import code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
-from .plugin_refs import Reference, is_own, reference
+from .plugin_refs import PluginReference, is_plugin, parse_reference
 
 SOURCE_SIZE_MAX: Final = 2**20
 """The most bytes of such a file."""
@@ -47,7 +47,7 @@ otherwise recurse forever.
 _DEFINITIONS: Final = (ast.ClassDef, ast.FunctionDef)
 
 
-class OwnCodeError(ScenarioError):
+class PluginError(ScenarioError):
     """User code is missing, is not allowed to run, or has failed."""
 
     case: str = ""
@@ -64,7 +64,7 @@ class _TimeLimitExceeded(BaseException):
 
 
 @dataclass(frozen=True, slots=True)
-class Own:
+class Plugin:
     """A class or a function of a user's file."""
 
     file: str
@@ -113,12 +113,12 @@ class Own:
             return _call_with_time_limit(call, seconds)
         except _TimeLimitExceeded as error:
             sentence = f"did not finish within {seconds:g} s of CPU time"
-            raise OwnCodeError(f"{self.place_of(error)}: {sentence}, {where}") from None
+            raise PluginError(f"{self.place_of(error)}: {sentence}, {where}") from None
         except KeyboardInterrupt as error:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")
             raise
         except (Exception, SystemExit) as error:
-            raise OwnCodeError(
+            raise PluginError(
                 f"{self.place_of(error)}: {_describe_error(error)}, {where}"
             ) from error
 
@@ -129,7 +129,7 @@ class Own:
             OwnCodeError: Always.
         """
         place = self.place if line is None else f"{Path(self.file).name}:{line}"
-        raise OwnCodeError(f"{place}: {sentence}")
+        raise PluginError(f"{place}: {sentence}")
 
     def refuse(self, expected: str, actual: str) -> Never:
         """Raise an error for an unexpected return value.
@@ -140,7 +140,7 @@ class Own:
         self.fail(f"expected {expected} from {self.name}, found {actual}")
 
 
-def own(text: str, *agreed: str, repeatable: bool = True) -> Own:
+def load_plugin(text: str, *agreed: str, repeatable: bool = True) -> Plugin:
     """Load a class or function from a user's file; each version of a file is executed once.
 
     Args:
@@ -151,30 +151,30 @@ def own(text: str, *agreed: str, repeatable: bool = True) -> Own:
     Raises:
         OwnCodeError: The file is not allowed, fails to run, or does not define the name.
     """
-    plugin_ref = reference(text)
+    plugin_ref = parse_reference(text)
     if plugin_ref is None:
-        raise OwnCodeError(f"expected the path of a Python file, found '{shown(text)}'")
-    source = content(Path(plugin_ref.file))
+        raise PluginError(f"expected the path of a Python file, found '{sanitise_input(text)}'")
+    source = read_content(Path(plugin_ref.file))
     if not code_is_allowed():
-        raise OwnCodeError(refusal_of(plugin_ref.file, source))
+        raise PluginError(describe_refusal(plugin_ref.file, source))
     names, lines = _run(plugin_ref.file, source, repeatable)
     for name in (plugin_ref.name,) if plugin_ref.name else agreed:
         if name in names:
-            return Own(plugin_ref.file, name, names[name], lines.get(name, 1))
-    raise OwnCodeError(_describe_missing(plugin_ref, agreed, lines))
+            return Plugin(plugin_ref.file, name, names[name], lines.get(name, 1))
+    raise PluginError(_describe_missing(plugin_ref, agreed, lines))
 
 
-def words_in(name: str) -> frozenset[str]:
+def read_string_literals(name: str) -> frozenset[str]:
     """The string literals of a user's file, including its phases; the file is not executed.
 
     Raises:
         OwnCodeError: The file is not valid Python.
     """
-    plugin_ref = reference(name)
+    plugin_ref = parse_reference(name)
     if plugin_ref is None:
         return frozenset()
-    read = Own(plugin_ref.file, "", None, 1)
-    source = content(Path(plugin_ref.file))
+    read = Plugin(plugin_ref.file, "", None, 1)
+    source = read_content(Path(plugin_ref.file))
     tree = read.calling(
         lambda: ast.parse(source, plugin_ref.file), "when it was read", STEP_SECONDS_MAX
     )
@@ -182,7 +182,7 @@ def words_in(name: str) -> frozenset[str]:
     return frozenset(each for each in constants if isinstance(each, str))
 
 
-def refusal_of(file: str, source: bytes) -> str:
+def describe_refusal(file: str, source: bytes) -> str:
     """The message for a file that is not allowed to run, with the remedy."""
     return (
         f"{Path(file).name} (SHA-256 {sha256(source).hex()}) is code, which would run with your "
@@ -190,13 +190,13 @@ def refusal_of(file: str, source: bytes) -> str:
     )
 
 
-def content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
+def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
     """The content of a scenario's file; for user code, the version that was read first.
 
     Raises:
         ScenarioError: It cannot be read.
     """
-    if not is_own(file.name):
+    if not is_plugin(file.name):
         return read_bytes(file, str(file), size_max)
     read, key = code_read(), str(file)
     if key not in read:
@@ -204,10 +204,10 @@ def content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
     return read[key]
 
 
-def sources_of(names: Iterable[str]) -> Mapping[str, bytes]:
+def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
     """The content of users' files by path, for worker processes."""
-    plugin_refs = (reference(each) for each in names)
-    return {each.file: content(Path(each.file)) for each in plugin_refs if each is not None}
+    plugin_refs = (parse_reference(each) for each in names)
+    return {each.file: read_content(Path(each.file)) for each in plugin_refs if each is not None}
 
 
 @lru_cache(FILES_MAX)
@@ -223,7 +223,7 @@ def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any],
         exec(compile(tree, file, "exec"), module.__dict__)  # noqa: S102 (a person allowed it)
         return {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
 
-    ran = Own(file, Path(file).name, None, 1)
+    ran = Plugin(file, Path(file).name, None, 1)
     running = threading.get_ident(), file
     if running in _RUNNING:
         ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
@@ -235,13 +235,13 @@ def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any],
 
 
 def _describe_missing(
-    plugin_ref: Reference, agreed: tuple[str, ...], lines: Mapping[str, int]
+    plugin_ref: PluginReference, agreed: tuple[str, ...], lines: Mapping[str, int]
 ) -> str:
     """The message for a missing name, with the line of a similar one or the names defined."""
     sought = (plugin_ref.name,) if plugin_ref.name else agreed
     near = [each for name in sought for each in get_close_matches(name, lines, n=1, cutoff=0.5)]
     there = f"did you mean '{near[0]}'?" if near else f"it has {', '.join(lines) or 'nothing'}"
-    what = " or ".join(f"'{shown(each)}'" for each in sought)
+    what = " or ".join(f"'{sanitise_input(each)}'" for each in sought)
     place = f"{Path(plugin_ref.file).name}:{lines[near[0]] if near else 1}"
     return f"{place}: expected a class or function {what}, found none; {there}"
 
@@ -250,7 +250,9 @@ def _describe_error(error: BaseException) -> str:
     """The message of an exception, on one line."""
     message = error.msg if isinstance(error, SyntaxError) else str(error)
     message = (
-        shown(message.partition("\n")[0]) if len(message) > 300 else message.partition("\n")[0]
+        sanitise_input(message.partition("\n")[0])
+        if len(message) > 300
+        else message.partition("\n")[0]
     )
     if isinstance(error, NondeterminismError):
         return message

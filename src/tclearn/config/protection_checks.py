@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 
 from tclearn.ledger.format.protection import MEMBERS_MAX, MEMBERS_MIN
 
-from .checks import Break, Path
+from .checks import Path, Problem
 from .faults import Fault, Poison
 from .sections import ProofSection, ProtectionSection, ProtocolSection
 
 
-def breaks_in_protection(
+def problems_in_protection(
     protection: ProtectionSection | None,
     protocol: ProtocolSection,
     hospitals: Sequence[str],
@@ -19,7 +19,7 @@ def breaks_in_protection(
     proven: bool,
     asks: bool,
     stops: bool,
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that secure aggregation is possible, and that each sum has several updates."""
     if protection is None:
         return
@@ -56,7 +56,7 @@ def breaks_in_protection(
         yield path, f"'{mode}' {problem}"
 
 
-def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
+def problems_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Problem]:
     """Check that training rows leave a hospital only through noised updates."""
     if fit == "federated":
         why = "'federated' publishes exact sums of training rows, so no epsilon would hold"
@@ -66,14 +66,14 @@ def breaks_in_privacy(*, fit: str, reviewed: bool) -> Iterator[Break]:
         yield ("review",), f"{why}; remove review or privacy"
 
 
-def breaks_in_defences(
+def problems_in_defences(
     proof: ProofSection | None,
     protection: ProtectionSection | None,
     faults: Sequence[Fault],
     *,
     pipeline: bool,
     score: str,
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check the adaptive bound and the search, and the attacks that evade it."""
     adaptive, search = proof and proof.adaptive, protection and protection.search
     if proof and adaptive and adaptive.floor > (highest := proof.norm_bound / adaptive.factor):
@@ -92,7 +92,7 @@ def breaks_in_defences(
             yield ("faults", index, "evades"), "there is no search to evade; add protection.search"
 
 
-def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
+def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Problem]:
     """Check that the section provides what its level of trust promises."""
     trust, mode = protection.trust, protection.aggregation
     if trust != "A" and protection.transport == "none":
@@ -107,7 +107,7 @@ def _breaks_in_trust(protection: ProtectionSection) -> Iterator[Break]:
         yield ("protection", "trust"), f"'C' hides updates from every member; {why}; use 'masking'"
 
 
-def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Break]:
+def _breaks_in_keys(protection: ProtectionSection, hospitals: Sequence[str]) -> Iterator[Problem]:
     """Check the holders of the keys that decrypt sums."""
     mode, openers, holder = protection.aggregation, protection.openers, protection.holder
     if openers is not None and mode != "he-threshold":

@@ -59,9 +59,9 @@ def environment(*, learning: bool = True) -> Mapping[str, str]:
     versions = {"tclearn": __version__, **{name: version(name) for name in _DISTRIBUTIONS}}
     versions |= {"python": python, "machine": platform.machine()}
     if learning:
-        from tclearn.fl.training.arithmetic import arithmetic
+        from tclearn.fl.training.arithmetic import describe_arithmetic
 
-        versions |= {"torch": version("torch"), **arithmetic()}
+        versions |= {"torch": version("torch"), **describe_arithmetic()}
     return versions
 
 

@@ -21,7 +21,7 @@ Settings: TypeAlias = Sequence[str] | Mapping[str, object]
 """Settings as ``--set`` takes them, or values by their paths."""
 
 
-def as_typed(settings: Settings, beside: str | Path) -> tuple[str, ...]:
+def to_cli_settings(settings: Settings, beside: str | Path) -> tuple[str, ...]:
     """Convert settings to the form of ``--set``. Source code is saved as `beside`.py.
 
     Raises:

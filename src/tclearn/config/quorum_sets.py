@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
 
-from tclearn.consensus.protocols.authority import trusting_only
+from tclearn.consensus.protocols.authority import authority_quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
@@ -16,20 +16,20 @@ def declared_quorum_sets(
 ) -> dict[NodeId, QuorumSet]:
     """The quorum set of each hospital."""
     if protocol.authority is not None:
-        return dict(trusting_only(protocol.authority, hospitals))
+        return dict(authority_quorum_sets(protocol.authority, hospitals))
     match protocol.rule:
         case "majority":
             return dict.fromkeys(hospitals, majority_of(hospitals))
         case "two-thirds":
             return dict.fromkeys(hospitals, two_thirds_of(hospitals))
         case "quorum-sets":
-            return quorum_sets_of(protocol.quorum_sets, hospitals)
+            return build_quorum_sets(protocol.quorum_sets, hospitals)
         case share_or_quorum:
             needed = protocol.quorum or int(Fraction(share_or_quorum) * len(hospitals)) + 1
             return dict.fromkeys(hospitals, QuorumSet(needed, tuple(sorted(hospitals))))
 
 
-def quorum_sets_of(
+def build_quorum_sets(
     sections: Mapping[str, QuorumSetSection], hospitals: Iterable[NodeId]
 ) -> dict[NodeId, QuorumSet]:
     """The quorum set of each hospital: its own, or the one under ``default``.

@@ -7,10 +7,10 @@ from pydantic import Field
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .checks import Break, unknown_hospital
+from .checks import Problem, unknown_hospital
 from .faults import Fault, Poison
-from .fields import FACTOR_MAX, Line, Listed, OpenFractionPpm, Round, Section, given
-from .notices import Changing, Notice, Replace, Rotate
+from .fields import FACTOR_MAX, Line, Listed, OpenFractionPpm, Round, Section, yaml_default
+from .notices import MembershipChange, Notice, Replace, Rotate
 
 _Watched = Literal["backdoor", "harm", "key"]
 _Value = Annotated[float, Field(ge=-FACTOR_MAX, le=FACTOR_MAX)]
@@ -45,10 +45,10 @@ class RecallSection(Section):
     depth: Annotated[int, Field(ge=1, le=99)] = 20
     """The number of earlier models that the current one is compared with; at least `every`."""
 
-    effect_ppm: OpenFractionPpm = Field(default=given("25 %"), alias="effect")
+    effect_ppm: OpenFractionPpm = Field(default=yaml_default("25 %"), alias="effect")
     """The rise in a trigger's effect on G that counts as a backdoor."""
 
-    significance_ppm: OpenFractionPpm = Field(default=given("1 %"), alias="significance")
+    significance_ppm: OpenFractionPpm = Field(default=yaml_default("1 %"), alias="significance")
     """The significance level of one test for a loss of accuracy."""
 
     reported: Annotated[tuple[ReportedBackdoor, ...], Listed, Field(max_length=100)] = ()
@@ -58,14 +58,16 @@ class RecallSection(Section):
     """The hospitals whose findings the others accept even if they cannot confirm them."""
 
 
-def robbed_hospitals(faults: Iterable[Fault]) -> list[NodeId]:
+def hospitals_with_stolen_keys(faults: Iterable[Fault]) -> list[NodeId]:
     """The hospitals whose first key is stolen, sorted."""
     return sorted(
         {each.hospital for each in faults if isinstance(each, Poison) and each.stolen_key}
     )
 
 
-def breaks_in_recall(recall: RecallSection | None, hospitals: Sequence[NodeId]) -> Iterator[Break]:
+def problems_in_recall(
+    recall: RecallSection | None, hospitals: Sequence[NodeId]
+) -> Iterator[Problem]:
     """Check that the hospitals exist."""
     if recall is None:
         return
@@ -79,11 +81,13 @@ def breaks_in_recall(recall: RecallSection | None, hospitals: Sequence[NodeId]) 
             )
 
 
-def breaks_in_thefts(
+def problems_in_thefts(
     faults: Sequence[Fault], notices: Sequence[Notice], *, encrypts: bool
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that a stolen key is a founder's only key, and can be replaced."""
-    changing = {each.hospital for each in notices if isinstance(each, Changing | Rotate | Replace)}
+    changing = {
+        each.hospital for each in notices if isinstance(each, MembershipChange | Rotate | Replace)
+    }
     for index, fault in enumerate(faults):
         if not isinstance(fault, Poison) or not fault.stolen_key:
             continue

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.data_blocks import DATA_BLOCKS_MAX
 
-from .checks import Break, Path, unknown_hospital
+from .checks import Path, Problem, unknown_hospital
 from .data_section import DataSection
 from .faults import Fault, IgnoreConsent
 from .learning_sections import TrainingSection, ValidationSection
@@ -29,7 +29,7 @@ class RecordContext:
     notices: tuple[Notice, ...]
 
 
-def breaks_in_records(scenario: RecordContext) -> Iterator[Break]:
+def problems_in_records(scenario: RecordContext) -> Iterator[Problem]:
     """Check arrivals and withdrawals, and what needs or excludes them."""
     yield from _breaks_in_arrivals(scenario)
     yield from _breaks_in_withdrawals(scenario)
@@ -40,7 +40,7 @@ def breaks_in_records(scenario: RecordContext) -> Iterator[Break]:
         yield ("data", "random_salts"), "requires data.arrivals or withdraw; only they use salts"
 
 
-def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Break]:
+def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
     section, path = scenario.data.arrivals, ("data", "arrivals")
     if section is None:
         return
@@ -60,7 +60,7 @@ def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Break]:
         yield (*path, "drift", "population"), "the dates determine when patients arrive; remove it"
 
 
-def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Break]:
+def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
     for index, each in enumerate(scenario.withdraw):
         path, named = ("withdraw", index), each.fraction_ppm is None
         if each.hospital is not None:

@@ -39,7 +39,7 @@ def region_preset(name: str) -> RegionPreset:
     return RegionPreset(regions, one_way_us)
 
 
-def regions_of(
+def assign_regions(
     preset: RegionPreset, places: Mapping[str, str], hospitals: Sequence[str]
 ) -> dict[str, str]:
     """Return the region of each hospital: as placed, or else assigned round-robin.

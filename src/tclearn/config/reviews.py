@@ -7,7 +7,7 @@ from pydantic import Field
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .checks import Break, Path, unknown_hospital
+from .checks import Path, Problem, unknown_hospital
 from .fields import Listed, Section
 from .sections import ProtectionSection
 
@@ -28,9 +28,9 @@ class ReviewSection(Section):
     """Whether reviewers receive the images themselves, or only the owner's sums."""
 
 
-def breaks_in_review(
+def problems_in_review(
     review: ReviewSection | None, hospitals: Sequence[NodeId], protection: ProtectionSection | None
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     """Check that there are hospitals enough without an interest, and nothing to hide from them."""
     if review is None:
         return

@@ -10,17 +10,17 @@ from pydantic_core import InitErrorDetails, core_schema
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import (
-    breaks_in_combination,
-    breaks_in_data,
-    breaks_in_names,
-    breaks_in_planning,
-    breaks_in_protocol,
-    breaks_in_screening,
-    breaks_in_tags,
+    problems_in_combination,
+    problems_in_data,
+    problems_in_names,
+    problems_in_planning,
+    problems_in_protocol,
+    problems_in_screening,
+    problems_in_tags,
 )
 from .data_section import DataSection
 from .faults import Fault, Twin, twin_of
-from .faults.base import FaultContext, breaks_in_faults
+from .faults.base import FaultContext, problems_in_faults
 from .fields import (
     LINE_MAX,
     NAME_PATTERN,
@@ -30,9 +30,9 @@ from .fields import (
     Listed,
     PositiveDurationUs,
     Section,
-    given,
-    kind_of,
+    describe_value,
     refusal,
+    yaml_default,
 )
 from .learning_sections import (
     AdmissionSection,
@@ -43,12 +43,12 @@ from .learning_sections import (
 )
 from .models import Model
 from .network import NetworkSection
-from .network_checks import breaks_in_network
-from .notices import NOTICES_MAX, Notice, breaks_in_notices, founders_of
-from .protection_checks import breaks_in_defences, breaks_in_privacy, breaks_in_protection
-from .recalls import RecallSection, breaks_in_recall, breaks_in_thefts
-from .record_checks import RecordContext, breaks_in_records
-from .reviews import ReviewSection, breaks_in_review
+from .network_checks import problems_in_network
+from .notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
+from .protection_checks import problems_in_defences, problems_in_privacy, problems_in_protection
+from .recalls import RecallSection, problems_in_recall, problems_in_thefts
+from .record_checks import RecordContext, problems_in_records
+from .reviews import ReviewSection, problems_in_review
 from .sections import (
     Expectations,
     LedgerSection,
@@ -72,16 +72,16 @@ BY_SITE: Final = "by-site"
 """The keyword for one hospital per site; loading a file replaces it with their names."""
 
 
-def named(value: object) -> object:
+def expand_hospital_count(value: object) -> object:
     """Replace a count of hospitals by their names."""
     if value == BY_SITE:
         value = 5  # the data have an error of their own, which is reported
     if isinstance(value, (list, tuple)):
         return value
     if isinstance(value, bool) or not isinstance(value, int):
-        raise refusal(f"expected a count or a list of names, found {kind_of(value)}")
+        raise refusal(f"expected a count or a list of names, found {describe_value(value)}")
     if not 1 <= value <= HOSPITALS_MAX:
-        raise refusal(f"expected a count from 1 to {HOSPITALS_MAX}, found {kind_of(value)}")
+        raise refusal(f"expected a count from 1 to {HOSPITALS_MAX}, found {describe_value(value)}")
     return tuple(f"hospital-{number}" for number in range(1, value + 1))
 
 
@@ -89,7 +89,7 @@ Hospitals: TypeAlias = Annotated[
     tuple[HospitalName, ...],
     Listed,
     Field(min_length=1, max_length=HOSPITALS_MAX),
-    BeforeValidator(named),
+    BeforeValidator(expand_hospital_count),
     WithJsonSchema(
         {
             "anyOf": [
@@ -132,7 +132,7 @@ class Scenario(Section):
     rounds: Annotated[int, Field(ge=1, le=ROUNDS_MAX)] = 10
     """The number of training rounds."""
 
-    hospitals: Hospitals = Field(default=given(5))
+    hospitals: Hospitals = Field(default=yaml_default(5))
     """A number (`hospital-1` and so on), a list of names, or `by-site` for one per site of the
     data."""
 
@@ -146,7 +146,7 @@ class Scenario(Section):
     data: DataSection = Field(default_factory=DataSection)
     """The data set and its partition."""
 
-    model: Model = Field(default=given({"kind": "mlp"}))
+    model: Model = Field(default=yaml_default({"kind": "mlp"}))
     """The model architecture."""
 
     training: TrainingSection = Field(default_factory=TrainingSection)
@@ -200,7 +200,7 @@ class Scenario(Section):
     costs: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] = "default"
     """The simulated duration of computations: a cost profile's name or path."""
 
-    time_limit_us: PositiveDurationUs = Field(default=given("1 h"), alias="time_limit")
+    time_limit_us: PositiveDurationUs = Field(default=yaml_default("1 h"), alias="time_limit")
     """The simulated time after which an unfinished run is undecided."""
 
     expect: Expectations = Field(default_factory=Expectations)
@@ -275,20 +275,20 @@ class Scenario(Section):
     @model_validator(mode="after")
     def _check_relations(self) -> Self:
         breaks = (
-            *breaks_in_names(self.hospitals, self.validation, self.costs),
-            *breaks_in_tags(self.tags, self.hospitals),
-            *breaks_in_protocol(self.protocol, self.founders or self.hospitals),
-            *breaks_in_review(self.review, self.hospitals, self.protection),
-            *breaks_in_recall(self.recall, self.hospitals),
-            *breaks_in_thefts(
+            *problems_in_names(self.hospitals, self.validation, self.costs),
+            *problems_in_tags(self.tags, self.hospitals),
+            *problems_in_protocol(self.protocol, self.founders or self.hospitals),
+            *problems_in_review(self.review, self.hospitals, self.protection),
+            *problems_in_recall(self.recall, self.hospitals),
+            *problems_in_thefts(
                 self.faults,
                 self.notices,
                 encrypts=bool(self.protection and self.protection.encrypts),
             ),
-            *breaks_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
-            *breaks_in_data(self.data),
-            *breaks_in_records(self._record_context()),
-            *breaks_in_planning(
+            *problems_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
+            *problems_in_data(self.data),
+            *problems_in_records(self._record_context()),
+            *problems_in_planning(
                 self.data,
                 self.model,
                 self.validation.score,
@@ -299,14 +299,14 @@ class Scenario(Section):
                     "screening": self.screening,
                 },
             ),
-            *(breaks_in_screening(self.data, self.model) if self.screening else ()),
-            *breaks_in_combination(
+            *(problems_in_screening(self.data, self.model) if self.screening else ()),
+            *problems_in_combination(
                 combines=self.combination is not None,
                 admits=self.admission is not None,
                 scheme=self.training.scheme,
                 proven=self.proof is not None,
             ),
-            *breaks_in_protection(
+            *problems_in_protection(
                 self.protection,
                 self.protocol,
                 self.hospitals,
@@ -317,19 +317,19 @@ class Scenario(Section):
                 stops=self.ledger.barrier_every is not None,
             ),
             *(
-                breaks_in_privacy(fit=self.data.prepare.fit, reviewed=self.review is not None)
+                problems_in_privacy(fit=self.data.prepare.fit, reviewed=self.review is not None)
                 if self.privacy
                 else ()
             ),
-            *breaks_in_defences(
+            *problems_in_defences(
                 self.proof,
                 self.protection,
                 self.faults,
                 pipeline=self.training.pipeline,
                 score=self.validation.score,
             ),
-            *breaks_in_network(self.network, self.hospitals),
-            *breaks_in_faults(self._fault_context()),
+            *problems_in_network(self.network, self.hospitals),
+            *problems_in_faults(self._fault_context()),
         )
         if breaks:
             errors = [

@@ -12,18 +12,18 @@ from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
 from tclearn.crypto.keys.identity import NodeId
 
-from .errors import shown, suggestion
+from .errors import sanitise_input, suggestion
 from .fields import (
     FractionPpm,
     Listed,
     OpenFractionPpm,
     PositiveDurationUs,
     Section,
-    given,
     refusal,
+    yaml_default,
 )
 from .models import Argument
-from .plugin_refs import or_own
+from .plugin_refs import or_plugin
 
 
 class QuorumSetSection(Section):
@@ -45,7 +45,7 @@ NamedRule: TypeAlias = Literal["majority", "two-thirds", "quorum-sets", "quorum"
 BuiltIn: TypeAlias = Literal["scp", "majority", "pbft", "authority"]
 """The protocols that are built in."""
 
-Protocol: TypeAlias = or_own(get_args(BuiltIn), "a protocol")  # type: ignore[valid-type]
+Protocol: TypeAlias = or_plugin(get_args(BuiltIn), "a protocol")  # type: ignore[valid-type]
 """A built-in protocol, or a user's file."""
 
 
@@ -61,7 +61,7 @@ def _share(value: str) -> str:
         rule_names = get_args(NamedRule)
         advice = suggestion(value, rule_names)
         expected = f"expected one of {', '.join(rule_names)}, or a share such as 3/4"
-        raise refusal(f"{expected}, found '{shown(value)}'{advice}")
+        raise refusal(f"{expected}, found '{sanitise_input(value)}'{advice}")
     if Fraction(value) >= 1:
         raise refusal(
             f"expected a share below 1, found {value}: a quorum cannot exceed all hospitals"
@@ -110,16 +110,18 @@ class ProtocolSection(Section):
     """The number of rejected candidates of one hospital that leads to its quarantine; 0 disables
     quarantine."""
 
-    proposal_timeout_us: PositiveDurationUs = Field(default=given("5 s"), alias="proposal_timeout")
+    proposal_timeout_us: PositiveDurationUs = Field(
+        default=yaml_default("5 s"), alias="proposal_timeout"
+    )
     """The wait for a round's candidate. A `fedavg` leader waits half as long for updates."""
 
-    vote_timeout_us: PositiveDurationUs = Field(default=given("5 s"), alias="vote_timeout")
+    vote_timeout_us: PositiveDurationUs = Field(default=yaml_default("5 s"), alias="vote_timeout")
     """The wait for verdicts that justify a vote, counted from the hospital's own verdict."""
 
-    round_timeout_us: PositiveDurationUs = Field(default=given("1 s"), alias="round_timeout")
+    round_timeout_us: PositiveDurationUs = Field(default=yaml_default("1 s"), alias="round_timeout")
     """The first timeout of the protocol; it grows linearly in SCP and doubles in PBFT."""
 
-    catch_up_us: PositiveDurationUs = Field(default=given("2 s"), alias="catch_up")
+    catch_up_us: PositiveDurationUs = Field(default=yaml_default("2 s"), alias="catch_up")
     """The wait before a lagging hospital asks for missed blocks; also the interval at which it
     repeats its messages."""
 
@@ -145,7 +147,7 @@ class AdaptiveSection(Section):
     factor: Annotated[float, Field(ge=1.05, le=10)] = 2.0
     """The factor by which the bound rises or falls in a round."""
 
-    quantile_ppm: OpenFractionPpm = Field(default=given("50 %"), alias="quantile")
+    quantile_ppm: OpenFractionPpm = Field(default=yaml_default("50 %"), alias="quantile")
     """The share of updates that should be shorter than the bound."""
 
 
@@ -158,7 +160,7 @@ class SearchSection(Section):
     rounds: Annotated[int, Field(ge=1, le=100_000)] = 10
     """The number of rounds for which a suspect is suspended, or direction proofs are required."""
 
-    tolerance_ppm: FractionPpm = Field(default=given("2 %"), alias="tolerance")
+    tolerance_ppm: FractionPpm = Field(default=yaml_default("2 %"), alias="tolerance")
     """How far an update may go uphill along the gradient of the loss on G, as a share of the norm
     bound."""
 

@@ -21,7 +21,7 @@ _LETTERS: Final = str.maketrans(
 """Latin letters that do not decompose into a base letter and an accent."""
 
 
-def hospitals_of(sites: Sequence[str], wards: int) -> tuple[str, ...]:
+def name_hospitals_by_site(sites: Sequence[str], wards: int) -> tuple[str, ...]:
     """Name a hospital after each site, or each of its wards.
 
     Raises:

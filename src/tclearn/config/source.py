@@ -12,7 +12,7 @@ from typing import Any, Final, Literal, TypeAlias
 from tclearn.formatting.shell import command_line
 
 from .document import Document, exists, read_document, read_file
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 from .fields import NAME_PATTERN
 from .library import SCENARIOS, STUDIES, is_shipped
 from .python_overrides import as_text
@@ -42,7 +42,7 @@ def open_document(name: str | Path, kind: Kind | None = "scenario") -> Document:
     return document
 
 
-def given_document(
+def read_python_source(
     source: Source, kind: Kind = "scenario", beside: str | Path = UNNAMED
 ) -> Document:
     """Read what a Python caller gives. Source code inside a mapping is saved as `beside`.py."""
@@ -91,7 +91,9 @@ def _locate(name: str, kind: Kind) -> tuple[Path, str]:
     if name and exists(path):
         return path, name
     if files := _similar_files(path):
-        raise ScenarioError(f"{shown(name)}: no such file; did you mean {shown(files[0])}?")
+        raise ScenarioError(
+            f"{sanitise_input(name)}: no such file; did you mean {sanitise_input(files[0])}?"
+        )
     near = get_close_matches(path.stem, names, n=3)
     advice = (
         f"did you mean {' or '.join(repr(name) for name in near)} of the library?"
@@ -99,4 +101,4 @@ def _locate(name: str, kind: Kind) -> tuple[Path, str]:
         else f"the library has {', '.join(sorted(names))}"
     )
     what = kind if re.match(NAME_PATTERN, name) else "file"
-    raise ScenarioError(f"{shown(name)}: no such {what}; {advice}")
+    raise ScenarioError(f"{sanitise_input(name)}: no such {what}; {advice}")

@@ -11,10 +11,10 @@ from typing import Any, Final
 from pydantic_core import PydanticCustomError
 
 from .checks import Path as YamlPath
-from .checks import known_as
-from .document import Document, at, keep_places, matches
-from .errors import ScenarioError, shown
-from .scenario import named
+from .checks import suggest_known
+from .document import Document, at, matches, remap_lines
+from .errors import ScenarioError, sanitise_input
+from .scenario import expand_hospital_count
 from .yaml_loader import Tree, dotted
 
 _SIGN: Final = "="
@@ -37,7 +37,7 @@ _ONE: Final = frozenset({"hospital", "victim"})
 """The keys that name one hospital. Several hospitals appear in a list, or as keys."""
 
 
-def name_tagged(document: Document) -> None:
+def expand_tags(document: Document) -> None:
     """Replace tags with the names of hospitals, in faults and in quorum sets.
 
     A fault of one hospital is repeated for each hospital with the tag.
@@ -77,9 +77,11 @@ class _Tagged:
             return None
         if value in self._by_tag:
             return self._by_tag[value]
-        advice = known_as(value, self._by_tag) if self._by_tag else "the scenario has no 'tags'"
+        advice = (
+            suggest_known(value, self._by_tag) if self._by_tag else "the scenario has no 'tags'"
+        )
         place = f"{self._document.place(path)}: {dotted(path)}"
-        raise ScenarioError(f"{place}: no hospital has the tag '{shown(value)}'; {advice}")
+        raise ScenarioError(f"{place}: no hospital has the tag '{sanitise_input(value)}'; {advice}")
 
     def inlined(self, value: Tree, path: YamlPath) -> Tree:
         """The same tree with names for tags in all its lists."""
@@ -103,7 +105,7 @@ def _repeat_faults(document: Document, tagged: _Tagged, faults: list[Any]) -> li
             expanded.append(each)
             origins.append(index)
     if len(expanded) != len(faults):
-        keep_places(document, "faults", origins)
+        remap_lines(document, "faults", origins)
     return expanded
 
 
@@ -117,12 +119,12 @@ def _expand_fault(tagged: _Tagged, fault: Tree, index: int) -> Iterator[Tree]:
         yield {**deepcopy(fault), "hospital": name}
 
 
-def name_positions(document: Document) -> None:
+def expand_positions(document: Document) -> None:
     """Replace positions with the names of hospitals."""
-    names = hospitals_of(document.tree.get("hospitals"))
+    names = read_hospitals(document.tree.get("hospitals"))
     if any(_POSITION.fullmatch(name) for name in names):
         return  # it is the name of a hospital
-    of_file = hospitals_of(document.replaced.get("hospitals", []))
+    of_file = read_hospitals(document.replaced.get("hospitals", []))
     positions = _Positions((names, of_file))
     for pattern in _SECTIONS:
         for *above, key in matches(document.tree, pattern):
@@ -130,10 +132,10 @@ def name_positions(document: Document) -> None:
             section[key] = positions.inlined(section[key])
 
 
-def hospitals_of(value: "Tree | None") -> Sequence[str]:
+def read_hospitals(value: "Tree | None") -> Sequence[str]:
     """The hospitals of a file; empty if the value is invalid."""
     try:
-        names = named(5 if value is None else value)
+        names = expand_hospital_count(5 if value is None else value)
     except PydanticCustomError:
         return ()
     return [each for each in names if isinstance(each, str)] if isinstance(names, Sequence) else ()

@@ -5,22 +5,22 @@ from dataclasses import replace
 
 import numpy as np
 
-from tclearn.fl.data import Dataset, Division, Preparation, Samples, cohort_of, fitted_on
-from tclearn.fl.data.arrivals import blocks_by_date, blocks_by_rate, drifted, first_block
+from tclearn.fl.data import Dataset, Division, Preparation, Samples, build_cohort, fit_on_division
+from tclearn.fl.data.arrivals import apply_drift, blocks_by_date, blocks_by_rate, first_block
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.expert_sets import expert_rows
-from tclearn.fl.data.patient_groups import units_of
+from tclearn.fl.data.patient_groups import group_patients
 from tclearn.fl.data.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
 from tclearn.fl.errors import DataError
 
-from .consent import PatientIndex, homes_of, withdrawal_rounds
+from .consent import PatientIndex, assign_hospitals, withdrawal_rounds
 from .errors import MisfitError
 from .rng import stream
 from .scenario import Scenario
 from .units import PPM
 
 
-def blocks_of(scenario: Scenario, dataset: Dataset, division: Division, seed: int) -> Labels:
+def assign_blocks(scenario: Scenario, dataset: Dataset, division: Division, seed: int) -> Labels:
     """The block in which each row arrives, int64[n]."""
     section, calendar = scenario.data.arrivals, _calendar(scenario)
     if section is None or calendar is None:
@@ -33,10 +33,10 @@ def blocks_of(scenario: Scenario, dataset: Dataset, division: Division, seed: in
     else:
         later = section.rate_ppm / PPM / section.blocks_per_year
     shift, rng = section.drift.population_ppm / PPM, stream(seed, "arrivals")
-    return blocks_by_rate(units_of(dataset), division, (first, later), shift, rng)
+    return blocks_by_rate(group_patients(dataset), division, (first, later), shift, rng)
 
 
-def laid_out(
+def build_timeline(
     scenario: Scenario,
     dataset: Dataset,
     division: Division,
@@ -53,23 +53,26 @@ def laid_out(
         MisfitError: A list names an unknown patient, or a set would be empty.
     """
     section, calendar = scenario.data.arrivals, _calendar(scenario)
-    blocks, patients = blocks_of(scenario, dataset, division, seed), units_of(dataset).of_rows
+    blocks, patients = (
+        assign_blocks(scenario, dataset, division, seed),
+        group_patients(dataset).of_rows,
+    )
     names = (patients + 1).astype(np.str_) if ids is None else ids
-    index = PatientIndex(patients, names, blocks, homes_of(dataset, division, patients))
+    index = PatientIndex(patients, names, blocks, assign_hospitals(dataset, division, patients))
     rounds, first = (
         withdrawal_rounds(scenario, index, calendar, seed),
         first_block(division, blocks),
     )
     division, experts = _separate_experts(scenario, division, patients, seed)
     _check_first_block(scenario, first_block(division, blocks), rounds)
-    ready = fitted_on(dataset, first, preparation)
+    ready = fit_on_division(dataset, first, preparation)
     drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
     direction = stream(seed, "drift").normal(size=(2, len(ready.names)))
 
     def records(rows: Rows) -> RecordSet:
         features = ready.features(rows)
         if drift:
-            features = drifted(features, blocks[rows].astype(np.float64) * drift, direction)
+            features = apply_drift(features, blocks[rows].astype(np.float64) * drift, direction)
         whose = None if dataset.patients is None else dataset.patients[rows]
         gaps = np.isnan(dataset.measurements[rows]).mean(axis=1)
         return RecordSet(
@@ -81,7 +84,7 @@ def laid_out(
         )
 
     return Timeline(
-        first=cohort_of(dataset, first, preparation),
+        first=build_cohort(dataset, first, preparation),
         train=tuple(records(each.train) for each in division.hospitals),
         local=tuple(records(each.local) for each in division.hospitals),
         global_set=records(division.global_rows),

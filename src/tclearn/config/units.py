@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from decimal import Context, Decimal
 from typing import Final
 
-from tclearn.fl.text import ascii_digits, formed
+from tclearn.fl.text import ascii_digits, normalise_text
 
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 
 DURATION_MAX_US: Final = 10 * 366 * 24 * 3600 * 10**6
 """The longest duration: ten years."""
@@ -135,17 +135,17 @@ def parse_fraction(value: str | float) -> int:
     if isinstance(value, str):
         number, unit = _split(value)
         if number is None or unit not in ("", "%"):
-            raise ScenarioError(f"{expected}, found '{shown(value)}'")
+            raise ScenarioError(f"{expected}, found '{sanitise_input(value)}'")
         ppm = _EXACT.multiply(number, Decimal(PPM // 100 if unit else PPM))
     else:
         if not 0 <= value <= 1:  # also refuses NaN
             raise ScenarioError(f"{expected}, found {value}")
         ppm = _EXACT.multiply(Decimal(repr(value)), Decimal(PPM))
     if ppm > PPM:
-        raise ScenarioError(f"{expected}, found '{shown(str(value))}'")
+        raise ScenarioError(f"{expected}, found '{sanitise_input(str(value))}'")
     if ppm != int(ppm):
         raise ScenarioError(
-            f"expected a whole number of millionths, found {shown(str(value))}; round it"
+            f"expected a whole number of millionths, found {sanitise_input(str(value))}; round it"
         )
     return int(ppm)
 
@@ -165,14 +165,16 @@ def parse_delay(text: str, unit: str = "ms") -> int:
     """
     number, own = _split(text)
     if number is None:
-        raise ScenarioError(f"expected a delay such as '50 ms', found '{shown(text)}'")
+        raise ScenarioError(f"expected a delay such as '50 ms', found '{sanitise_input(text)}'")
     parsed_unit = time_unit(own or unit)
     if parsed_unit is None:
         problem = _unknown_unit(number, own or unit, _DURATION)
         raise ScenarioError(problem if own else f"in the heading: {problem}")
     delay_us = float(number) * (0.001 if parsed_unit == "ns" else _DURATION.units[parsed_unit])
     if delay_us > DURATION_MAX_US:
-        raise ScenarioError(f"expected a delay of at most ten years, found '{shown(text)}'")
+        raise ScenarioError(
+            f"expected a delay of at most ten years, found '{sanitise_input(text)}'"
+        )
     return round(delay_us)
 
 
@@ -183,7 +185,7 @@ def time_unit(word: str) -> str | None:
 
 def split_unit(heading: str) -> tuple[str, str]:
     """Split a heading such as ``delay (s)`` or ``rtt_us`` into its name and its unit, if any."""
-    text = formed(heading)[:_HEADING_MAX]
+    text = normalise_text(heading)[:_HEADING_MAX]
     if bracketed := re.fullmatch(r"(.*?)[ _]*[(\[](?:[^()]*(?:in|,) )?([^()]*)[)\]][^()]*", text):
         return bracketed[1], bracketed[2].strip()
     last = re.fullmatch(r"(.*?)(?:[ _]in)?(?:[ _/,.-]+|(?<=[a-z])(?=[A-Z]))([^\W_]+|%)", text)
@@ -198,7 +200,9 @@ def _split(text: str) -> tuple[Decimal | None, str]:
     Raises:
         ScenarioError: A comma may separate decimals or thousands.
     """
-    match = _QUANTITY.fullmatch(ascii_digits(formed(text))) if len(text) <= _TEXT_MAX else None
+    match = (
+        _QUANTITY.fullmatch(ascii_digits(normalise_text(text))) if len(text) <= _TEXT_MAX else None
+    )
     if match is None:
         return None, ""
     digits, unit = match.groups()
@@ -222,10 +226,12 @@ def _parse(text: str, kind: _Kind) -> int:
     amount = _EXACT.multiply(number, Decimal(kind.units[unit]))
     if amount > kind.largest:
         limit = _format(kind.largest, kind)
-        raise ScenarioError(f"expected a {kind.name} of at most {limit}, found '{shown(text)}'")
+        raise ScenarioError(
+            f"expected a {kind.name} of at most {limit}, found '{sanitise_input(text)}'"
+        )
     if amount != int(amount):
         raise ScenarioError(
-            f"expected a whole number of {kind.smallest}, found '{shown(text)}'; round it"
+            f"expected a whole number of {kind.smallest}, found '{sanitise_input(text)}'; round it"
         )
     return int(amount)
 
@@ -240,8 +246,10 @@ def _format(amount: int, kind: _Kind) -> str:
 def _malformed(text: str, kind: _Kind) -> str:
     units = ", ".join(kind.units)
     if _NUMBER.fullmatch(text) and not text.startswith("-"):
-        return f"expected a {kind.name} with a unit, found {shown(text)}; add one of {units}"
-    return f"expected a {kind.name} such as '{kind.example}', found '{shown(text)}'"
+        return (
+            f"expected a {kind.name} with a unit, found {sanitise_input(text)}; add one of {units}"
+        )
+    return f"expected a {kind.name} such as '{kind.example}', found '{sanitise_input(text)}'"
 
 
 def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
@@ -251,4 +259,4 @@ def _unknown_unit(number: Decimal, unit: str, kind: _Kind) -> str:
         advice = "did you mean 'min' or 'ms'?"
     elif kind is _BANDWIDTH and (rate := _BYTE_RATE.fullmatch(unit)):
         advice = f"if these are bytes, write {8 * number} {rate[1].replace('K', 'k')}bit/s"
-    return f"expected a unit of {kind.name}, found '{shown(unit)}'; {advice}"
+    return f"expected a unit of {kind.name}, found '{sanitise_input(unit)}'; {advice}"

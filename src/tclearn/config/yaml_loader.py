@@ -28,10 +28,10 @@ from ruamel.yaml.reader import ReaderError
 from ruamel.yaml.representer import SafeRepresenter
 from ruamel.yaml.resolver import VersionedResolver
 
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 
 from .checks import Path
-from .errors import ScenarioError, shown
+from .errors import ScenarioError, sanitise_input
 
 DEPTH_MAX: Final = 32
 """The deepest nesting of mappings and lists."""
@@ -81,7 +81,7 @@ Tree: TypeAlias = "str | int | float | bool | list[Tree] | dict[str, Tree]"
 
 def dotted(path: Path) -> str:
     """Write a path as it is written on the command line: ``faults.0.factor``."""
-    return ".".join(shown(str(step)) for step in path)
+    return ".".join(sanitise_input(str(step)) for step in path)
 
 
 def as_yaml(tree: Mapping[str, Any], *, width: int = 2**22, compact: bool = False) -> str:
@@ -218,7 +218,7 @@ class _Reader:
             self._refuse_references(event)
             if not isinstance(event, ScalarEvent):
                 raise self._fault(_line(event), "expected text as a key")
-            key = formed(event.value)
+            key = normalise_text(event.value)
             here = (*path, key)
             if key in entries:
                 first = self._lines[here]

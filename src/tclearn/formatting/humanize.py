@@ -53,7 +53,7 @@ def plural(count: int, word: str) -> str:
     return f"{count} {word}" if count == 1 else f"{count} {word}s"
 
 
-def listed(names: Sequence[str]) -> str:
+def join_names(names: Sequence[str]) -> str:
     """Names in a sentence: ``a, b and c``."""
     *first, last = names
     return f"{', '.join(first)} and {last}" if first else last
@@ -64,13 +64,13 @@ def printable(text: str) -> str:
     return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
 
 
-def first_of(names: Sequence[str], count: int) -> str:
+def abbreviate_names(names: Sequence[str], count: int) -> str:
     """List the first names and count the rest: ``a, b and 3 more``."""
     more = f" and {len(names) - count} more" if len(names) > count else ""
     return ", ".join(names[:count]) + more
 
 
-def threshold_words(interval: Sequence[int | None], *, provisional: bool = False) -> str:
+def describe_threshold(interval: Sequence[int | None], *, provisional: bool = False) -> str:
     """Describe a threshold by the last tolerated and the first fatal number of faults."""
     held, broken = interval
     if broken is None:

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 
 from .humanize import printable
-from .parts import Facts, Part, Span, Table, Text, Verbatim, unstyled
+from .parts import Facts, Part, Span, Table, Text, Verbatim, strip_styles
 
 
 def markdown(part: Part) -> str:
@@ -29,4 +29,4 @@ def _row(cells: Iterable[Text]) -> str:
 
 
 def _escape(text: Text) -> str:
-    return re.sub(r"([\\`*_\[\]<>|#])", r"\\\1", printable(unstyled(text)))
+    return re.sub(r"([\\`*_\[\]<>|#])", r"\\\1", printable(strip_styles(text)))

@@ -6,7 +6,7 @@ from html import escape
 from typing import Final
 
 from .humanize import printable
-from .parts import Facts, Part, Span, Table, Text, Verbatim, spans, unstyled
+from .parts import Facts, Part, Span, Table, Text, Verbatim, spans, strip_styles
 
 _VOID: Final = frozenset({"input", "meta", "br", "hr", "col"})
 
@@ -96,7 +96,7 @@ def _table(table: Table) -> Markup:
         tag("th", text, scope="col", class_="number" if index in numbers else None)
         for index, text in enumerate(table.columns)
     )
-    wordy = any(len(unstyled(cell)) > WORDY_MIN for row in table.rows for cell in row)
+    wordy = any(len(strip_styles(cell)) > WORDY_MIN for row in table.rows for cell in row)
     element = tag(
         "table",
         tag("thead", tag("tr", *headings)),

@@ -132,6 +132,6 @@ def spans(text: Text) -> Iterator[Span]:
         yield Span(piece) if isinstance(piece, str) else piece
 
 
-def unstyled(text: Text) -> str:
+def strip_styles(text: Text) -> str:
     """Return a line or cell without its styles."""
     return "".join(span.text for span in spans(text))

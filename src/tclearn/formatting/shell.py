@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Iterable
 
 
-def shell_word(word: str) -> str:
+def quote_word(word: str) -> str:
     """Quote a word for bash, zsh or ksh if needed, with unprintable bytes escaped.
 
     A path need not be text; Python represents an undecodable byte as a lone surrogate.
@@ -17,7 +17,7 @@ def shell_word(word: str) -> str:
 
 def command_line(words: Iterable[str]) -> str:
     """A command of these words."""
-    return " ".join(map(shell_word, words))
+    return " ".join(map(quote_word, words))
 
 
 def _escape(character: str) -> str:

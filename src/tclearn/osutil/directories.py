@@ -14,7 +14,7 @@ NUMBERED_MAX: Final = 10_000
 REMEDY: Final = "give another directory with --out"
 
 
-def numbered(path: Path) -> Iterator[Path]:
+def iter_numbered_paths(path: Path) -> Iterator[Path]:
     """Yield ``NAME``, ``NAME-2``, ``NAME-3``, and so on; raise a `StoreError` at the limit."""
     yield path
     for number in range(2, NUMBERED_MAX + 1):
@@ -34,7 +34,7 @@ class ResultDirectory:
     @classmethod
     def next_free(cls, path: Path) -> Self:
         """Create this directory, or the first numbered one that does not exist yet."""
-        candidates = numbered(path)
+        candidates = iter_numbered_paths(path)
         while True:
             directory = cls(next(candidates))
             with directory.writing():

@@ -28,7 +28,7 @@ def read_input(path: Path) -> bytes:
         raise StoreError(f"cannot read {path}: {error.strerror}") from None
 
 
-def parsed(parse: Callable[[bytes], T], path: Path) -> T:
+def parse_input(parse: Callable[[bytes], T], path: Path) -> T:
     """Read and parse a small file that a user names.
 
     Raises:
@@ -85,7 +85,7 @@ def new_text(path: Path) -> Iterator[TextIO]:
         raise
 
 
-def beside(directory: Path, suffix: str) -> Path:
+def sibling_path(directory: Path, suffix: str) -> Path:
     """Return the sibling path named after a directory, plus a suffix. Also works for `.`."""
     if directory.name in ("", ".."):
         directory = directory.resolve()

@@ -14,7 +14,7 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM)
 """The signals that request a stop."""
 
 
-def say(message: str) -> None:
+def write_stderr(message: str) -> None:
     """Write to stderr unbuffered: a signal may have interrupted a buffered write."""
     lines = "".join(f"tclearn: {printable(line)}\n" for line in message.split("\n"))
     with suppress(OSError):
@@ -45,7 +45,7 @@ class Stop:
         """
         if self._number is None:
             self._number = number
-            say(self._words)
+            write_stderr(self._words)
         elif code_is_allowed():
             raise KeyboardInterrupt
 
@@ -62,7 +62,7 @@ def stop_on_signal(words: str) -> Iterator[Stop]:
         yield stop
     except KeyboardInterrupt as error:
         for note in getattr(error, "__notes__", ()):  # the location in user code
-            say(note)
+            write_stderr(note)
         raise
     finally:
         for number, handler in before.items():

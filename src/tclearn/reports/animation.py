@@ -113,7 +113,7 @@ class _Slot:
     """Time, instance, event, detail."""
 
 
-def gather(
+def build_animation(
     events: Iterable[Mapping[str, Any]],
     instances: Sequence[str],
     special: Mapping[int, str],

@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tclearn.formatting.parts import Span, Table
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport
-from tclearn.ledger.audit.target import subject_of
+from tclearn.ledger.audit.target import identify_target
 
-from .audit_report import Place, checked, convicted, coverage, found
+from .audit_report import ReportPaths, coverage, describe_checks, group_findings, list_convictions
 from .page_parts import PageSection, Part
 
 
@@ -17,21 +17,24 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
     return PageSection(
         "audit",
         "Audit",
-        f"An audit ran before this page was written: {'; '.join(checked(report))}. The page itself "
+        "An audit ran before this page was written: "
+        f"{'; '.join(describe_checks(report))}. The page itself "
         "proves nothing. To repeat the audit on the files of the run:",
-        tuple(_parts(report, Place(subject_of(run), run))),
-        f"tclearn audit {shell_word(str(run))}",
+        tuple(_parts(report, ReportPaths(identify_target(run), run))),
+        f"tclearn audit {quote_word(str(run))}",
     )
 
 
-def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
+def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     head, *rows = coverage(report)
-    charges = tuple((charge, Span(check, code=True)) for charge, check in convicted(report, place))
+    charges = tuple(
+        (charge, Span(check, code=True)) for charge, check in list_convictions(report, place)
+    )
     if charges:
         yield Table(
             ("hospital and rule", "evidence"), charges, key="convicted", title="Proven faulty"
         )
-    findings = tuple((each,) for each in found(report, place))
+    findings = tuple((each,) for each in group_findings(report, place))
     if findings:
         yield Table(("",), findings, key="findings", title="Findings")
     yield Table(head, rows, key="coverage", title="Replicas")

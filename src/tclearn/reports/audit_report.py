@@ -10,15 +10,20 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Final
 
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting import markup
-from tclearn.formatting.humanize import first_of, or_dash, plural, short_digest
+from tclearn.formatting.humanize import abbreviate_names, or_dash, plural, short_digest
 from tclearn.formatting.markdown import markdown as markdown_block
 from tclearn.formatting.markup import PAGE_BEGINNING, Markup, join, tag
 from tclearn.formatting.parts import Part, Span, Table
-from tclearn.formatting.shell import command_line, shell_word
+from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport, Judgement, Level
-from tclearn.ledger.audit.attribution import FindingGroup, ProvenFault, charges, grouped
+from tclearn.ledger.audit.attribution import (
+    FindingGroup,
+    ProvenFault,
+    group_by_cause,
+    list_proven_faults,
+)
 from tclearn.ledger.audit.finding import Coverage, EvidenceSource
 from tclearn.ledger.audit.target import AuditTarget
 from tclearn.ledger.errors import StoreError
@@ -57,7 +62,7 @@ Rows = tuple[tuple[str, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ReportPaths:
     """The paths that a report names, so that a reader can check its findings."""
 
     subject: AuditTarget
@@ -70,7 +75,7 @@ class Place:
     def file(self, name: str) -> str:
         """The path of a finding's file, usable as a command argument."""
         inside = self.subject.root / name
-        return shell_word(str(inside if inside.exists() else name))
+        return quote_word(str(inside if inside.exists() else name))
 
     def check(self, charge: ProvenFault) -> str:
         """The command that shows a hospital's fault."""
@@ -114,11 +119,11 @@ def coverage(report: AuditReport) -> Rows:
         for each in report.replicas
     ]
     rows += [(node, "missing", *"---", *"-" * len(asked)) for node in report.missing]
-    rows.sort(key=lambda row: natural(row[0]))
+    rows.sort(key=lambda row: natural_sort_key(row[0]))
     return (("replica", "verdict", "height", "chain head", "blocks", *asked), *rows)
 
 
-def checked(report: AuditReport) -> Iterator[str]:
+def describe_checks(report: AuditReport) -> Iterator[str]:
     """The counts of checked items."""
     counts = report.counters
     yield (
@@ -141,12 +146,12 @@ def ignored_files(report: AuditReport) -> Iterator[str]:
     """A sentence that names the foreign files in the ledger's folders."""
     names = report.passed_over
     if names:
-        yield f"ignored (not part of a ledger): {first_of(names, _NAMES_MAX)}"
+        yield f"ignored (not part of a ledger): {abbreviate_names(names, _NAMES_MAX)}"
 
 
-def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
+def list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, str]]:
     """One sentence for each hospital and violated rule, with the command that shows it."""
-    for each in charges(report.findings, report.recorded):
+    for each in list_proven_faults(report.findings, report.recorded):
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
         charge = f"{each.node}: {each.code}, {where}"
@@ -157,15 +162,15 @@ def convicted(report: AuditReport, place: Place) -> Iterator[tuple[str, str]]:
         yield charge, place.check(each)
 
 
-def found(report: AuditReport, place: Place) -> Iterator[str]:
+def group_findings(report: AuditReport, place: ReportPaths) -> Iterator[str]:
     """The findings, with equal ones grouped."""
-    groups = grouped(report.findings)
+    groups = group_by_cause(report.findings)
     yield from (_group(each, place) for each in groups[:GROUPS_MAX])
     if len(groups) > GROUPS_MAX:
         yield f"and {len(groups) - GROUPS_MAX} more kinds of findings: see --json"
 
 
-def _group(group: FindingGroup, place: Place) -> str:
+def _group(group: FindingGroup, place: ReportPaths) -> str:
     first = group.first
     where = place.file(first.file)
     where += "" if first.offset is None else f" at byte {first.offset}"
@@ -179,16 +184,16 @@ def _group(group: FindingGroup, place: Place) -> str:
     return f"{first.code}{times} in {where}: expected {first.expected}, found {first.found}{blame}"
 
 
-def _sections(report: AuditReport, place: Place) -> Iterator[tuple[str, Sequence[Part]]]:
+def _sections(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, Sequence[Part]]]:
     faulty: list[Part] = []
-    for sentence, command in convicted(report, place):
+    for sentence, command in list_convictions(report, place):
         faulty += [sentence, Span(command, code=True)]
     yield "Proven faulty", faulty or ["The audited files prove no hospital faulty."]
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
-    parts: list[Part] = [*checked(report), *ignored_files(report), Table(head, rows)]
+    parts: list[Part] = [*describe_checks(report), *ignored_files(report), Table(head, rows)]
     yield "Checks", [f"Requested: {levels}.", *parts]
-    yield "Findings", [_list(tuple(found(report, place)))]
+    yield "Findings", [_list(tuple(group_findings(report, place)))]
     yield "Not ruled out by this audit", [_list(report.not_ruled_out)]
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
     yield "Repeating this audit", [Span(again, code=True)]
@@ -198,7 +203,7 @@ def _list(items: Sequence[str]) -> Part:
     return Table([""], [[item] for item in items]) if items else "None."
 
 
-def markdown(report: AuditReport, place: Place) -> str:
+def markdown(report: AuditReport, place: ReportPaths) -> str:
     """The report as Markdown."""
     lines = [
         f"# Audit of {markdown_block(str(place.path))}",
@@ -209,7 +214,7 @@ def markdown(report: AuditReport, place: Place) -> str:
     return "\n\n".join(lines) + "\n"
 
 
-def html(report: AuditReport, place: Place) -> str:
+def html(report: AuditReport, place: ReportPaths) -> str:
     """The report as one page without scripts."""
     style = files(__package__).joinpath("page", "style.css").read_text("utf-8")
     policy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
@@ -248,7 +253,7 @@ def check_report_file(path: Path) -> None:
     (check_page if path.suffix == ".html" else check_new)(path, "--report")
 
 
-def write_report(path: Path, report: AuditReport, place: Place) -> None:
+def write_report(path: Path, report: AuditReport, place: ReportPaths) -> None:
     """Write the report as HTML or Markdown, by the suffix of the file."""
     if path.suffix == ".html":
         write_page(path, html(report, place), "--report")

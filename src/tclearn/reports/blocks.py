@@ -65,7 +65,7 @@ def _blocks(directory: Path) -> Iterator[StoredBlock]:
         return  # the audit reports the cause
 
 
-def excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:
+def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:
     """The hospitals that are proven faulty on the chain or quarantined, with reasons."""
     convicted: dict[str, str] = {}
     quarantined: dict[str, str] = {}

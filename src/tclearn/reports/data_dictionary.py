@@ -9,13 +9,18 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from tclearn.config.data_check import DataCheck, check_of_file, check_of_scenario, is_data_file
-from tclearn.config.errors import shown
+from tclearn.config.data_check import (
+    DataCheck,
+    inspect_data_file,
+    inspect_scenario_data,
+    is_data_file,
+)
+from tclearn.config.errors import sanitise_input
 from tclearn.config.load import load
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.data.patient_groups import repeat_count
-from tclearn.fl.data.summary import SetSummary, missing_by_column, summary
+from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
@@ -70,7 +75,7 @@ class DataDictionary(Displayable):
     @property
     def remarks(self) -> tuple[str, ...]:
         """Skipped parts of the files, and suspicious values in the columns."""
-        return remarks_of(self.check)
+        return collect_remarks(self.check)
 
     @property
     def scenario(self) -> str:
@@ -82,7 +87,7 @@ class DataDictionary(Displayable):
         return check_parts(self.check)
 
 
-def check_of(
+def check_data_source(
     data: "DataFrame | str | Path", roles: Mapping[str, str | None] = MappingProxyType({})
 ) -> DataCheck:
     """Check a frame, a data file, or the data of a scenario.
@@ -96,24 +101,24 @@ def check_of(
     """
     named_roles = {role: name for role, name in roles.items() if name is not None}
     if not isinstance(data, str | Path):
-        from tclearn.simulation.runs.dataframe_input import check_of_frame
+        from tclearn.simulation.runs.dataframe_input import check_frame
 
-        return check_of_frame(data, named_roles)
+        return check_frame(data, named_roles)
     name = str(data)
     settings = [f"data.{role}={json.dumps(column)}" for role, column in named_roles.items()]
     return (
-        check_of_file(name, settings)
+        inspect_data_file(name, settings)
         if is_data_file(name)
-        else check_of_scenario(load(name, settings))
+        else inspect_scenario_data(load(name, settings))
     )
 
 
 def check_parts(check: DataCheck) -> Iterator[Part]:
     """Yield a data dictionary as lines and tables."""
-    yield about(check.dataset)
+    yield describe_dataset(check.dataset)
     for grid in _grids(check):
-        yield from ("", aligned(grid))
-    if remarks := remarks_of(check):
+        yield from ("", align_grid(grid))
+    if remarks := collect_remarks(check):
         yield from ("", *(f"- {remark}" for remark in remarks))
     if check.first_scenario:
         yield from ("", *check.first_step.splitlines(), "")
@@ -122,20 +127,21 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield from ("", "No label column was found; name one with --set data.label=COLUMN")
 
 
-def aligned(grid: Grid) -> Table:
+def align_grid(grid: Grid) -> Table:
     """Shorten long cells, and right-align columns of integers."""
     whole = [all(map(str.isdecimal, cells)) for cells in zip(*grid.rows, strict=True)]
     rows = [
-        [Span(shown(cell), number=whole[at]) for at, cell in enumerate(row)] for row in grid.rows
+        [Span(sanitise_input(cell), number=whole[at]) for at, cell in enumerate(row)]
+        for row in grid.rows
     ]
-    return Table(list(map(shown, grid.head)), rows)
+    return Table(list(map(sanitise_input, grid.head)), rows)
 
 
 def as_json(check: DataCheck) -> dict[str, Any]:
     """Return a data dictionary as one JSON object."""
     dataset = check.dataset
     sites = {
-        site: asdict(summary(dataset, rows)) | {"columns": missing_by_column(dataset, rows)}
+        site: asdict(summarise_set(dataset, rows)) | {"columns": missing_by_column(dataset, rows)}
         for site, rows in rows_by_site(dataset).items()
     }
     first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
@@ -161,7 +167,7 @@ def figures(dataset: Dataset) -> dict[str, Any]:
     }
 
 
-def about(dataset: Dataset) -> str:
+def describe_dataset(dataset: Dataset) -> str:
     """Describe a data set in one sentence."""
     has_patients = dataset.patients is not None
     whose = "" if has_patients else "; no patient ids, so each row counts as a patient"
@@ -199,7 +205,7 @@ def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> 
     return Grid((what, *counted, *dataset.class_names, "missing"), rows)
 
 
-def remarks_of(check: DataCheck) -> tuple[str, ...]:
+def collect_remarks(check: DataCheck) -> tuple[str, ...]:
     """Return the remarks on skipped parts and suspicious values."""
     odd = (
         f"{entry.name}: {remark}" for entry in check.dictionary.entries for remark in entry.remarks
@@ -210,7 +216,7 @@ def remarks_of(check: DataCheck) -> tuple[str, ...]:
 def _grids(check: DataCheck) -> Iterator[Grid]:
     """Yield the tables: the sites, the columns, the columns by site."""
     dataset = check.dataset
-    summaries = {site: summary(dataset, rows) for site, rows in rows_by_site(dataset).items()}
+    summaries = {site: summarise_set(dataset, rows) for site, rows in rows_by_site(dataset).items()}
     grid = counts(dataset, "site", summaries)
     if any(site != hospital for site, hospital in check.hospitals.items()):
         rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]

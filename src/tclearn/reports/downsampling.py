@@ -11,12 +11,12 @@ POINTS_MAX: Final = 120
 _Item = TypeVar("_Item")
 
 
-def grouped(items: Sequence[_Item], most: int) -> list[Sequence[_Item]]:
+def split_into_groups(items: Sequence[_Item], most: int) -> list[Sequence[_Item]]:
     """Cut items into at most `most` runs of equal length; the last one may be shorter."""
     length = max(1, -(-len(items) // most))
     return [items[start : start + length] for start in range(0, len(items), length)]
 
 
-def heights_of(group: Sequence[int]) -> str:
+def label_heights(group: Sequence[int]) -> str:
     """Name a group of heights."""
     return f"height {group[0]}" if len(group) == 1 else f"heights {group[0]} to {group[-1]}"

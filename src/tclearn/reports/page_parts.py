@@ -82,7 +82,7 @@ class Page:
     """The commands, digests and versions that reproduce it."""
 
 
-def charts_of(page: Page) -> tuple[Chart, ...]:
+def collect_charts(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
     charts: list[Chart] = []
     for section in page.sections:

@@ -9,7 +9,7 @@ lacks appears as a check that is not met.
 from dataclasses import dataclass
 from typing import Literal
 
-from tclearn.analysis.run_measurements import LedgerCounts, Measured
+from tclearn.analysis.run_measurements import LedgerCounts, RunMeasurements
 from tclearn.formatting.humanize import duration, percent, percent_of_one, size
 from tclearn.ledger.audit import Judgement
 from tclearn.simulation.runs.norm_proofs import rule_words
@@ -51,7 +51,7 @@ class Principle:
         return "covered" if all(met) else "partly" if any(met) else "uncovered"
 
 
-def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, ...]:
+def principles(measured: RunMeasurements, tolerated_loss_ppm: int) -> tuple[Principle, ...]:
     """Assess the seven principles. `tolerated_loss_ppm` is the run's own ε_L."""
     return (
         Principle(
@@ -114,7 +114,7 @@ def principles(measured: Measured, tolerated_loss_ppm: int) -> tuple[Principle, 
     )
 
 
-def _oversight(measured: Measured) -> tuple[Check, ...]:
+def _oversight(measured: RunMeasurements) -> tuple[Check, ...]:
     recorded = measured.recorded
     accepted = 0 if recorded is None else recorded.accepted_count
     refused = 0 if recorded is None else recorded.refusal_count
@@ -129,7 +129,7 @@ def _oversight(measured: Measured) -> tuple[Check, ...]:
     )
 
 
-def _robustness(measured: Measured) -> tuple[Check, ...]:
+def _robustness(measured: RunMeasurements) -> tuple[Check, ...]:
     traffic = measured.traffic
     clear = None if traffic is None else traffic.clear_share()
     total = len(measured.invariants)
@@ -160,7 +160,7 @@ def _robustness(measured: Measured) -> tuple[Check, ...]:
     )
 
 
-def _privacy(measured: Measured) -> tuple[Check, ...]:
+def _privacy(measured: RunMeasurements) -> tuple[Check, ...]:
     recorded, traffic = measured.recorded, measured.traffic
     stages = () if traffic is None else tuple(traffic.size_bytes)
     stated = 0 if recorded is None else recorded.committed_count
@@ -198,7 +198,7 @@ def _privacy(measured: Measured) -> tuple[Check, ...]:
     )
 
 
-def _transparency(measured: Measured) -> tuple[Check, ...]:
+def _transparency(measured: RunMeasurements) -> tuple[Check, ...]:
     recorded = measured.recorded
     if recorded is None:
         return (Check("the history can be read", False, "no replica can be read"),)
@@ -221,20 +221,20 @@ def _transparency(measured: Measured) -> tuple[Check, ...]:
     )
 
 
-def _verified_count(measured: Measured) -> int:
+def _verified_count(measured: RunMeasurements) -> int:
     """Proofs that the audit verified; none count if one is invalid."""
     invalid = any(each.code.startswith("BAD_PROOF") for each in measured.audit.findings)
     return 0 if invalid else measured.audit.counters.proofs
 
 
-def _proofs(measured: Measured, update_count: int) -> str:
+def _proofs(measured: RunMeasurements, update_count: int) -> str:
     rule, count = measured.audit.norm, min(_verified_count(measured), update_count)
     if rule is None or not count:
         return f"0 of {update_count} updates have a verified norm proof"
     return f"{rule_words(rule)} for {count} of {update_count} updates, verified by the audit"
 
 
-def _fairness(measured: Measured, tolerated_loss_ppm: int) -> tuple[Check, ...]:
+def _fairness(measured: RunMeasurements, tolerated_loss_ppm: int) -> tuple[Check, ...]:
     recorded = measured.recorded
     return (
         Check(
@@ -263,7 +263,7 @@ def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
     return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, metric)
 
 
-def _wellbeing(measured: Measured) -> tuple[Check, ...]:
+def _wellbeing(measured: RunMeasurements) -> tuple[Check, ...]:
     accepted = 0 if measured.recorded is None else measured.recorded.accepted_count
     traffic = measured.traffic
     if traffic is None or measured.busy_us is None:
@@ -280,7 +280,7 @@ def _wellbeing(measured: Measured) -> tuple[Check, ...]:
     return (cost, Check("energy and effects on society are known", False, "not measured"))
 
 
-def _accountability(measured: Measured) -> tuple[Check, ...]:
+def _accountability(measured: RunMeasurements) -> tuple[Check, ...]:
     audit = measured.audit
     return (
         Check(
@@ -297,7 +297,7 @@ def _accountability(measured: Measured) -> tuple[Check, ...]:
     )
 
 
-def _has_held(measured: Measured, invariant: str) -> bool:
+def _has_held(measured: RunMeasurements, invariant: str) -> bool:
     return measured.invariants.get(invariant) == "held"
 
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from tclearn.analysis.quorums.graph import ORGANISATION, TrustNode
 from tclearn.analysis.quorums.report import QuorumAnalysis
-from tclearn.analysis.quorums.words import sentences
+from tclearn.analysis.quorums.words import describe_analysis
 from tclearn.consensus.quorums.analysis import Minimum
 from tclearn.consensus.quorums.sets import nodes_of
 from tclearn.crypto.keys.identity import NodeId
@@ -35,7 +35,7 @@ _KINDS: Final[tuple[tuple[str, Role, Symbol], ...]] = (
 """The styles of nodes; the first that applies is used."""
 
 
-def picture(report: QuorumAnalysis) -> str:
+def render_quorum_page(report: QuorumAnalysis) -> str:
     """Render an analysis as a page.
 
     Raises:
@@ -47,7 +47,7 @@ def picture(report: QuorumAnalysis) -> str:
         ("smallest splitting set", _size(report.splitting)),
     )
     words = "A line joins a node with the members of its quorum set."
-    answers = tuple((each,) for each in sentences(report))
+    answers = tuple((each,) for each in describe_analysis(report))
     section = PageSection(
         "trust",
         "Trust graph",

@@ -11,7 +11,7 @@ from tclearn.simulation.runs.recalls import restored_heights
 from tclearn.simulation.runs.results import RunResult
 
 from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
-from .downsampling import PLACES_MAX, POINTS_MAX, grouped, heights_of
+from .downsampling import PLACES_MAX, POINTS_MAX, label_heights, split_into_groups
 from .page_parts import Part
 from .palette import series
 from .setup_part import bands
@@ -157,9 +157,11 @@ def _scores(
     table = run.scores(on)
     if table.empty or not table.notna().any(axis=None):
         return None
-    slots = grouped([int(each) for each in table.index], PLACES_MAX)
+    slots = split_into_groups([int(each) for each in table.index], PLACES_MAX)
     hospitals = _in_order(run, map(str, table.columns))
-    values = [list(map(_lowest, grouped(_whole(table[each]), PLACES_MAX))) for each in hospitals]
+    values = [
+        list(map(_lowest, split_into_groups(_whole(table[each]), PLACES_MAX))) for each in hospitals
+    ]
     reasons = [
         [sorted({refused[at, each] for at in group if (at, each) in refused}) for group in slots]
         for each in hospitals
@@ -197,7 +199,7 @@ def _score_note(
 ) -> str:
     score = "not measured" if value is None else percent(value * _MILLION)
     judged = f"refused: {', '.join(reasons)}" if reasons else "accepted"
-    return f"{hospital}, {heights_of(slots)}\n{letter}: {score}\n{judged}"
+    return f"{hospital}, {label_heights(slots)}\n{letter}: {score}\n{judged}"
 
 
 def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:
@@ -242,12 +244,12 @@ def _votes(run: RunResult) -> BarChart:
 
 def _summed_votes(run: RunResult) -> BarChart:
     heights, accepting, refusing = (
-        grouped([int(each) for each in run.rounds[column]], PLACES_MAX)
+        split_into_groups([int(each) for each in run.rounds[column]], PLACES_MAX)
         for column in ("height", "accept_count", "reject_count")
     )
     in_favour, against = tuple(map(sum, accepting)), tuple(map(sum, refusing))
     notes = tuple(
-        f"{heights_of(group)}\n{yes} for, {no} against"
+        f"{label_heights(group)}\n{yes} for, {no} against"
         for group, yes, no in zip(heights, in_favour, against, strict=True)
     )
     return BarChart(
@@ -285,7 +287,7 @@ def _latency(run: RunResult) -> LineChart:
         chosen = [index for index, each in enumerate(kinds) if each == kind]
         name, role = _TYPES.get(kind, (kind, series(number + 3)))
         if len(chosen) > POINTS_MAX:
-            groups = grouped(chosen, POINTS_MAX)
+            groups = split_into_groups(chosen, POINTS_MAX)
             chosen = [max(group, key=spans.__getitem__) for group in groups]
             name = f"{name} (slowest of {len(groups[0])})"
         lines.append(

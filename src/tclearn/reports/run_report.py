@@ -3,25 +3,25 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Literal
 
-from tclearn.analysis.run_measurements import Measured, measure
+from tclearn.analysis.run_measurements import RunMeasurements, measure
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import CryptoError
 from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Role, Span, Table
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.attribution import ProvenFault, charges
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.errors import LedgerError
-from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import FAILED, RUNNING
-from tclearn.simulation.runs.summary_text import measured as measurements
+from tclearn.simulation.runs.summary_text import measurement_rows as measurements
 from tclearn.simulation.runs.summary_text import secrecy_limit
 
-from .animation import AnimationPart, gather
+from .animation import AnimationPart, build_animation
 from .audit_part import audit_section
 from .audit_report import MEANINGS
 from .blocks import ReplicaBlocks, blocks_table, read_replica
@@ -31,7 +31,7 @@ from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts
 from .setup_part import faults_table
-from .summary import story
+from .summary import summarise_run
 from .trust_chart import quorum_set_table, trust_chart
 
 _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
@@ -62,11 +62,11 @@ def run_page(
     progress("auditing the ledgers")
     measured, security = _measure_security(run)
     audit = None if measured is None else measured.audit
-    charged = [] if audit is None else charges(audit.findings, audit.recorded)
+    charged = [] if audit is None else list_proven_faults(audit.findings, audit.recorded)
     return Page(
         "tclearn · report of a run",
         scenario.name,
-        story(run, charged),
+        summarise_run(run, charged),
         " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
         _verdict(_read_verdict(run), audit),
         tuple(_run_facts(run, charged)),
@@ -163,7 +163,7 @@ def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
             if replica is None
             else blocks_table(replica),
         ),
-        f"tclearn ledger log {shell_word(str(run.path))}",
+        f"tclearn ledger log {quote_word(str(run.path))}",
     )
 
 
@@ -178,7 +178,7 @@ def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> lis
     return parts
 
 
-def _measure_security(run: RunResult) -> tuple[Measured | None, tuple[Part, ...]]:
+def _measure_security(run: RunResult) -> tuple[RunMeasurements | None, tuple[Part, ...]]:
     """The measurements of a run, with its audit, and the parts that show them."""
     try:
         measured = measure(run)
@@ -285,7 +285,7 @@ def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
 def _faults(scenario: Scenario) -> Scenario:
     """The scenario with its splits expanded into faults, if they can be planned."""
     try:
-        return expanded(scenario)
+        return expand_faults(scenario)
     except SimulationError:
         return scenario
 
@@ -294,7 +294,7 @@ def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[in
     scenario = _faults(run.scenario)
     special = dict(_special(run, replica))
     try:
-        animation = gather(run.events(), scenario.instances, special, asked)
+        animation = build_animation(run.events(), scenario.instances, special, asked)
     except ReportError as error:
         if asked:
             raise

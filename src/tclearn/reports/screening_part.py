@@ -5,7 +5,7 @@ from dataclasses import asdict
 from typing import Final
 
 from tclearn.formatting.parts import Table
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.screening.result import Screening
 
@@ -43,7 +43,7 @@ def screening_section(run: RunResult) -> Iterator[PageSection]:
     parts: tuple[Part, ...] = (Absent("The screening", f"the run is {run.status}"),)
     if screening is not None:
         parts = (_tabulate_results(screening), _tabulate_visibility(screening))
-    command = f"tclearn screen {shell_word(str(run.path))}"
+    command = f"tclearn screen {quote_word(str(run.path))}"
     yield PageSection("screening", "Screening under encryption", _WORDS, parts, command)
 
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from tclearn.analysis.run_measurements import Measured
-from tclearn.analysis.security_scores import Dimension, dimensions
+from tclearn.analysis.run_measurements import RunMeasurements
+from tclearn.analysis.security_scores import SecurityScore, score_security
 from tclearn.formatting.humanize import percent_of_one
 from tclearn.formatting.parts import Role, Span, Table
 
@@ -18,15 +18,15 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 }
 
 
-def security_parts(measured: Measured, tolerated_loss_ppm: int) -> Iterator[Part]:
+def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int) -> Iterator[Part]:
     """The six measures with their formulas, and the principles."""
-    metrics = dimensions(measured)
+    metrics = score_security(measured)
     yield _bars(metrics)
     yield _formulas(metrics)
     yield _principles(principles(measured, tolerated_loss_ppm))
 
 
-def _bars(metrics: tuple[Dimension, ...]) -> BarChart:
+def _bars(metrics: tuple[SecurityScore, ...]) -> BarChart:
     notes = tuple(f"{each.name}: {_share(each.value)}\n{each.formula}" for each in metrics)
     return BarChart(
         "dimensions",
@@ -40,7 +40,7 @@ def _bars(metrics: tuple[Dimension, ...]) -> BarChart:
     )
 
 
-def _formulas(metrics: tuple[Dimension, ...]) -> Table:
+def _formulas(metrics: tuple[SecurityScore, ...]) -> Table:
     rows = tuple(
         (
             each.name,

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from tclearn.config.faults import Crash, Fault, Partition
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import first_of, listed, seconds
+from tclearn.formatting.humanize import abbreviate_names, join_names, seconds
 from tclearn.formatting.parts import Table
 
 from .chart import Band
@@ -35,9 +35,9 @@ def faults_table(scenario: Scenario) -> Table:
 
 def _who(fault: Fault) -> str:
     if isinstance(fault, Partition):
-        return " | ".join(first_of(group, NAMES_MAX) for group in fault.groups)
+        return " | ".join(abbreviate_names(group, NAMES_MAX) for group in fault.groups)
     names = fault.subjects or getattr(fault, "hospitals", None) or getattr(fault, "senders", ())
-    return first_of(names, NAMES_MAX)
+    return abbreviate_names(names, NAMES_MAX)
 
 
 def _describe_timing(fault: Fault) -> str:
@@ -78,8 +78,8 @@ def _value(value: Any) -> str:
     if value is True:
         return ""
     if isinstance(value, Mapping):
-        return listed([f"{name} = {each}" for name, each in value.items()])
-    return listed([str(each) for each in value]) if isinstance(value, list) else str(value)
+        return join_names([f"{name} = {each}" for name, each in value.items()])
+    return join_names([str(each) for each in value]) if isinstance(value, list) else str(value)
 
 
 def bands(scenario: Scenario, rounds: "pd.DataFrame") -> tuple[Band, ...]:

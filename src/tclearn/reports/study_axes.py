@@ -81,7 +81,7 @@ def along_axis(axes: Axes) -> str | None:
     return None if chosen is None else chosen[0]
 
 
-def chosen_by(
+def draw_selectable(
     key: str,
     axes: Axes,
     used: Sequence[str | None],
@@ -128,7 +128,7 @@ def _make_key(key: str, words: Sequence[str], number: int) -> str:
     return f"{key}-{number + 1:02d}-{joined}" if joined else key
 
 
-def found_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
+def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
     """The entries at a point; values match only if they have the same type."""
     return [
         each
@@ -153,7 +153,7 @@ def line_name(name: str | None, value: Value | None) -> str:
     return f"{value} hospitals" if name == HOSPITALS else value_words(value)
 
 
-def titled(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
+def make_title(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
     """A title with the values that the reader has chosen."""
     several = {name for name, values in axes_of(results) if len(values) > 1}
     words = [value_words(value) for name, value in where.items() if name in several]

@@ -16,17 +16,17 @@ from .study_axes import (
     Where,
     along_axis,
     axes_of,
-    chosen_by,
-    found_at,
+    draw_selectable,
     is_number,
     line_name,
     lines_axis,
+    make_title,
     position,
-    titled,
+    select_at,
     value_words,
     values_of,
 )
-from .study_measures import Scale, meaning_of, other_measures, scale_of, seen_by, words_of
+from .study_measures import Scale, meaning_of, other_measures, scale_of, switch_measure, words_of
 from .study_thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
@@ -41,7 +41,7 @@ def rate_parts(results: StudyFacts) -> Iterator[Part]:
         return
     others = [each for each in axes if each[0] != FAULTY]
     lines = lines_axis(others, FAULTY)
-    yield from chosen_by(
+    yield from draw_selectable(
         "rates", others, (FAULTY, lines), lambda where: _draw_rates(results, cells, where, lines)
     )
 
@@ -53,7 +53,7 @@ def _draw_rates(
     share = all(_size(each) for each in cells)
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        on_line = sorted(found_at(cells, point), key=lambda each: position(each, FAULTY))
+        on_line = sorted(select_at(cells, point), key=lambda each: position(each, FAULTY))
         on_line = [each for each in on_line if each.estimate.value is not None]
         if not on_line:
             continue
@@ -73,7 +73,7 @@ def _draw_rates(
     of = results.question.of or _find_measure(cells, where)
     return LineChart(
         "rates",
-        titled(f"How often {of} holds", where, results),
+        make_title(f"How often {of} holds", where, results),
         "Lines between points only guide the eye.",
         ChartAxis(
             "share of faulty hospitals" if share else "faulty hospitals",
@@ -87,7 +87,7 @@ def _draw_rates(
 
 def _find_measure(cells: Sequence[CellResult], where: Where) -> str:
     """The measure of the cells at a point."""
-    matching = found_at(cells, where)
+    matching = select_at(cells, where)
     return matching[0].estimate.of if matching else "it"
 
 
@@ -145,7 +145,7 @@ def _draw_theory_step(
 ) -> list[Line]:
     """A line at the predicted threshold, between the last tolerated number and the next."""
     lines = []
-    for each in found_at(results.thresholds, where):
+    for each in select_at(results.thresholds, where):
         size = each.hospitals or _size(each)
         if each.theory is None or (share and not size):
             continue
@@ -177,7 +177,7 @@ def estimate_parts(results: StudyFacts) -> Iterator[Part]:
     if along is None or not results.cells:
         return
     lines = lines_axis(axes, along)
-    yield from chosen_by(
+    yield from draw_selectable(
         "estimates",
         axes,
         (along, lines),
@@ -189,7 +189,7 @@ def other_parts(results: StudyFacts) -> Iterator[Part]:
     """Every other measure along the same axis, for the reader to choose."""
     axes = axes_of(results)
     along = along_axis(axes)
-    by_measure = {measure: seen_by(results, measure) for measure in other_measures(results)}
+    by_measure = {measure: switch_measure(results, measure) for measure in other_measures(results)}
     if along is None or not by_measure or results.thresholds:
         return
     lines = lines_axis(axes, along)
@@ -199,7 +199,7 @@ def other_parts(results: StudyFacts) -> Iterator[Part]:
         rest = {name: value for name, value in where.items() if name != "measure"}
         return _draw_estimates(by_measure[str(where["measure"])], rest, along, lines)
 
-    yield from chosen_by("measures", chosen, (along, lines), draw)
+    yield from draw_selectable("measures", chosen, (along, lines), draw)
 
 
 def _draw_estimates(
@@ -211,7 +211,9 @@ def _draw_estimates(
     scale = None
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        cells = [each for each in found_at(results.cells, point) if each.estimate.value is not None]
+        cells = [
+            each for each in select_at(results.cells, point) if each.estimate.value is not None
+        ]
         if not cells:
             continue
         scale = scale or scale_of(cells[0].estimate.of, results.question.kind)
@@ -223,7 +225,7 @@ def _draw_estimates(
         return None
     return LineChart(
         "estimates",
-        titled(_describe_question(results), where, results),
+        make_title(_describe_question(results), where, results),
         _describe_intervals(results),
         ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
@@ -245,7 +247,7 @@ def _draw_estimate_bars(
     scale = None
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
-        by_place = {value_words(each.axes[along]): each for each in found_at(results.cells, point)}
+        by_place = {value_words(each.axes[along]): each for each in select_at(results.cells, point)}
         cells = [by_place.get(value_words(each)) for each in categories]
         estimates = [each.estimate for each in cells if each is not None]
         if not estimates:
@@ -266,7 +268,7 @@ def _draw_estimate_bars(
         return None
     return BarChart(
         "estimates",
-        titled(_describe_question(results), where, results),
+        make_title(_describe_question(results), where, results),
         _describe_intervals(results),
         ChartAxis(along),
         scale.axis,
@@ -307,13 +309,13 @@ def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
     along = along_axis([each for each in axes if each[0] in several]) or several[0]
     along = FAULTY if FAULTY in several else along
     down = next(name for name in several if name != along)
-    yield from chosen_by(
+    yield from draw_selectable(
         "heat", axes, (along, down), lambda where: _draw_heat_map(results, where, along, down)
     )
 
 
 def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart | None:
-    matching = found_at(results.cells, where)
+    matching = select_at(results.cells, where)
     if not matching:
         return None
     scale = scale_of(matching[0].estimate.of, results.question.kind)
@@ -338,7 +340,7 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
     return HeatMap(
         "heat",
-        titled(_describe_question(results), where, results),
+        make_title(_describe_question(results), where, results),
         "The same estimates over two axes.",
         ChartAxis(along),
         ChartAxis(down),

@@ -71,7 +71,7 @@ def other_measures(results: StudyFacts) -> list[str]:
     return [name for name in MEASURES if name != results.question.of and differs(name)]
 
 
-def seen_by(results: StudyFacts, measure: str) -> StudyFacts:
+def switch_measure(results: StudyFacts, measure: str) -> StudyFacts:
     """The same results, as if the question were the mean or rate of another measure."""
     kind = "rate" if MEASURES[measure].kind == "status" else "mean"
     question = results.question.model_copy(update={"kind": kind, "of": measure})

@@ -14,12 +14,12 @@ from .study_axes import (
     HOSPITALS,
     Where,
     axes_of,
-    chosen_by,
-    found_at,
+    draw_selectable,
     is_number,
     line_name,
+    make_title,
     position,
-    titled,
+    select_at,
     value_words,
     values_of,
 )
@@ -43,7 +43,7 @@ def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
             (name for name, values in axes if name != HOSPITALS and 2 <= len(values) <= 8), None
         )
         used = (HOSPITALS, lines)
-        yield from chosen_by(
+        yield from draw_selectable(
             "thresholds", axes, used, lambda where: _draw_lines(results, where, lines)
         )
     else:
@@ -58,7 +58,7 @@ def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Ch
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         thresholds = sorted(
-            found_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
+            select_at(results.thresholds, point), key=lambda each: position(each, HOSPITALS)
         )
         located = [each for each in thresholds if each.located is not None]
         theory = [each for each in thresholds if each.theory is not None]
@@ -91,7 +91,7 @@ def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Ch
     most = max(y for line in drawn for y in line.y if y is not None)
     return LineChart(
         "thresholds",
-        titled("Tolerated share of faulty hospitals", where, results),
+        make_title("Tolerated share of faulty hospitals", where, results),
         "Points are measured by simulation, dashed lines computed from the quorum sets.",
         ChartAxis("hospitals", whole=True),
         ChartAxis("greatest tolerated share", 0.0, max(0.5, most) * 1.08, percent=True),

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 
 from tclearn.config.faults import Crash, Partition
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import listed, plural, seconds
+from tclearn.formatting.humanize import join_names, plural, seconds
 from tclearn.ledger.audit.attribution import ProvenFault
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
@@ -21,7 +21,7 @@ NAMES_MAX: Final = 4
 """More hospitals or rounds than this are counted, not named."""
 
 
-def story(run: RunResult, charged: Sequence[ProvenFault]) -> str:
+def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
     """Tell what happened in a run; empty where it left nothing to tell."""
     sentences = [
         *_describe_violations(run),
@@ -84,7 +84,7 @@ def _describe_poisoning(run: RunResult) -> Iterator[str]:
 def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
     """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
     try:
-        steps = islice(walk(reference_of(run.path).directory), max(slots))
+        steps = islice(walk(choose_reference(run.path).directory), max(slots))
         round_of = {
             step.after.height + 1: step.after.round_count + 1
             for step in steps
@@ -97,7 +97,7 @@ def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
         unit, numbers = "round", sorted({round_of[slot] for slot in slots})
     if len(numbers) > NAMES_MAX:
         return plural(len(numbers), unit)
-    return f"{unit}{'' if len(numbers) == 1 else 's'} {listed([str(each) for each in numbers])}"
+    return f"{unit}{'' if len(numbers) == 1 else 's'} {join_names([str(each) for each in numbers])}"
 
 
 def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
@@ -114,7 +114,7 @@ def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") ->
         return "it was left out"
     counts = {"refused": refused, "accepted": accepted, "left out": left_out}
     parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
-    return f"of these updates, {listed(parts)}"
+    return f"of these updates, {join_names(parts)}"
 
 
 def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
@@ -145,4 +145,4 @@ def _describe_decisions(run: RunResult) -> Iterator[str]:
 
 
 def _name_or_count(names: Sequence[str], kind: str) -> str:
-    return listed(names) if len(names) <= NAMES_MAX else plural(len(names), kind)
+    return join_names(names) if len(names) <= NAMES_MAX else plural(len(names), kind)

@@ -13,7 +13,7 @@ from tclearn.formatting.parts import Role, Table
 from tclearn.ledger.audit.attribution import ProvenFault
 from tclearn.simulation.adversaries import lying_hospitals, stopping_hospitals
 
-from .blocks import ReplicaBlocks, excluded
+from .blocks import ReplicaBlocks, find_excluded
 from .chart import Graph, GraphNode, Symbol
 
 FORCES_MAX: Final = 150
@@ -47,7 +47,7 @@ def trust_chart(
     """
     hospitals = scenario.founders
     quorum_sets = declared_quorum_sets(scenario.protocol, hospitals)
-    convicted, quarantined = excluded(replica)
+    convicted, quarantined = find_excluded(replica)
     crashed = {fault.hospital for fault in expanded.faults if isinstance(fault, Crash)}
     sets = {
         "convicted": convicted.keys(),

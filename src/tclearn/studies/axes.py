@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any, Final
 
-from tclearn.config.checks import Break
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.fields import LINE_MAX, kind_of
+from tclearn.config.checks import Problem
+from tclearn.config.fields import LINE_MAX, describe_value
 
 from .claims import Label
 
@@ -58,7 +58,9 @@ class Axis:
         return tuple(point.label for point in self.points)
 
 
-def axes_of(sweep: Mapping[str, Any], written: Mapping[str, Any] | None = None) -> tuple[Axis, ...]:
+def read_axes(
+    sweep: Mapping[str, Any], written: Mapping[str, Any] | None = None
+) -> tuple[Axis, ...]:
     """Return the axes of a study, in the order of the file.
 
     Args:
@@ -99,7 +101,7 @@ def count_of(axes: Sequence[Axis]) -> int:
     return count
 
 
-def named(axes: Mapping[str, Label]) -> str:
+def name_cell(axes: Mapping[str, Label]) -> str:
     """Name a cell in a message."""
     return ", ".join(f"{axis}={_format_label(value)}" for axis, value in axes.items())
 
@@ -122,7 +124,7 @@ def _is_same(value: object, wanted: object) -> bool:
     return value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
 
 
-def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Break]:
+def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Problem]:
     """Yield what is wrong with the axes of a study file."""
     if len(sweep) > AXES_MAX:
         yield ("sweep",), f"expected at most {AXES_MAX} axes, found {len(sweep)}"
@@ -136,31 +138,31 @@ def breaks_in_sweep(sweep: Mapping[str, Any]) -> Iterator[Break]:
             yield from _breaks_in_values(path, points)
         else:
             wanted = "expected a list of values, or labels with what each of them sets"
-            yield path, f"{wanted}, found {kind_of(points)}"
+            yield path, f"{wanted}, found {describe_value(points)}"
 
 
-def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Break]:
+def _breaks_in_values(path: YamlPath, points: Sequence[object]) -> Iterator[Problem]:
     yield from _breaks_in_number(path, len(points), "value")
     for index, value in enumerate(points):
         if not isinstance(value, (str, int, float)):
             wanted = "expected a number, text, true or false"
             advice = f"give it a label: 'NAME: {{LABEL: {{{path[-1]}: …}}}}'"
-            yield (*path, index), f"{wanted}, found {kind_of(value)}; {advice}"
+            yield (*path, index), f"{wanted}, found {describe_value(value)}; {advice}"
         elif any(value == other and type(value) is type(other) for other in points[:index]):
-            yield (*path, index), f"{kind_of(value)} is listed twice"
+            yield (*path, index), f"{describe_value(value)} is listed twice"
 
 
-def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Break]:
+def _breaks_in_variants(path: YamlPath, points: Mapping[str, object]) -> Iterator[Problem]:
     yield from _breaks_in_number(path, len(points), "label")
     for label, settings in points.items():
         if not isinstance(settings, Mapping):
             wanted = "expected paths and values such as 'protocol.name: scp'"
-            yield (*path, label), f"{wanted}, found {kind_of(settings)}"
+            yield (*path, label), f"{wanted}, found {describe_value(settings)}"
         if not label or len(label) > LINE_MAX or not label.isprintable():
             yield (*path, label), f"expected a label of 1 to {LINE_MAX} printable characters"
 
 
-def _breaks_in_number(path: YamlPath, count: int, what: str) -> Iterator[Break]:
+def _breaks_in_number(path: YamlPath, count: int, what: str) -> Iterator[Problem]:
     if not count:
         yield path, f"the axis is empty; give at least one {what}, or remove it"
     elif count > POINTS_MAX:

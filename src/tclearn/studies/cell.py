@@ -19,12 +19,12 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 
-from .corruption import gradually
+from .corruption import corrupt_gradually
 from .errors import StudyError
-from .incentives import priced
+from .incentives import price_fork
 from .measures import Fidelity
 from .placement import place, place_groups, purpose_of
-from .random_faults import drawn
+from .random_faults import draw_faulty
 from .task import Task, replication_seed
 
 if TYPE_CHECKING:
@@ -56,14 +56,14 @@ def replications(task: Task, first: int, count: int) -> BatchResult:
     lines = []
     for index, (seed, row) in enumerate(rows(task, first, count), first):
         try:
-            lines.append(encoded({"replication": index, "seed": seed, **row}))
+            lines.append(encode_row({"replication": index, "seed": seed, **row}))
         except ValueError as error:  # NaN or infinity
             error.add_note(f"replication {index} of seed {seed}")
             raise
     return BatchResult(tuple(lines), versions(task.fidelity))
 
 
-def encoded(value: Mapping[str, Any]) -> bytes:
+def encode_row(value: Mapping[str, Any]) -> bytes:
     """Return an object as one line of a cell's file."""
     return (json.dumps(value, allow_nan=False, separators=(",", ":")) + "\n").encode()
 
@@ -87,7 +87,7 @@ def check_versions(who: str, theirs: Mapping[str, str], ours: Mapping[str, str])
             )
 
 
-def filled(
+def fill_fault(
     fault: Mapping[str, Any], hospitals: tuple[NodeId, ...], *, these: bool = False
 ) -> list[dict[str, Any]]:
     """Return what a fault is of some hospitals, as in a scenario file.
@@ -106,7 +106,7 @@ def filled(
     return [{**fault, "hospital": hospital} for hospital in hospitals]
 
 
-def scenario_of(task: Task, seed: int) -> Scenario:
+def build_scenario(task: Task, seed: int) -> Scenario:
     """Return the scenario of a replication.
 
     Raises:
@@ -116,15 +116,17 @@ def scenario_of(task: Task, seed: int) -> Scenario:
     if task.fault is None or not (task.faulty or task.chance):
         return scenario
     if task.chance is not None:
-        chosen = drawn(task.chance, scenario, seed)
+        chosen = draw_faulty(task.chance, scenario, seed)
     elif task.by is not None:
         chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
     else:
         chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
-    added_faults = filled(task.fault, chosen, these=task.chance is not None or task.by is not None)
+    added_faults = fill_fault(
+        task.fault, chosen, these=task.chance is not None or task.by is not None
+    )
     faults = (*scenario.faults, *_FAULTS.validate_python(tuple(added_faults)))
     scenario = scenario.model_copy(update={"faults": faults})
-    return scenario if task.corruption is None else gradually(scenario, task.corruption)
+    return scenario if task.corruption is None else corrupt_gradually(scenario, task.corruption)
 
 
 def trial_at(task: Task, scenario: Scenario) -> "Trial":
@@ -133,13 +135,13 @@ def trial_at(task: Task, scenario: Scenario) -> "Trial":
     Raises:
         SimulationError: A split cannot be computed.
     """
-    from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+    from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
 
     from .deadline import deadline_us
 
     verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
     mode: Literal["judged", "bare"] = "judged" if task.judged else "bare"
-    trial = replace(trial_of(scenario), verdicts=verdicts, mode=mode)
+    trial = replace(build_trial(scenario), verdicts=verdicts, mode=mode)
     if task.spare_timeouts is None:
         return trial
     return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))
@@ -156,7 +158,7 @@ def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
         if trial is None or task.chance is not None or task.placement == "random":
-            trial = trial_at(task, scenario_of(task, seed))
+            trial = trial_at(task, build_scenario(task, seed))
         trial = replace(trial, seed=seed)
         yield seed, _with_prices(task, trial, protocol_row(trial))
 
@@ -165,7 +167,7 @@ def _with_prices(task: Task, trial: "Trial", row: Mapping[str, Any]) -> Mapping[
     if task.incentives is None:
         return row
     liars = lying_hospitals(trial.faults)
-    prices = priced(
+    prices = price_fork(
         task.incentives,
         forked=row["agreement"] == "violated",
         bribed=sum(not liars.isdisjoint(group) for group in task.groups),
@@ -187,7 +189,7 @@ def _learning_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
 
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
-        yield seed, learning_row(scenario_of(task, seed))
+        yield seed, learning_row(build_scenario(task, seed))
 
 
 def _full_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
@@ -195,7 +197,7 @@ def _full_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mappin
 
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
-        yield seed, full_row(scenario_of(task, seed))
+        yield seed, full_row(build_scenario(task, seed))
 
 
 _ROWS: Final = {"protocol": _protocol_rows, "learning": _learning_rows, "full": _full_rows}

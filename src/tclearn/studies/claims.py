@@ -5,10 +5,10 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
-from tclearn.config.checks import Break
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.errors import ScenarioError, shown
-from tclearn.config.fields import Line, Section, kind_of, refusal
+from tclearn.config.checks import Problem
+from tclearn.config.errors import ScenarioError, sanitise_input
+from tclearn.config.fields import Line, Section, describe_value, refusal
 from tclearn.config.scenario import HOSPITALS_MAX
 from tclearn.config.units import parse_duration, parse_fraction
 
@@ -18,11 +18,13 @@ Label: TypeAlias = str | int | float | bool
 
 def _read_where(value: object) -> object:
     if not isinstance(value, Mapping):
-        raise refusal(f"expected a mapping of axes to values, found {kind_of(value)}")
+        raise refusal(f"expected a mapping of axes to values, found {describe_value(value)}")
     for axis, wanted in value.items():
         entries = wanted if isinstance(wanted, (list, tuple)) else [wanted]
         if not entries or not all(isinstance(each, (str, int, float)) for each in entries):
-            raise refusal(f"{shown(str(axis))}: expected a value of the axis, or a list of some")
+            raise refusal(
+                f"{sanitise_input(str(axis))}: expected a value of the axis, or a list of some"
+            )
     return {
         axis: tuple(wanted) if isinstance(wanted, (list, tuple)) else wanted
         for axis, wanted in value.items()
@@ -38,7 +40,7 @@ Where: TypeAlias = Annotated[
 def _read_bound(value: object) -> float:
     """Read a bound: a number, a fraction in per cent, or a duration in microseconds."""
     if isinstance(value, bool) or not isinstance(value, (int, float, str)):
-        raise refusal(f"expected a number, '95 %' or '250 ms', found {kind_of(value)}")
+        raise refusal(f"expected a number, '95 %' or '250 ms', found {describe_value(value)}")
     if not isinstance(value, str):
         return float(value)
     try:
@@ -136,7 +138,7 @@ _CELL_KEYS: Final = ("where", "of", "at_least", "at_most", "less_than", "more_th
 _COMPARISONS: Final = ("at_least", "at_most", "less_than", "more_than")
 
 
-def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Break]:
+def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Problem]:
     """Check that each entry expects something, and what its question can answer."""
     for index, expected in enumerate(expect):
         path: YamlPath = ("expect", index)
@@ -164,6 +166,6 @@ def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iter
             yield (*path, "by"), "requires 'less_than' or 'more_than'"
 
 
-def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Break]:
+def _breaks_in_claim(path: YamlPath, claim: ThresholdClaim) -> Iterator[Problem]:
     if claim.located is None and claim.at_least is None and claim.at_most is None:
         yield path, "expects nothing; give 'located', 'at_least' or 'at_most'"

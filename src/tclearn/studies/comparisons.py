@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import TypeAlias
 
 from .claims import Label
-from .estimates import Rows, difference, mean_of
+from .estimates import Rows, difference, estimate_mean
 from .family import Cell
 from .results_schema import WorstCell
 from .statistics import Interval
@@ -52,7 +52,7 @@ class Comparisons:
             _, cell = min(group, key=lambda each: each[0])
             values, of = self._values(cell), cell.question.of
             held_out = values[1::2] or values
-            mean = mean_of(of, cell, held_out)
+            mean = estimate_mean(of, cell, held_out)
             worst.append(
                 {
                     "axes": dict(cell.axes),

@@ -10,7 +10,7 @@ from pydantic import Field
 from tclearn.config.faults import Twin, twin_of
 from tclearn.config.fields import PositiveDurationUs, Section
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries import expand_faults
 
 
 class CorruptionSection(Section):
@@ -28,10 +28,10 @@ class CorruptionSection(Section):
         return (self.heal_us - 1) // self.every_us
 
 
-def gradually(scenario: Scenario, corruption: CorruptionSection) -> Scenario:
+def corrupt_gradually(scenario: Scenario, corruption: CorruptionSection) -> Scenario:
     """Expand the last fault, a split, so that each twin is isolated until its key is stolen."""
     *others, split = scenario.faults
-    attacked = expanded(scenario.model_copy(update={"faults": (split,)}))
+    attacked = expand_faults(scenario.model_copy(update={"faults": (split,)}))
     if not attacked.faults:  # no set of hospitals splits this coalition
         return scenario
     *lies, cut = attacked.faults

@@ -21,7 +21,7 @@ from .statistics import (
     rate_interval,
     rate_sequence,
 )
-from .theory import theory_of
+from .theory import predict_cell
 
 Rows = Sequence[Mapping[str, Any]]
 """The replications of a cell, in order."""
@@ -30,7 +30,7 @@ NAMED_MAX = 3
 """The most violations of a cell that are named; the cell has them all."""
 
 
-def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
+def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
     """Return every measure of a cell.
 
     Of a status: its counts, and the interval of how often it is held. Of a number: mean, interval
@@ -46,7 +46,9 @@ def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, Measur
         values = [row[name] for row in rows]
         if MEASURES[name].kind == "status":
             held = values.count("held")
-            interval = rate_of(name, cell.question, held, len(values), sequential=sequential)
+            interval = estimate_rate_interval(
+                name, cell.question, held, len(values), sequential=sequential
+            )
             summaries[name] = {
                 "held": held,
                 "violated": values.count("violated"),
@@ -59,7 +61,7 @@ def measures_in(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, Measur
     return summaries
 
 
-def violations_in(rows: Rows, question: Question) -> dict[str, Violations]:
+def count_violations(rows: Rows, question: Question) -> dict[str, Violations]:
     """Of each property of safety that was violated, or that is asked for: how often, and where.
 
     `at_most` is the upper limit of the violation rate (Clopper and Pearson). Without a violation,
@@ -113,12 +115,14 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
             hits = sum(row[question.of] == question.status for row in rows)
             value: float | None = hits / len(rows) if rows else None
             stops = stops_early(family)
-            interval = rate_of(question.of, question, hits, len(rows), sequential=stops)
-            theory = theory_of(cell)
+            interval = estimate_rate_interval(
+                question.of, question, hits, len(rows), sequential=stops
+            )
+            theory = predict_cell(cell)
         case "mean":
             numbers = _drop_missing(row[question.of] for row in rows)
-            mean = mean_of(question.of, cell, numbers)
-            return CellEstimate(of=question.of, **mean, theory=theory_of(cell))
+            mean = estimate_mean(question.of, cell, numbers)
+            return CellEstimate(of=question.of, **mean, theory=predict_cell(cell))
         case "difference":
             value, interval = difference(question.of, cell, rows, others)
         case _:
@@ -127,7 +131,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
     return CellEstimate(of=question.of, **_with_interval(value, interval), theory=theory)
 
 
-def mean_of(of: str, cell: Cell, numbers: Sequence[float]) -> Estimate:
+def estimate_mean(of: str, cell: Cell, numbers: Sequence[float]) -> Estimate:
     """Return the mean of a measure as `value`, with `low` and `high`."""
     confidence = cell.question.confidence
     interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
@@ -169,7 +173,9 @@ def difference(
     return fmean(gaps) if gaps else None, interval
 
 
-def rate_of(of: str, question: Question, hits: int, count: int, *, sequential: bool) -> Interval:
+def estimate_rate_interval(
+    of: str, question: Question, hits: int, count: int, *, sequential: bool
+) -> Interval:
     """Return the interval of a rate: the same wherever it is shown.
 
     It is a confidence sequence, which is right whenever it stopped, if the replications stopped
@@ -190,8 +196,8 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         axes=dict(cell.axes),
         replications=len(rows),
         estimate=estimate(cell, family, rows, others),
-        measures=measures_in(rows, cell, sequential=stops_early(family)),
-        violations=violations_in(rows, family.question),
+        measures=summarise_measures(rows, cell, sequential=stops_early(family)),
+        violations=count_violations(rows, family.question),
     )
     if cell.question.kind == "mean" and cell.question.against:
         gap = _with_interval(*difference(cell.question.of, cell, rows, others))
@@ -201,7 +207,7 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
 
 def _summarise_number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:
     numbers = _drop_missing(values)
-    mean = mean_of(of, cell, numbers)
+    mean = estimate_mean(of, cell, numbers)
     late = sorted(inf if value is None else value for value in values)
     return {
         "mean": mean["value"],

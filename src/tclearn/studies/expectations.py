@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from tclearn.config.checks import Break, known_as
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.errors import shown
+from tclearn.config.checks import Problem, suggest_known
+from tclearn.config.errors import sanitise_input
 from tclearn.config.yaml_loader import dotted
 
 from .axes import FAULTY_AXIS
@@ -35,7 +35,7 @@ def check_expectations(
             raise StudyError(f"{place}: {dotted(path)}: {sentence}")
 
 
-def _breaks(path: YamlPath, each: Expectation, axes: Axes, file: StudyFile) -> Iterator[Break]:
+def _breaks(path: YamlPath, each: Expectation, axes: Axes, file: StudyFile) -> Iterator[Problem]:
     if isinstance(each.thresholds, ThresholdClaim):
         without = {name: values for name, values in axes.items() if name != FAULTY_AXIS}
         where: YamlPath = (*path, "thresholds", "where")
@@ -51,10 +51,10 @@ def _breaks(path: YamlPath, each: Expectation, axes: Axes, file: StudyFile) -> I
 
 def _breaks_in_where(
     path: YamlPath, where: Mapping[str, Any], axes: Axes, file: StudyFile
-) -> Iterator[Break]:
+) -> Iterator[Problem]:
     for axis, wanted in where.items():
         if axis not in axes:
-            advice = known_as(axis, axes) if axes else "the study has none"
+            advice = suggest_known(axis, axes) if axes else "the study has none"
             yield (*path, axis), f"no axis; {advice}"
             continue
         place: YamlPath = ("faulty",) if axis == FAULTY_AXIS else ("sweep", axis)
@@ -63,11 +63,14 @@ def _breaks_in_where(
         for value in wanted if isinstance(wanted, tuple) else (wanted,):
             if value not in axes[axis]:
                 has = ", ".join(map(str, axes[axis][:8]))
-                yield (*path, axis), f"no value of the axis: {shown(str(value))}; it has {has}"
+                yield (
+                    (*path, axis),
+                    f"no value of the axis: {sanitise_input(str(value))}; it has {has}",
+                )
 
 
-def _breaks_in_measure(path: YamlPath, of: str | None, file: StudyFile) -> Iterator[Break]:
+def _breaks_in_measure(path: YamlPath, of: str | None, file: StudyFile) -> Iterator[Problem]:
     measures = measures_of(file.study.fidelity)
     if of is not None and of not in measures:
         what = "unknown measure" if of not in MEASURES else "no measure of this fidelity"
-        yield path, f"{what}: '{shown(of)}'; {known_as(of, measures)}"
+        yield path, f"{what}: '{sanitise_input(of)}'; {suggest_known(of, measures)}"

@@ -5,9 +5,9 @@ from math import isclose
 from typing import Final, Literal
 
 from tclearn.config.units import PPM
-from tclearn.formatting.humanize import percent_of_one, threshold_words
+from tclearn.formatting.humanize import describe_threshold, percent_of_one
 
-from .axes import matches, named
+from .axes import matches, name_cell
 from .claims import Bound, Expectation, Label, OtherCells, ThresholdClaim
 from .measures import MEASURES
 from .results_schema import CellEstimate, CellResult, ExpectationResult, StudyFacts, ThresholdResult
@@ -25,7 +25,7 @@ Paired = Callable[[str, Mapping[str, Label], Mapping[str, Label]], Interval | No
 """The interval of a paired difference, from a measure and the axes of two cells."""
 
 
-def judged(
+def judge_expectations(
     expected: Sequence[Expectation], results: StudyFacts, paired: Paired = lambda *_: None
 ) -> list[ExpectationResult]:
     """Return what is expected, whether it is met, and what was found."""
@@ -65,7 +65,7 @@ def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
     if apart := [each for each in apart if each.agrees is False]:
         shown = [
             f"{_name_cell(each)}: {_format_bracket(each)}, "
-            f"in theory {threshold_words(each.theory_interval)}"
+            f"in theory {describe_threshold(each.theory_interval)}"
             for each in apart[:SHOWN_MAX]
             if each.theory_interval is not None
         ]
@@ -297,17 +297,17 @@ def _describe_where(where: _Where) -> str:
         axis: " or ".join(map(str, value)) if isinstance(value, tuple) else value
         for axis, value in where.items()
     }
-    return f" with {named(words)}"
+    return f" with {name_cell(words)}"
 
 
 def _name_cell(result: CellResult | ThresholdResult) -> str:
-    return named(result.axes) or "the cell"
+    return name_cell(result.axes) or "the cell"
 
 
 def _format_bracket(threshold: ThresholdResult) -> str:
     if not threshold.decided:
         return threshold.note
-    return threshold_words(threshold.interval, provisional=bool(threshold.provisional))
+    return describe_threshold(threshold.interval, provisional=bool(threshold.provisional))
 
 
 def _scale_bound(bound: Bound | None, of: str) -> float:

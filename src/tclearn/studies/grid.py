@@ -9,28 +9,28 @@ from typing import TYPE_CHECKING, Final
 from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
-from tclearn.config.checks import Break, known_as
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.document import Document, anchor, put, report
-from tclearn.config.error_messages import sentences
+from tclearn.config.checks import Problem, suggest_known
+from tclearn.config.document import Document, anchor_paths, put, report
+from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
 from tclearn.config.fields import Section
-from tclearn.config.load import FILES, check, code_of
+from tclearn.config.load import FILES, check, read_plugin_sources
 from tclearn.config.load import grammar as scenario_grammar
-from tclearn.config.plugins import sources_of
+from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import dotted
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
 
-from .axes import Point, Setting, matches, named
-from .cell import SPLIT, filled, scenario_of
+from .axes import Point, Setting, matches, name_cell
+from .cell import SPLIT, build_scenario, fill_fault
 from .claims import Label
 from .errors import StudyError
 from .family import Family, Question, fewest
 from .incentives import PRICED
-from .questions import question_of
-from .random_faults import Chance
+from .questions import build_question
+from .random_faults import RandomFaultModel
 from .schema import (
     OWN_KEYS,
     CountRange,
@@ -84,7 +84,7 @@ class Combination:
         )
         for setting in (each for point in points for each in point.settings):
             self._set(setting)
-        anchor(self._scenario, FILES, file.folder)
+        anchor_paths(self._scenario, FILES, file.folder)
 
     def family(self, number: int) -> Family:
         """Return the family.
@@ -103,7 +103,7 @@ class Combination:
             raise self._fault(str(error)) from None
         self._check_learns(scenario)
         try:
-            question = question_of(own.question, self._file)
+            question = build_question(own.question, self._file)
         except MisfitError as misfit:
             raise self._own_fault(*misfit.args) from None
         faulty = own.faulty or (FaultySection() if question.adversaries else None)
@@ -136,9 +136,9 @@ class Combination:
         """Check that a study of learning alone leaves out nothing that its scenario says."""
         if self._file.study.fidelity != "learning":
             return
-        from tclearn.simulation.coalition.fl_only import why_not
+        from tclearn.simulation.coalition.fl_only import unsupported_reason
 
-        more = why_not(scenario)
+        more = unsupported_reason(scenario)
         if more is not None:
             raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")
 
@@ -185,7 +185,7 @@ class Combination:
             judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
             chance=None
             if faulty is None or faulty.chance_ppm is None
-            else Chance(faulty.chance_ppm, faulty.population, faulty.by),
+            else RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by),
             code=self._code(scenario, faulty, question),
             spare_timeouts=own.question.spare_timeouts,
             by=None if faulty is None else faulty.by,
@@ -200,7 +200,10 @@ class Combination:
         fault_keys = {} if faulty is None else dict(faulty.fault or {})
         attacks = [str(fault_keys[key]) for key in ("attack", "kind", "file") if key in fault_keys]
         try:
-            return {**code_of(scenario), **sources_of([*attacks, *question.adversaries])}
+            return {
+                **read_plugin_sources(scenario),
+                **read_sources([*attacks, *question.adversaries]),
+            }
         except MisfitError as misfit:
             path, sentence = misfit.args
             raise self._fault(f"{self._scenario.place(path)}: {dotted(path)}: {sentence}") from None
@@ -271,7 +274,7 @@ class Combination:
         for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
             tree = deepcopy(self._scenario.tree)
             before = tree.get("faults", [])
-            faults = [*before, *filled(fault, scenario.hospitals[:count])]  # type: ignore[misc]  # a list, as checked
+            faults = [*before, *fill_fault(fault, scenario.hospitals[:count])]  # type: ignore[misc]  # a list, as checked
             try:
                 Scenario.model_validate({**tree, "faults": faults})
             except ValidationError as error:
@@ -283,17 +286,17 @@ class Combination:
 
     def _check_trial(self, family: Family, count: int) -> None:
         cell = family.cell(count)
-        scenario = scenario_of(cell.task, replication_seed(cell.task.seed, 0))
+        scenario = build_scenario(cell.task, replication_seed(cell.task.seed, 0))
         self._check_learns(scenario)
         if cell.task.fidelity == "protocol":
-            from tclearn.simulation.consensus_only.trial import trial_of
+            from tclearn.simulation.consensus_only.trial import build_trial
 
-            trial_of(scenario)
+            build_trial(scenario)
 
     def _report_fault(self, error: ValidationError, own_count: int) -> str:
         """Word the errors of the faults that the study fills in, once each."""
         lines: dict[str, None] = {}
-        for path, sentence in sentences(error, scenario_grammar()):
+        for path, sentence in describe_errors(error, scenario_grammar()):
             match path:
                 case ("faults", int(index), *below) if index >= own_count:
                     where: YamlPath = ("faulty", "fault", *below)
@@ -323,7 +326,7 @@ class Combination:
         """Say in which cell something is faulty, if there is more than one."""
         if not self._labels:
             return StudyError(sentences_)
-        cell = f" (with {named(self._labels)})"
+        cell = f" (with {name_cell(self._labels)})"
         return StudyError("\n".join(line + cell for line in sentences_.splitlines()))
 
 
@@ -352,11 +355,11 @@ def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
     return calibration.good_ppm, calibration.poisoned_ppm
 
 
-def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Break]:
+def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Problem]:
     """Yield what is wrong with groups, corruption and incentives."""
     tags = task.scenario.tags
     if task.by is not None and task.by not in tags:
-        advice = known_as(task.by, tags) if tags else "there are no 'tags'"
+        advice = suggest_known(task.by, tags) if tags else "there are no 'tags'"
         yield ("faulty", "by"), f"no hospital has such a tag; {advice}"
     if question.of in PRICED and task.incentives is None:
         yield ("question", "of"), "needs 'faulty.incentives', such as '{gain: 1000, bribe: 50}'"

@@ -10,11 +10,11 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 
 from .bounds.quorums import quorums_of
-from .cell import scenario_of
+from .cell import build_scenario
 from .estimates import Rows
 from .family import Cell
 from .measures import SAFETY
@@ -36,7 +36,7 @@ class Breach:
     """How many hospitals were Byzantine in that run."""
 
 
-def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
+def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
     """Yield the violations of a cell that lie within the fault bound."""
     for row in rows:
         # The guided search checks termination only where the protocol promises it.
@@ -47,7 +47,7 @@ def breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
                     yield Breach(of, cell.id, row["replication"], liars)
 
 
-def unmet(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
+def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
     """Yield an unmet expectation for each property that was breached."""
     for of in sorted({each.of for each in breached}):
         runs = [each for each in breached if each.of == of]
@@ -63,7 +63,7 @@ def unmet(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
 
 
 def _count_liars(task: Task, seed: int) -> int:
-    named = lying_hospitals(expanded(scenario_of(task, seed)).faults)
+    named = lying_hospitals(expand_faults(build_scenario(task, seed)).faults)
     return len(named) + (task.faulty if task.adversaries else 0)
 
 

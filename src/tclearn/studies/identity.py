@@ -10,7 +10,7 @@ from typing import Any, Final
 from tclearn.config.document import canonical, is_file
 from tclearn.config.load import FILE_SIZE_MAX, FILES
 from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import content
+from tclearn.config.plugins import read_content
 from tclearn.crypto.digest import digest, sha256
 
 from .cell import versions
@@ -27,7 +27,7 @@ _SUFFIXES: Final = tuple(
 )
 
 
-def identity_of(plan: StudyPlan) -> str:
+def compute_identity(plan: StudyPlan) -> str:
     """Return the identity of a study, in hexadecimal digits.
 
     Raises:
@@ -63,6 +63,6 @@ def _by_content(value: Any) -> Any:
     if path.lower().endswith(_SUFFIXES):
         file = Path(path)
         if file.is_absolute() and is_file(file):
-            file_digest = sha256(content(file, FILE_SIZE_MAX))
+            file_digest = sha256(read_content(file, FILE_SIZE_MAX))
             return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]
     return value

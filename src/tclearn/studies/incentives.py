@@ -37,7 +37,7 @@ class IncentivesSection(Section):
     """The amount that a hospital loses for each vote that evidence proves faulty."""
 
 
-def priced(
+def price_fork(
     incentives: IncentivesSection, *, forked: bool, bribed: int, convicted: int
 ) -> dict[str, float | None]:
     """The cost of a fork, and the least deposit at which it does not pay.

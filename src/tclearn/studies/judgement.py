@@ -7,11 +7,11 @@ from tclearn.consensus.leaders import leader_of
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome
 from tclearn.simulation.consensus_only.trial import Trial
-from tclearn.simulation.consensus_only.values import LeaderViews, accepts, values_of
+from tclearn.simulation.consensus_only.values import LeaderViews, accepts, derive_slot_values
 from tclearn.simulation.engine.findings import Status
 
 
-def judged(trial: Trial, outcome: TrialOutcome) -> Status:
+def judge_decisions(trial: Trial, outcome: TrialOutcome) -> Status:
     """Whether each candidate was adopted exactly if all correct hospitals accept it.
 
     A slot does not count if their verdicts differ, or if its leader stops or equivocates. A slot
@@ -25,7 +25,7 @@ def judged(trial: Trial, outcome: TrialOutcome) -> Status:
         wanted = _unanimous(trial, slot, correct)
         if wanted is None:
             continue
-        accepted = values_of(slot).accepted
+        accepted = derive_slot_values(slot).accepted
         for instance in correct:
             decisions = outcome.decisions[instance]
             if len(decisions) >= slot and (decisions[slot - 1].value == accepted) != wanted:

@@ -6,7 +6,7 @@ from math import isfinite
 
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.wire import Purpose
-from tclearn.simulation.coalition.evaluation import OnTest
+from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.engine.payload import Work
@@ -14,7 +14,7 @@ from tclearn.simulation.engine.payload import Work
 from .measures import Row, Value, stage_measure
 
 
-def measures_of_run(outcome: Outcome) -> Row:
+def measure_run(outcome: Outcome) -> Row:
     """The measures of a run, in the order of `measures.MEASURES`."""
     traffic = outcome.traffic.values()
     times = [0, *(row.decided_us for row in outcome.rounds)]
@@ -45,7 +45,7 @@ def measures_of_run(outcome: Outcome) -> Row:
         "epsilon": None
         if outcome.privacy_loss is None
         else max(outcome.privacy_loss.epsilon.values(), default=0.0),
-        **measures_of_updates(outcome),
+        **measure_updates(outcome),
         "accused": len(outcome.accused),
         "quarantined_honest": len(outcome.quarantined_honest),
         "simulated_us": outcome.time_us,
@@ -58,7 +58,7 @@ def measures_of_run(outcome: Outcome) -> Row:
     }
 
 
-def _measure_test_scores(test_scores: OnTest | None) -> Row:
+def _measure_test_scores(test_scores: HeldOutScores | None) -> Row:
     """The measures on T; none without T."""
     if test_scores is None:
         return dict.fromkeys(
@@ -98,7 +98,7 @@ def _finite(number: float | None) -> float | None:
     return number if number is not None and isfinite(number) else None
 
 
-def measures_of_updates(outcome: Outcome) -> dict[str, Value]:
+def measure_updates(outcome: Outcome) -> dict[str, Value]:
     """The measures that come from the updates themselves, in the order of `measures.MEASURES`."""
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     poisoned = [row for row in outcome.updates if row.origin.poisoned]

@@ -11,7 +11,7 @@ from typing import Final, Literal
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
-from tclearn.consensus.protocols.scp.leaders import Electorate
+from tclearn.consensus.protocols.scp.leaders import LeaderWeights
 from tclearn.consensus.quorums.analysis import (
     Deadline,
     Engine,
@@ -21,14 +21,14 @@ from tclearn.consensus.quorums.analysis import (
     minimum_quorum,
 )
 from tclearn.consensus.quorums.analysis.deadline import after
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSets
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.adversaries.splitting import minimum_splitting
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
 
 from .errors import StudyError
-from .random_faults import grouped
+from .random_faults import group_hospitals
 
 Placement = Literal["last", "first", "random", "targeted", "leaders"]
 """From the end or the beginning of their list, at random, most harmful first, or leaders first."""
@@ -82,7 +82,7 @@ def place_groups(
     count: int, scenario: Scenario, by: str, how: Placement, seed: int = 0
 ) -> tuple[NodeId, ...]:
     """Choose faulty groups of a tag, as `place` chooses hospitals; return all their members."""
-    groups = list(grouped(scenario.hospitals, scenario.tags, by))
+    groups = list(group_hospitals(scenario.hospitals, scenario.tags, by))
     if how == "targeted":
         groups.sort(key=len, reverse=True)
     elif how == "random":
@@ -128,11 +128,11 @@ def _list_leaders(sets: QuorumSets, *, by_lot: bool) -> tuple[NodeId, ...]:
     SCP's draws are public once the slot before is decided, so an attacker can look at them first.
     Each hospital draws for itself; most of them follow the leaders named here.
     """
-    turns = tuple(sorted(sets, key=natural))
+    turns = tuple(sorted(sets, key=natural_sort_key))
     if not by_lot:
         return turns
-    trust = Trust(sets)
-    voters = [Electorate.of(node, trust) for node in turns]
+    trust = CompiledQuorumSets(sets)
+    voters = [LeaderWeights.of(node, trust) for node in turns]
     leading = dict.fromkeys(turns[:1])  # puts the candidate forward
     for round_number in range(1, _LOTS * len(turns) + 1):
         drawn = Counter(

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from tclearn.config.checks import known_as
+from tclearn.config.checks import suggest_known
 from tclearn.config.yaml_loader import dotted
 
-from .axes import FAULTY_AXIS, Axis, Setting, combinations, count_of, named
+from .axes import FAULTY_AXIS, Axis, Setting, combinations, count_of, name_cell
 from .claims import Label
 from .errors import StudyError
 from .expectations import check_expectations
@@ -88,9 +88,9 @@ def _reader(file: StudyFile) -> "Read | None":
     """A reader that loads each data set once for all cells; None for agreement alone."""
     if file.study.fidelity == "protocol":
         return None
-    from tclearn.config.data import remembering  # loads numpy
+    from tclearn.config.data import make_caching_reader  # loads numpy
 
-    return remembering()
+    return make_caching_reader()
 
 
 def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
@@ -102,7 +102,8 @@ def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
         if first is not family:
             place = file.document.place(("sweep",))
             raise StudyError(
-                f"{place}: sweep: {named(first.axes)} and {named(family.axes)} are the same cells; "
+                f"{place}: sweep: {name_cell(first.axes)} and {name_cell(family.axes)} "
+                "are the same cells; "
                 "remove one, or let the axis set what differs"
             )
 
@@ -122,7 +123,7 @@ def _check_roots(file: StudyFile) -> None:
         first = setting.path.partition(".")[0]
         if first not in roots:
             where = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
-            raise StudyError(f"{where}: unknown key '{first}'; {known_as(first, roots)}")
+            raise StudyError(f"{where}: unknown key '{first}'; {suggest_known(first, roots)}")
 
 
 def _settings(axes: Sequence[Axis]) -> Iterator[Setting]:

@@ -3,7 +3,7 @@
 from typing import Final
 
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import known_as
+from tclearn.config.checks import suggest_known
 from tclearn.config.errors import MisfitError
 
 from .axes import FAULTY_AXIS
@@ -16,7 +16,7 @@ ATTACKED: Final = SAFETY & set(measures_of("protocol"))
 """The properties that a portfolio of adversaries may attack."""
 
 
-def question_of(section: QuestionSection, file: StudyFile) -> Question:
+def build_question(section: QuestionSection, file: StudyFile) -> Question:
     """Check a question against what is measured, and against the axes of the study.
 
     Raises:
@@ -30,7 +30,7 @@ def question_of(section: QuestionSection, file: StudyFile) -> Question:
     of: YamlPath = ("question", "of")
     if measure is None or fidelity not in measure.fidelities:
         what = "unknown measure" if measure is None else f"no measure of fidelity '{fidelity}'"
-        near = known_as(section.of, measures_of(fidelity))
+        near = suggest_known(section.of, measures_of(fidelity))
         raise MisfitError(of, f"{what}: '{section.of}'; {near}")
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
     if measure.kind != wanted and section.kind != "difference":
@@ -78,7 +78,7 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
         return
     axis_names = [each.name for each in file.axes]
     if axis not in axis_names:
-        raise MisfitError(path, f"no axis '{axis}'; {known_as(axis, axis_names)}")
+        raise MisfitError(path, f"no axis '{axis}'; {suggest_known(axis, axis_names)}")
     if section.kind != "mean" or MEASURES[section.of or ""].unit != "ppm":
         actual = f"found a {section.kind} of '{section.of}'"
         raise MisfitError(path, f"applies to the mean of a score, {actual}")

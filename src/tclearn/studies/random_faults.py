@@ -23,7 +23,7 @@ Tags: TypeAlias = Mapping[str, Mapping[str, Sequence[NodeId]]]
 
 
 @dataclass(frozen=True, slots=True)
-class Chance:
+class RandomFaultModel:
     """A model of random faults."""
 
     ppm: int
@@ -40,7 +40,7 @@ class Chance:
         return round((self.population or 0) * self.ppm / PPM)
 
 
-def drawn(chance: Chance, scenario: Scenario, seed: int) -> tuple[NodeId, ...]:
+def draw_faulty(chance: RandomFaultModel, scenario: Scenario, seed: int) -> tuple[NodeId, ...]:
     """Draw the faulty hospitals of a replication, in the order of their list."""
     rng = stream(seed, "chance")
     names = scenario.hospitals
@@ -48,13 +48,15 @@ def drawn(chance: Chance, scenario: Scenario, seed: int) -> tuple[NodeId, ...]:
         good = chance.population - chance.faulty
         count = int(rng.hypergeometric(chance.faulty, good, len(names)))
         return tuple(names[index] for index in sorted(rng.permutation(len(names))[:count]))
-    groups = grouped(names, scenario.tags, chance.by)
+    groups = group_hospitals(names, scenario.tags, chance.by)
     fails = rng.random(len(groups)) < chance.ppm / PPM
     faulty = {name for group, bad in zip(groups, fails, strict=True) if bad for name in group}
     return tuple(name for name in names if name in faulty)
 
 
-def grouped(names: Sequence[NodeId], tags: Tags, by: str | None) -> Sequence[tuple[NodeId, ...]]:
+def group_hospitals(
+    names: Sequence[NodeId], tags: Tags, by: str | None
+) -> Sequence[tuple[NodeId, ...]]:
     """Hospitals that are faulty together; who has no such tag is alone."""
     shared = [tuple(group) for group in tags[by].values()] if by is not None else []
     tagged = {name for group in shared for name in group}
@@ -62,7 +64,7 @@ def grouped(names: Sequence[NodeId], tags: Tags, by: str | None) -> Sequence[tup
 
 
 def survival(
-    chance: Chance,
+    chance: RandomFaultModel,
     names: Sequence[NodeId],
     tags: Tags,
     survives: Callable[[frozenset[NodeId]], bool | None],
@@ -86,7 +88,7 @@ def survival(
             (each, fraction(count)) for count, each in enumerate(_counts(chance, len(names)))
         )
     else:
-        groups = grouped(names, tags, chance.by)
+        groups = group_hospitals(names, tags, chance.by)
         if len(groups) > UNITS_MAX:
             return None
         weighed = _together(groups, chance.ppm / PPM, survives)
@@ -98,7 +100,7 @@ def survival(
     return total
 
 
-def _counts(chance: Chance, count: int) -> Iterator[float]:
+def _counts(chance: RandomFaultModel, count: int) -> Iterator[float]:
     """The chance of 0, 1, 2 … faulty hospitals of so many."""
     rate = chance.ppm / PPM
     for faulty in range(count + 1):

@@ -16,7 +16,7 @@ from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Finding, Status
 
 from .incentives import PRICED
-from .judgement import judged
+from .judgement import judge_decisions
 from .measures import Row, measures_of
 
 if TYPE_CHECKING:
@@ -32,10 +32,10 @@ _CONSISTENT: Final = (
 
 def protocol_row(trial: Trial) -> Row:
     """Run agreement alone, and measure it."""
-    return measured(trial, run_trial(trial))
+    return measure_trial(trial, run_trial(trial))
 
 
-def measured(trial: Trial, outcome: TrialOutcome) -> Row:
+def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
     """The measures of a trial, in the order of `measures.MEASURES`."""
     first_us, two_thirds_us, latency_us = _latencies(trial, outcome)
     findings = outcome.findings
@@ -43,7 +43,7 @@ def measured(trial: Trial, outcome: TrialOutcome) -> Row:
         "agreement": findings[Property.AGREEMENT].status.value,
         "validity": findings[Property.VALIDITY].status.value,
         "termination": findings[Property.TERMINATION].status.value,
-        "judgement": judged(trial, outcome).value,
+        "judgement": judge_decisions(trial, outcome).value,
         "consistency": _all_held(findings[each] for each in _CONSISTENT).value,
         "accountability": _accountability(outcome).value,
         "latency_us": latency_us,
@@ -85,9 +85,9 @@ def full_row(scenario: Scenario) -> Row:
         StoreError: The directory cannot be made or written.
     """
     outcome = full_outcome(scenario)
-    from .outcomes import measures_of_run
+    from .outcomes import measure_run
 
-    return measures_of_run(outcome)
+    return measure_run(outcome)
 
 
 def learning_row(scenario: Scenario) -> Row:
@@ -97,12 +97,12 @@ def learning_row(scenario: Scenario) -> Row:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
     """
-    from tclearn.simulation.coalition.bootstrap import found
+    from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.fl_only import learn
 
-    from .outcomes import measures_of_run
+    from .outcomes import measure_run
 
-    row = measures_of_run(learn(scenario, found(scenario)))
+    row = measure_run(learn(scenario, bootstrap(scenario)))
     return {name: row[name] for name in measures_of("learning")}
 
 
@@ -116,10 +116,10 @@ def full_outcome(scenario: Scenario) -> "Outcome":
         StoreError: The directory cannot be made or written.
     """
     # torch takes seconds to load: replications of agreement alone do without.
-    from tclearn.simulation.coalition.bootstrap import found
+    from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.run import simulate
 
-    coalition = found(scenario)
+    coalition = bootstrap(scenario)
     return simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
 
 

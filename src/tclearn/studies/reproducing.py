@@ -6,8 +6,8 @@ from tclearn.config.load import resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.consensus_only.text import command
 
-from .axes import named
-from .cell import scenario_of, trial_at
+from .axes import name_cell
+from .cell import build_scenario, trial_at
 from .errors import StudyError
 from .family import Cell
 from .plan import plan
@@ -27,7 +27,7 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
     if index < 0:
         raise StudyError(f"--show {cell_id}: expected a replication from 0, found {index}")
     scenario, repeat = _repeated(cell, index)
-    axes = f" ({named(cell.axes)})" if cell.axes else ""
+    axes = f" ({name_cell(cell.axes)})" if cell.axes else ""
     return f"# Cell {cell.id}{axes}, replication {index}.\n# {repeat}\n{resolved_yaml(scenario)}"
 
 
@@ -52,7 +52,7 @@ def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:
         from .portfolio.attacks import Portfolio
 
         return Portfolio(task).scenario(index)
-    scenario = scenario_of(task, seed)
+    scenario = build_scenario(task, seed)
     if task.fidelity != "protocol":
         return scenario, "Save this as a file, and: tclearn run FILE"
     return scenario, f"As the study ran it: {command(trial_at(task, scenario))}"

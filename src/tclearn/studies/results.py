@@ -12,7 +12,7 @@ from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
-from .results_schema import CellResult, StudyFacts, facts_of
+from .results_schema import CellResult, StudyFacts, parse_study_facts
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
 
@@ -41,7 +41,7 @@ class StudyResults(Displayable):
     @cached_property
     def facts(self) -> StudyFacts:
         """``results.json`` with names and types: ``facts.thresholds[0].located``."""
-        return facts_of(self.summary, self.path / RESULTS_FILE)
+        return parse_study_facts(self.summary, self.path / RESULTS_FILE)
 
     def parts(self) -> Iterator[Part]:
         """Yield what ``tclearn study`` prints."""

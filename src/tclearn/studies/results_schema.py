@@ -259,7 +259,7 @@ class StudyFacts(_Shape):
         return self
 
 
-def facts_of(results: Mapping[str, Any], where: object) -> StudyFacts:
+def parse_study_facts(results: Mapping[str, Any], where: object) -> StudyFacts:
     """Check the results of a study, read from the file `where`.
 
     Raises:

@@ -11,20 +11,20 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.errors import shown
+from tclearn.config.errors import sanitise_input
 from tclearn.config.permission import code_is_allowed
-from tclearn.formatting.shell import command_line, shell_word
+from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
-from tclearn.osutil.directories import numbered
+from tclearn.osutil.directories import iter_numbered_paths
 
 from .cell import versions
 from .engines.choice import choose
 from .engines.engine import EngineName, WorkersLost
 from .errors import StudyError
-from .identity import differences, identity_of
+from .identity import compute_identity, differences
 from .plan import StudyPlan
 from .results import StudyResults
-from .scheduler import Progress, carry_out
+from .scheduler import Progress, execute_plan
 from .source import parse, resolved, resolved_yaml
 from .store import (
     RESULTS_FILE,
@@ -32,7 +32,7 @@ from .store import (
     SUMMARY_FILE,
     StudyDirectory,
     as_json,
-    existing,
+    find_study_directories,
     new_directory,
 )
 from .summary import summarise
@@ -98,7 +98,7 @@ def run_study(
         StoreError: The directory cannot be written, or another process is writing it.
     """
     StudyDirectory(out or STUDIES_FOLDER).check_writable()
-    study, identity = planned.study, identity_of(planned)
+    study, identity = planned.study, compute_identity(planned)
     record = StudyRecord(
         study=study.name,
         seed=study.seed,
@@ -116,7 +116,9 @@ def run_study(
         directory.write(STUDY_FILE, resolved_yaml(planned.file).encode())
         directory.keep_code({k: v for each in planned.families for k, v in each.task.code.items()})
         with _status_recorded(directory, record) as advice:
-            if not carry_out(planned, directory, identity, pool, progress or Progress(), stopped):
+            if not execute_plan(
+                planned, directory, identity, pool, progress or Progress(), stopped
+            ):
                 raise StudyInterruptedError(advice)
             results = as_json(summarise(planned, directory, identity).to_json())
             directory.write(RESULTS_FILE, results)
@@ -137,7 +139,7 @@ def study_command(source: str, overrides: Sequence[str], seed: object, **options
 @contextmanager
 def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator[str]:
     """Keep the status in ``study.json`` current; yield the advice on how to resume."""
-    advice = f"to resume: {record.repeat} --out {shell_word(str(directory.path))} --resume"
+    advice = f"to resume: {record.repeat} --out {quote_word(str(directory.path))} --resume"
     record.write(directory, "running")
     try:
         yield advice
@@ -157,14 +159,14 @@ def _restart(out: Path | None, repeat: str) -> str:
     """The command that starts the study in a free directory."""
     if out is None:
         return repeat
-    free = next(path for path in numbered(out) if not path.exists())
-    return f"{repeat} --out {shell_word(str(free))}"
+    free = next(path for path in iter_numbered_paths(out) if not path.exists())
+    return f"{repeat} --out {quote_word(str(free))}"
 
 
 def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
     """Find and lock the directory that holds this study."""
     refusal = None
-    for directory in existing(out, STUDIES_FOLDER, record.study):
+    for directory in find_study_directories(out, STUDIES_FOLDER, record.study):
         stored = directory.summary()
         if stored is None:
             continue
@@ -198,4 +200,4 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
 
 
 def _shown(value: object) -> str:
-    return "absent" if value is None else shown(str(value))
+    return "absent" if value is None else sanitise_input(str(value))

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 
 from tclearn.osutil.workers import POLL_S
 
-from .axes import named
+from .axes import name_cell
 from .cell import BatchResult, check_versions, versions
 from .engines.engine import Engine
 from .errors import StudyError
 from .family import Cell
 from .plan import StudyPlan
 from .store import StudyDirectory
-from .work import Batch, Job, Source, job_of, sources_of
+from .work import Batch, Job, Source, list_sources, start_job
 
 
 class Progress:
@@ -54,7 +54,7 @@ class _Flight:
     batch: Batch
 
 
-def carry_out(
+def execute_plan(
     plan: StudyPlan,
     directory: StudyDirectory,
     identity: str,
@@ -85,7 +85,7 @@ class _Coordinator:
         self._identity = identity
         self._progress = progress
         self._versions = versions(plan.study.fidelity)
-        self._sources = sources_of(plan.families)
+        self._sources = list_sources(plan.families)
         self._open: list[_Open] = []
         self._flights: dict[Future[BatchResult], _Flight] = {}
 
@@ -138,7 +138,7 @@ class _Coordinator:
     def _next_job(self, source: Source) -> Job | None:
         """The next job that needs computing; cells that are there are taken as they are."""
         while (cell := source.next()) is not None:
-            job = job_of(source, cell, self._plan.study.batch)
+            job = start_job(source, cell, self._plan.study.batch)
             done = self._directory.done(cell, self._identity)
             stored = (
                 dict(enumerate(done))
@@ -202,11 +202,11 @@ class _Coordinator:
         error = future.exception() or StudyError("a batch was cancelled")
         cell = f"cell {flight.job.cell.id}"
         if flight.job.cell.axes:
-            cell += f" ({named(flight.job.cell.axes)})"
+            cell += f" ({name_cell(flight.job.cell.axes)})"
         error.add_note(f"in {cell}, replications from {flight.batch.first} on")
         raise error
 
 
 def sources(plan: StudyPlan) -> Iterator[Source]:
     """Yield all that a study finds out, in order."""
-    return sources_of(plan.families)
+    return list_sources(plan.families)

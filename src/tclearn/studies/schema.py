@@ -17,8 +17,8 @@ from pydantic import (
 )
 from pydantic_core import InitErrorDetails
 
-from tclearn.config.checks import Break
 from tclearn.config.checks import Path as YamlPath
+from tclearn.config.checks import Problem
 from tclearn.config.fields import (
     LINE_MAX,
     NAME_PATTERN,
@@ -28,10 +28,10 @@ from tclearn.config.fields import (
     Listed,
     OpenFractionPpm,
     Section,
-    given,
     refusal,
+    yaml_default,
 )
-from tclearn.config.plugin_refs import or_own
+from tclearn.config.plugin_refs import or_plugin
 from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
 
 from .axes import POINTS_MAX, breaks_in_sweep
@@ -69,7 +69,7 @@ BuiltInAdversary: TypeAlias = Literal[
 ADVERSARIES: Final[tuple[BuiltInAdversary, ...]] = get_args(BuiltInAdversary)
 """The portfolio: all of them."""
 
-Adversary: TypeAlias = or_own(ADVERSARIES, "an adversary")  # type: ignore[valid-type]
+Adversary: TypeAlias = or_plugin(ADVERSARIES, "an adversary")  # type: ignore[valid-type]
 
 
 class CountRange(Section):
@@ -141,10 +141,10 @@ class FaultySection(Section):
 class VerdictsSection(Section):
     """The probability that an honest hospital accepts a model, in studies without training."""
 
-    good_ppm: FractionPpm = Field(default=given("100 %"), alias="good")
+    good_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="good")
     """For a clean model."""
 
-    poisoned_ppm: FractionPpm = Field(default=given("0 %"), alias="poisoned")
+    poisoned_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="poisoned")
     """For a poisoned model."""
 
     asked: bool = True
@@ -192,7 +192,7 @@ class QuestionSection(Section):
     status: Literal["held", "violated", "undecided"] = Field(default="held", alias="is")
     """The status that rates and thresholds count."""
 
-    quantile_ppm: OpenFractionPpm = Field(default=given("50 %"), alias="quantile")
+    quantile_ppm: OpenFractionPpm = Field(default=yaml_default("50 %"), alias="quantile")
     """The quantile to estimate."""
 
     level_ppm: OpenFractionPpm | None = Field(default=None, alias="level")
@@ -204,7 +204,7 @@ class QuestionSection(Section):
     """Replaces `time_limit` by a deadline in timeouts: once the network has healed, a slot may take
     one timeout for each faulty hospital, and this many more."""
 
-    confidence_ppm: OpenFractionPpm = Field(default=given("95 %"), alias="confidence")
+    confidence_ppm: OpenFractionPpm = Field(default=yaml_default("95 %"), alias="confidence")
     """The confidence level of each interval, and of a threshold as a whole."""
 
     interval: Literal["wilson", "clopper-pearson"] = "wilson"
@@ -269,17 +269,17 @@ class AppendixSection(Section):
 
     hidden: Annotated[
         tuple[Annotated[int, Field(ge=1, le=512)], ...], Listed, Field(min_length=1, max_length=4)
-    ] = Field(default=given([128, 64]))
+    ] = Field(default=yaml_default([128, 64]))
     """With `zkfl-pq`: widths of the model's hidden layers."""
 
     norm_bounds: Annotated[
         tuple[Annotated[float, Field(ge=0.01, le=1000)], ...], Listed, Field(max_length=20)
-    ] = Field(default=given([1, 2, 5, 10, 50]))
+    ] = Field(default=yaml_default([1, 2, 5, 10, 50]))
     """With `zkfl-pq`: the thresholds of the ablation."""
 
     attackers: Annotated[
         tuple[Annotated[int, Field(ge=1, le=4)], ...], Listed, Field(max_length=4)
-    ] = Field(default=given([1, 2, 3]))
+    ] = Field(default=yaml_default([1, 2, 3]))
     """With `zkfl-pq`: the numbers of attackers in the ablation."""
 
 
@@ -373,7 +373,7 @@ def json_schema() -> dict[str, Any]:
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}
 
 
-def _breaks_in_replications(study: Study) -> Iterator[Break]:
+def _breaks_in_replications(study: Study) -> Iterator[Problem]:
     wanted = study.replications
     if isinstance(wanted, PrecisionSection):
         if wanted.at_least > wanted.at_most:

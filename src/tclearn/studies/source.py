@@ -13,9 +13,16 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.document import Document, anchor, override, read_document, report, without_none
+from tclearn.config.document import (
+    Document,
+    anchor_paths,
+    override,
+    read_document,
+    report,
+    without_none,
+)
 from tclearn.config.errors import ScenarioError
-from tclearn.config.fields import kind_of
+from tclearn.config.fields import describe_value
 from tclearn.config.library import (
     SCENARIOS,
     STUDIES,
@@ -26,14 +33,14 @@ from tclearn.config.library import (
     read_schema,
 )
 from tclearn.config.load import FILES, scenario_from
-from tclearn.config.load import resolved as resolved_scenario
+from tclearn.config.load import resolve_scenario as resolved_scenario
 from tclearn.config.optional_proofs import has_optional_proofs
 from tclearn.config.plugin_refs import SUFFIX
 from tclearn.config.scenario import Scenario
 from tclearn.config.source import open_document
 from tclearn.config.yaml_loader import Tree, as_yaml, dotted
 
-from .axes import Axis, axes_of
+from .axes import Axis, read_axes
 from .schema import SCENARIO_KEYS, Study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
@@ -93,8 +100,8 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
-    anchor(document, {**files, **_ATTACKS}, folder)
-    anchor(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
+    anchor_paths(document, {**files, **_ATTACKS}, folder)
+    anchor_paths(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
     written = deepcopy(document.tree.get("sweep"))
     _anchor_sweep(document, folder)
     try:
@@ -102,7 +109,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     except ValidationError as error:
         raise ScenarioError(report(document, error, grammar())) from None
     _refuse_owned(document, study)
-    axes = axes_of(study.sweep, written if isinstance(written, dict) else None)
+    axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
     return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
 
 
@@ -189,7 +196,7 @@ def _anchor_sweep(document: Document, folder: Path) -> None:
                 for pattern, suffixes in {**FILES, **_ATTACKS}.items()
                 if pattern[: len(steps)] == steps
             }
-            anchor(document, below, folder)
+            anchor_paths(document, below, folder)
 
 
 def _refuse_owned(document: Document, study: Study) -> None:
@@ -197,7 +204,7 @@ def _refuse_owned(document: Document, study: Study) -> None:
         if key in study.scenario:
             path: YamlPath = ("scenario", key)
             raise ScenarioError(f"{document.place(path)}: {dotted(path)}: {sentence}")
-    for axis in axes_of(study.sweep):
+    for axis in read_axes(study.sweep):
         for setting in (each for point in axis.points for each in point.settings):
             first = setting.path.partition(".")[0]
             if first in _OWNED:
@@ -223,7 +230,9 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
         base.pop("proof", None)
     merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)
     if not isinstance(merged, dict):
-        raise ScenarioError(f"{document.file}: scenario: expected keys, found {kind_of(merged)}")
+        raise ScenarioError(
+            f"{document.file}: scenario: expected keys, found {describe_value(merged)}"
+        )
     return merged
 
 

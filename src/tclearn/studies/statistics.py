@@ -300,7 +300,7 @@ class Probe:
 
 
 @dataclass(frozen=True, slots=True)
-class Located:
+class ThresholdBracket:
     """Between which numbers of faulty hospitals a property breaks."""
 
     held: int | None
@@ -309,7 +309,9 @@ class Located:
     """The least number with which it is broken; None if none that was looked at breaks it."""
 
 
-def next_probe(decisions: Mapping[int, Decision], first: int, last: int) -> Probe | Located:
+def next_probe(
+    decisions: Mapping[int, Decision], first: int, last: int
+) -> Probe | ThresholdBracket:
     """The next number to try between `first` and `last`, or the located threshold.
 
     Bisection assumes that a property that breaks with f faulty hospitals also breaks with more. It
@@ -318,7 +320,7 @@ def next_probe(decisions: Mapping[int, Decision], first: int, last: int) -> Prob
     Raises:
         StudyError: What is known contradicts itself: held above broken.
     """
-    bounds = bounds_of(decisions)
+    bounds = bracket_threshold(decisions)
     low = first - 1 if bounds.held is None else max(bounds.held, first - 1)
     high = last + 1 if bounds.broken is None else min(bounds.broken, last + 1)
     if high - low > 1:
@@ -326,7 +328,7 @@ def next_probe(decisions: Mapping[int, Decision], first: int, last: int) -> Prob
     return bounds
 
 
-def bounds_of(decisions: Mapping[int, Decision]) -> Located:
+def bracket_threshold(decisions: Mapping[int, Decision]) -> ThresholdBracket:
     """The greatest number that is known to hold, the least that is known to be broken.
 
     Raises:
@@ -339,7 +341,7 @@ def bounds_of(decisions: Mapping[int, Decision]) -> Located:
             f"expected a property that, once broken, stays broken; found it broken with {broken} "
             f"faulty hospitals and held with {held}"
         )
-    return Located(held, broken)
+    return ThresholdBracket(held, broken)
 
 
 def probes_max(first: int, last: int) -> int:

@@ -14,7 +14,7 @@ from .statistics import Decision, decide, rate_sequence
 
 
 @dataclass(frozen=True, slots=True)
-class Fixed:
+class FixedCountStop:
     """A number of replications."""
 
     least: int
@@ -28,7 +28,7 @@ class Fixed:
 
 
 @dataclass(frozen=True, slots=True)
-class Precise:
+class PrecisionStop:
     """Until a rate is known precisely enough, at all times at once."""
 
     least: int
@@ -49,7 +49,7 @@ class Precise:
 
 
 @dataclass(frozen=True, slots=True)
-class Decided:
+class SequentialTestStop:
     """Until it is known whether a rate is above a level or below it."""
 
     least: int
@@ -67,7 +67,7 @@ class Decided:
 
 
 @dataclass(frozen=True, slots=True)
-class Unbroken:
+class FirstViolationStop:
     """Until the first violation, or so many without one."""
 
     least: int
@@ -80,15 +80,15 @@ class Unbroken:
         return hits > 0 or count >= self.most
 
 
-Rule: TypeAlias = Fixed | Precise | Decided | Unbroken
+Rule: TypeAlias = FixedCountStop | PrecisionStop | SequentialTestStop | FirstViolationStop
 """When a cell has enough replications."""
 
 
-def rule_of(family: Family) -> Rule:
+def choose_stopping_rule(family: Family) -> Rule:
     """Return when the cells of a family have enough replications."""
     question, replications = family.question, family.replications
     if isinstance(replications, PrecisionSection):
-        return Precise(
+        return PrecisionStop(
             replications.at_least,
             replications.at_most,
             replications.precision_ppm / 1e6,
@@ -96,14 +96,14 @@ def rule_of(family: Family) -> Rule:
         )
     count = question.budget or replications
     if question.breaks_once and question.search != "every":
-        return Unbroken(count, count)
+        return FirstViolationStop(count, count)
     if family.bisects:
         least = fewest(question.level, family.error)
-        return Decided(least, replications, question.level, family.error)
-    return Fixed(count, count)
+        return SequentialTestStop(least, replications, question.level, family.error)
+    return FixedCountStop(count, count)
 
 
-def hits_in(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
+def count_hits(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
     """How many replications have the counted status, or failed where one failure decides."""
     if question.breaks_once:
         return sum(question.fails(row[question.of]) for row in rows)

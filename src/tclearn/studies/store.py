@@ -20,9 +20,9 @@ from typing import Any, Final, Self
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import FILE_MODE, open_regular
-from tclearn.osutil.directories import REMEDY, ResultDirectory, numbered
+from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
 
-from .cell import encoded
+from .cell import encode_row
 from .errors import StudyError
 from .family import Cell
 from .task import replication_seed
@@ -192,7 +192,7 @@ class StudyDirectory(ResultDirectory):
 
 def header(cell: Cell, identity: str) -> bytes:
     """Return the first line of a cell's file."""
-    return encoded(
+    return encode_row(
         {
             "cell": cell.id,
             "axes": dict(cell.axes),
@@ -210,9 +210,9 @@ def new_directory(out: Path | None, parent: Path, study: str) -> StudyDirectory:
     return directory
 
 
-def existing(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
+def find_study_directories(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
     """Yield the directories in which a study may be resumed, the highest number first."""
-    paths = [out] if out else list(takewhile(Path.exists, numbered(parent / study)))
+    paths = [out] if out else list(takewhile(Path.exists, iter_numbered_paths(parent / study)))
     return map(StudyDirectory, reversed(paths))
 
 

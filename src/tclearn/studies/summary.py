@@ -5,12 +5,12 @@ import json
 from .comparisons import Comparisons
 from .estimates import Rows, cell_result
 from .family import Cell
-from .findings import judged
-from .guarantees import Breach, breaches, unmet
+from .findings import judge_expectations
+from .guarantees import Breach, find_breaches, report_breaches
 from .plan import StudyPlan
 from .results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from .store import StudyDirectory
-from .thresholds import Seen, seen, threshold_result
+from .thresholds import ProbeCounts, count_probe, threshold_result
 
 
 def _read_rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
@@ -30,15 +30,15 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
     compared = Comparisons(planned, lambda cell: _read_rows(directory, cell, identity) or ())
     for family in plan.families:
-        probes: dict[int, Seen] = {}
+        probes: dict[int, ProbeCounts] = {}
         for cell in family.cells():
             rows = _read_rows(directory, cell, identity)
             if rows is None:
                 continue
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
-            breached += breaches(cell, rows)
+            breached += find_breaches(cell, rows)
             if plan.searches:
-                probes[cell.task.faulty] = seen(cell, rows)
+                probes[cell.task.faulty] = count_probe(cell, rows)
         if plan.searches:
             thresholds.append(threshold_result(family, probes))
     question = _describe_question(plan)
@@ -55,7 +55,10 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
         cells=cells,
         thresholds=thresholds,
     )
-    expectations = [*judged(plan.study.expect, measured, compared.paired), *unmet(breached)]
+    expectations = [
+        *judge_expectations(plan.study.expect, measured, compared.paired),
+        *report_breaches(breached),
+    ]
     as_expected = all(each.met for each in expectations)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 

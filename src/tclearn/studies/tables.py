@@ -6,9 +6,9 @@ from pathlib import Path
 
 from tclearn.formatting.humanize import or_dash, percent_of_one
 from tclearn.formatting.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
-from tclearn.formatting.shell import command_line, shell_word
+from tclearn.formatting.shell import command_line, quote_word
 
-from .axes import named
+from .axes import name_cell
 from .measures import BESIDE, MEASURES, SAFETY
 from .results_schema import Estimate, QuestionAsked, StudyFacts, ThresholdResult
 from .thresholds import limit_words
@@ -71,7 +71,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield unsure("undecided") if is_open else expectation(results.as_expected)
     replications = sum(cell.replications for cell in results.cells)
     yield f"computed    {replications} replications in {len(results.cells)} cells"
-    yield f"results     {shell_word(str(directory / 'results.json'))}"
+    yield f"results     {quote_word(str(directory / 'results.json'))}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
@@ -192,7 +192,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
     }
     columns = [*map(_shorten_axis, names), "of", _name_estimate(question)]
     columns.append(f"{percent_of_one(question.confidence, 0)} interval")
-    columns += [f"minus {named(question.against)}, paired"] if is_paired else []
+    columns += [f"minus {name_cell(question.against)}, paired"] if is_paired else []
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
     rows: list[Sequence[Text]] = []
     for cell in cells[:rows_max]:
@@ -222,7 +222,7 @@ def _name_estimate(question: QuestionAsked) -> str:
         case "rate" | "threshold":
             return f"rate of {question.status}"
         case "difference":
-            return f"more than {named(question.against)}"
+            return f"more than {name_cell(question.against)}"
         case "quantile" if question.quantile is not None:
             return f"{percent_of_one(question.quantile, 0)} quantile"
         case kind:

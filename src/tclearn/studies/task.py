@@ -12,7 +12,7 @@ from .corruption import CorruptionSection
 from .incentives import IncentivesSection
 from .measures import Fidelity
 from .placement import Placement
-from .random_faults import Chance, grouped
+from .random_faults import RandomFaultModel, group_hospitals
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class Task:
     judged: bool = True
     """Whether verdicts justify the values if nothing is trained; else they are justified at once.
     """
-    chance: Chance | None = None
+    chance: RandomFaultModel | None = None
     """The model of random faults, if their number is not fixed."""
     code: Mapping[str, bytes] = field(default_factory=dict)
     """The files of Python that users wrote for it, by path: what the study's identity is of."""
@@ -58,7 +58,7 @@ class Task:
     @property
     def groups(self) -> Sequence[tuple[NodeId, ...]]:
         """The hospitals that are faulty together; without `by`, each is a group."""
-        return grouped(self.scenario.hospitals, self.scenario.tags, self.by)
+        return group_hospitals(self.scenario.hospitals, self.scenario.tags, self.by)
 
 
 def replication_seed(seed: int, index: int) -> int:

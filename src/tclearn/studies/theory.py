@@ -22,17 +22,17 @@ from pydantic import TypeAdapter, ValidationError
 from tclearn.config.faults import Bias, Crash, Fault, Poison, Silence, Split
 from tclearn.config.scenario import Scenario
 from tclearn.config.units import PPM
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.consensus_only.trial import Verdicts
 
 from .bounds.quorums import Power, Quorums, quorums_of
-from .cell import SPLIT, filled
+from .cell import SPLIT, fill_fault
 from .errors import StudyError
 from .family import Cell, Family, Question
 from .incentives import PRICED
 from .placement import Placement, place, place_groups, purpose_of
-from .random_faults import Chance, survival
-from .statistics import Located
+from .random_faults import RandomFaultModel, survival
+from .statistics import ThresholdBracket
 from .task import Task
 
 _FAULT: Final[TypeAdapter[Fault]] = TypeAdapter(Fault)
@@ -48,14 +48,14 @@ _Rule = Power | Literal["nothing"]
 """Which power of the faulty hospitals breaks a property."""
 
 
-def family_theory(family: Family) -> Located | None:
+def family_theory(family: Family) -> ThresholdBracket | None:
     """Between which of a family's numbers of faulty hospitals theory has its threshold."""
     question, counts = family.question, family.counts or ()
     rate = _predict_task(family.task, question)
     return None if rate is None else _locate(rate, question.level, min(counts), max(counts))
 
 
-def theory_of(cell: Cell) -> float | None:
+def predict_cell(cell: Cell) -> float | None:
     """The rate of a cell's status, or the mean of a price; None where theory has none."""
     if cell.question.of in PRICED:
         return _predict_price(cell.task, cell.question.of)
@@ -67,7 +67,7 @@ def chance_theory(
     scenario: Scenario,
     of: str,
     fault: Mapping[str, object],
-    chance: Chance,
+    chance: RandomFaultModel,
     verdicts: Verdicts = _CERTAIN,
 ) -> float | None:
     """The exact probability that a property survives random faults; None without a theory.
@@ -111,16 +111,16 @@ def _heal_network(task: Task) -> Scenario:
     return scenario.model_copy(update={"network": network})
 
 
-def _locate(rate: _Rate, level: float, first: int, last: int) -> Located | None:
+def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracket | None:
     held: int | None = None
     for count in range(first, last + 1):
         survival_rate = rate(count)
         if survival_rate is None:
             return None
         if survival_rate <= level and survival_rate < 1:
-            return Located(held, count)
+            return ThresholdBracket(held, count)
         held = count
-    return Located(held, None)
+    return ThresholdBracket(held, None)
 
 
 def _predict_task(task: Task, question: Question) -> _Rate | None:
@@ -220,7 +220,7 @@ def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
         StudyError: The fault is invalid.
     """
     try:
-        return _FAULT.validate_python(filled(fault, scenario.hospitals[:1])[0])
+        return _FAULT.validate_python(fill_fault(fault, scenario.hospitals[:1])[0])
     except ValidationError as error:
         first = error.errors()[0]
         where = ".".join(map(str, first["loc"]))
@@ -268,7 +268,7 @@ def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool 
 def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
     """The common verdict of all honest hospitals; None if they may differ."""
     outcomes: set[bool] = set()
-    leaders = sorted(scenario.hospitals, key=natural)
+    leaders = sorted(scenario.hospitals, key=natural_sort_key)
     for slot in range(1, scenario.rounds + 1):
         leader = leaders[(slot - 1) % len(leaders)]
         poisoned = any(

@@ -8,13 +8,13 @@ from typing import Final
 from tclearn.formatting.humanize import plural
 
 from .errors import StudyError
-from .estimates import Rows, distinct_runs, rate_of, stops_early
+from .estimates import Rows, distinct_runs, estimate_rate_interval, stops_early
 from .family import Cell, Family
 from .measures import SAFETY
 from .results_schema import AttackCounts, ProbeResult, ThresholdResult
-from .statistics import Decision, Located, bounds_of, highest_rate, runs_to_show
-from .stopping import decision, hits_in
-from .theory import family_theory, theory_of, verdicts_hide_forks
+from .statistics import Decision, ThresholdBracket, bracket_threshold, highest_rate, runs_to_show
+from .stopping import count_hits, decision
+from .theory import family_theory, predict_cell, verdicts_hide_forks
 
 TERMINATION_RATE: Final = 0.99
 """Termination holds if the lower confidence limit of its rate is above this."""
@@ -27,7 +27,7 @@ LIMIT_SHOWN_MAX: Final = 0.1
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class ProbeCounts:
     """The counts of one cell, for a threshold."""
 
     hits: int
@@ -49,15 +49,15 @@ class Seen:
         return highest_rate(self.hits, count, confidence)
 
 
-def seen(cell: Cell, rows: Rows) -> Seen:
+def count_probe(cell: Cell, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
     of = cell.question.of
     violated = [row for row in rows if cell.question.fails(row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     violations = Counter(row["adversary"] for row in violated if "adversary" in row)
-    return Seen(
-        hits=hits_in(rows, cell.question),
+    return ProbeCounts(
+        hits=count_hits(rows, cell.question),
         count=len(rows),
         first=violated[0]["replication"] if violated else None,
         tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
@@ -66,7 +66,7 @@ def seen(cell: Cell, rows: Rows) -> Seen:
     )
 
 
-def threshold_result(family: Family, probes: Mapping[int, Seen]) -> ThresholdResult:
+def threshold_result(family: Family, probes: Mapping[int, ProbeCounts]) -> ThresholdResult:
     """Return where a property breaks, from probes by number of faulty hospitals."""
     counts = family.counts or ()
     decisions: dict[int, Decision] = {}
@@ -124,7 +124,7 @@ def _required_rate(family: Family) -> float:
 
 
 def _explain_provisional(
-    family: Family, probes: Mapping[int, Seen], held: int | None
+    family: Family, probes: Mapping[int, ProbeCounts], held: int | None
 ) -> str | None:
     """Why termination is not shown to hold with `held` faulty hospitals, although no run failed."""
     question = family.question
@@ -141,10 +141,12 @@ def _explain_provisional(
     )
 
 
-def _summarise_probe(family: Family, faulty: int, counts: Seen) -> ProbeResult:
+def _summarise_probe(family: Family, faulty: int, counts: ProbeCounts) -> ProbeResult:
     question = family.question
     held = counts.count - counts.hits if question.breaks_once else counts.hits
-    interval = rate_of(question.of, question, held, counts.count, sequential=stops_early(family))
+    interval = estimate_rate_interval(
+        question.of, question, held, counts.count, sequential=stops_early(family)
+    )
     probe: ProbeResult = {
         "faulty": faulty,
         "held": held,
@@ -165,7 +167,9 @@ def _summarise_probe(family: Family, faulty: int, counts: Seen) -> ProbeResult:
     }
 
 
-def _describe_failures(family: Family, probes: Mapping[int, Seen], bounds: Located) -> str:
+def _describe_failures(
+    family: Family, probes: Mapping[int, ProbeCounts], bounds: ThresholdBracket
+) -> str:
     """The evidence on both sides of the first violation, and the option that shows it."""
     words = []
     if bounds.held is not None:
@@ -186,7 +190,7 @@ def limit_words(at_most: float, distinct: int | None) -> str:
     return plural(distinct, "distinct run")
 
 
-def _total_attacks(probes: Iterable[Seen]) -> dict[str, AttackCounts]:
+def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:
     """By adversary of the portfolio: how many attacks there were, and how many violated it."""
     totals: dict[str, AttackCounts] = {}
     for probe in probes:
@@ -197,15 +201,19 @@ def _total_attacks(probes: Iterable[Seen]) -> dict[str, AttackCounts]:
     return totals
 
 
-def _find_bracket(decisions: Mapping[int, Decision], counts: Sequence[int]) -> tuple[Located, str]:
+def _find_bracket(
+    decisions: Mapping[int, Decision], counts: Sequence[int]
+) -> tuple[ThresholdBracket, str]:
     """The numbers between which the property breaks, and a note."""
     try:
-        bounds = bounds_of(decisions)
+        bounds = bracket_threshold(decisions)
     except StudyError:
         # With `search: every` a property may hold again; its first break counts.
         broken = min(each for each, outcome in decisions.items() if outcome == "broken")
         below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
-        return Located(max(below, default=None), broken), "broken, and held again with more"
+        return ThresholdBracket(
+            max(below, default=None), broken
+        ), "broken, and held again with more"
     if bounds.broken is None and bounds.held == max(counts):
         return bounds, f"never broken, with up to {max(counts)} faulty"
     if bounds.held is None and bounds.broken == min(counts):
@@ -213,12 +221,12 @@ def _find_bracket(decisions: Mapping[int, Decision], counts: Sequence[int]) -> t
     return bounds, ""
 
 
-def _matters(undecided: int, bounds: Located) -> bool:
+def _matters(undecided: int, bounds: ThresholdBracket) -> bool:
     """Whether a threshold may lie at a number that was not decided: not beyond one that breaks."""
     return bounds.broken is None or undecided < bounds.broken
 
 
-def _agree(measured: Located, expected: Located) -> bool:
+def _agree(measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
     """Whether theory's threshold lies where the study's does: with steps, in between."""
     held_below = measured.held is None or (
         expected.held is not None and measured.held <= expected.held
@@ -228,12 +236,12 @@ def _agree(measured: Located, expected: Located) -> bool:
     return held_below and expected.broken is not None and expected.broken <= measured.broken
 
 
-def _missed_rare_failures(family: Family, probes: Mapping[int, Seen]) -> bool:
+def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> bool:
     """Whether each probe fits theory's rate, where only a few random placements fail."""
     if not family.question.breaks_once:
         return False
     for faulty, probe in probes.items():
-        rate = theory_of(family.cell(faulty))
+        rate = predict_cell(family.cell(faulty))
         if rate is None or (rate == 1 if probe.hits else rate**probe.count < family.error):
             return False
     return True

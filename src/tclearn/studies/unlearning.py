@@ -22,8 +22,8 @@ from tclearn.fl.data import Samples
 from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
 from tclearn.fl.membership_inference import attack_auc, patient_losses
 from tclearn.fl.model import from_bytes
-from tclearn.simulation.coalition.bootstrap import Coalition, found
-from tclearn.simulation.coalition.fl_only import learn, why_not
+from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
+from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
@@ -94,14 +94,16 @@ def measure_unlearning(
         name: AttackedModel(
             round(fmean(each.test_score for each in runs)),
             fmean(each.auc for each in runs),
-            excess_of([one.auc - other.auc for one, other in zip(runs, yardstick, strict=True)]),
+            estimate_excess(
+                [one.auc - other.auc for one, other in zip(runs, yardstick, strict=True)]
+            ),
         )
         for name, runs in results.items()
     }
     return UnlearningResult(seeds, sum(each.patients for each in yardstick), models)
 
 
-def excess_of(differences: Sequence[float]) -> AttackExcess | None:
+def estimate_excess(differences: Sequence[float]) -> AttackExcess | None:
     """Student's interval of paired differences; None if they do not vary."""
     mean, error = fmean(differences), stdev(differences) / sqrt(len(differences))
     if not error:
@@ -112,7 +114,7 @@ def excess_of(differences: Sequence[float]) -> AttackExcess | None:
 
 
 def _attacks(scenario: Scenario) -> Iterator[tuple[str, _Attacked]]:
-    coalition = found(scenario)
+    coalition = bootstrap(scenario)
     if coalition.data is None or not scenario.withdraw:
         raise MisfitError(("withdraw",), "missing; add one such as [{patients: 10 %}]")
     timeline = coalition.data.timeline
@@ -164,7 +166,7 @@ def _never_seen(timeline: Timeline) -> Timeline:
 def _attack(
     scenario: Scenario, coalition: Coalition, withdrawn: Sequence[Samples], unseen: Samples
 ) -> _Attacked:
-    if why_not(scenario) is None:
+    if unsupported_reason(scenario) is None:
         outcome = learn(scenario, coalition)
     else:
         outcome = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)

@@ -11,7 +11,7 @@ from typing import Protocol
 
 from .family import Cell, Family
 from .statistics import Decision, Probe, next_probe
-from .stopping import Rule, decision, hits_in, rule_of
+from .stopping import Rule, choose_stopping_rule, count_hits, decision
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +66,7 @@ class Job:
             rows = [json.loads(line) for line in self._results[self._looked]]
             self._looked += 1
             self.count += len(rows)
-            self.hits += hits_in(rows, self.cell.question)
+            self.hits += count_hits(rows, self.cell.question)
             self.done = self.rule.enough(self.hits, self.count)
 
     def recover(self, stored: Mapping[int, bytes]) -> int:
@@ -104,7 +104,7 @@ class Source(Protocol):
 
 
 @dataclass(slots=True)
-class Plain:
+class FixedCell:
     """One cell with a fixed number of replications."""
 
     family: Family
@@ -169,7 +169,7 @@ class SafetyThresholdSearch:
         self.known[len(self.known)] = "broken" if job.hits else "held"
 
 
-def sources_of(families: tuple[Family, ...]) -> Iterator[Source]:
+def list_sources(families: tuple[Family, ...]) -> Iterator[Source]:
     """Yield the cells and threshold searches, in the order of the study."""
     for family in families:
         if family.bisects:
@@ -178,9 +178,9 @@ def sources_of(families: tuple[Family, ...]) -> Iterator[Source]:
             yield SafetyThresholdSearch(family)
         else:
             for cell in family.cells():
-                yield Plain(family, cell)
+                yield FixedCell(family, cell)
 
 
-def job_of(source: Source, cell: Cell, size: int) -> Job:
+def start_job(source: Source, cell: Cell, size: int) -> Job:
     """Begin a cell."""
-    return Job(cell, rule_of(source.family), size)
+    return Job(cell, choose_stopping_rule(source.family), size)

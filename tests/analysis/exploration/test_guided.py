@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.execution import execute
-from tclearn.analysis.exploration.schedules.guided import GuidedSearch, reversals_of
+from tclearn.analysis.exploration.schedules.guided import GuidedSearch, count_reversals
 from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
-from tclearn.analysis.exploration.schedules.witness import minimised, trace
-from tclearn.analysis.exploration.system import ExplorationError, system_of
+from tclearn.analysis.exploration.schedules.witness import minimise_schedule, trace
+from tclearn.analysis.exploration.system import ExplorationError, build_system
 from tclearn.config.load import parse
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.simulation.consensus_only.properties import Property
 from tests.mutants.catalogue import MUTANTS
@@ -28,7 +28,7 @@ def own(folder, example, old="", new=""):
     assert old in source
     (folder / "mine.py").write_text(source.replace(old, new))
     text = f"scenario: mine\nhospitals: 4\nprotocol: {{name: '{folder}/mine.py'}}\n"
-    return prepare_testbed(system_of(parse(text, "mine.yaml")))
+    return prepare_testbed(build_system(parse(text, "mine.yaml")))
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "scp"])
@@ -53,7 +53,7 @@ def test_equal_runs_count_once_and_a_seed_gives_the_same_runs():
 def test_a_fork_is_minimal_convicts_only_liars_and_is_repeated_by_its_id(protocol):
     testbed = prepare_testbed(system(protocol, 4))
     run, _ = attacked(testbed, 2, 500)
-    case = minimised(testbed, run.schedule(), run.violation).case
+    case = minimise_schedule(testbed, run.schedule(), run.violation).case
     again = trace(prepare_testbed(system(protocol, 4)), parse_schedule(str(case), 4))
     assert again.violation.property is Property.AGREEMENT
     assert set(again.culprits) == set(run.liars.names)
@@ -94,7 +94,7 @@ def test_the_search_finds_a_vote_that_counts_for_other_ballots():
 def test_a_value_that_returns_after_its_rival_is_a_reversal():
     testbed, case = prepare_testbed(system("scp", 4)), parse_schedule(FOUR_BALLOTS, 4)
     runs = [execute(testbed, Schedule(case.setup, case.moves[:end])) for end in (29, None)]
-    two_ballots, four_ballots = (reversals_of(each.replicas.values()) for each in runs)
+    two_ballots, four_ballots = (count_reversals(each.replicas.values()) for each in runs)
     assert two_ballots == 0 < four_ballots
 
 
@@ -128,9 +128,9 @@ def test_a_fault_in_the_file_of_a_user_is_found(example, old, new, tmp_path):
 def test_an_exception_in_the_file_of_a_user_comes_with_its_schedule(tmp_path):
     with allowed():
         testbed = own(tmp_path, "tendermint.py", "self.locked = self.valid\n", "1 / 0\n")
-        with pytest.raises(OwnCodeError, match="ZeroDivisionError") as raised:
+        with pytest.raises(PluginError, match="ZeroDivisionError") as raised:
             attacked(testbed, 1, 100)
-        with pytest.raises(OwnCodeError, match="ZeroDivisionError"):
+        with pytest.raises(PluginError, match="ZeroDivisionError"):
             trace(testbed, parse_schedule(raised.value.case, 4))
 
 

@@ -7,12 +7,12 @@ import tclearn.consensus.validity
 from tclearn.analysis.exploration.limits import Limit, parse_limit
 from tclearn.analysis.exploration.system import System
 from tclearn.analysis.exploration.twins.case import Case, parse_case
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import (
     FAIR_BATCH,
+    find_case_violation,
     search,
-    violation_in,
 )
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
@@ -26,7 +26,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.protocols.majority import MajorityNode
 from tclearn.consensus.protocols.scp import ScpNode
 from tclearn.consensus.protocols.scp.voting import Tally
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.keys.identity import NodeId
@@ -86,7 +86,7 @@ def test_a_cut_may_change_in_every_round_and_one_message_may_lie() -> None:
     for protocol, count in (("majority", 200), ("pbft", 100), ("scp", 30)):
         of = system(protocol, 4)
         space = Space(of, Bounds(3, 1, mutations=True))
-        report = search(Lockstep(of, Pace()), space, Limit(cases=count))
+        report = search(Lockstep(of, RoundTiming()), space, Limit(cases=count))
         assert report.found is None
         assert report.coverage.explored == count
 
@@ -99,11 +99,11 @@ def test_a_found_case_is_minimal() -> None:
     without_cut = Case(None, case.twins, case.values)
     without_twin = Case(None, (), case.values[:5], ((0, 0, 0, 0, 1),))
     for smaller in (without_cut, without_twin):
-        assert violation_in(lockstep.play(smaller), smaller, lockstep, live=False) is None
+        assert find_case_violation(lockstep.play(smaller), smaller, lockstep, live=False) is None
 
 
 def test_a_trace_says_who_is_cut_off_who_says_what_and_who_decides() -> None:
-    lockstep = Lockstep(system("majority", 5, majority_of), Pace())
+    lockstep = Lockstep(system("majority", 5, majority_of), RoundTiming())
     case = parse_case("l0/t1/AAABBB/000011", 5, led=False)
     told = trace(lockstep, case)
     assert told.lines == (
@@ -142,7 +142,7 @@ class VotesTwice(MajorityNode):
 
 def test_a_node_that_votes_twice_is_found() -> None:
     right = system("majority", 4)
-    trust = Trust(right.quorum_sets)
+    trust = CompiledQuorumSets(right.quorum_sets)
     wrong = System(
         right.quorum_sets,
         "majority",
@@ -163,7 +163,7 @@ STAGGERED = Bounds(cuts=5, faulty=1, last=12)
 def test_a_new_view_that_ignores_what_was_prepared_is_found(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    of, pace = system("pbft", 4), Pace(free=True)
+    of, pace = system("pbft", 4), RoundTiming(free=True)
     sound = search(Lockstep(of, pace), Space(of, STAGGERED), Limit(cases=40))
     assert sound.found is None
     monkeypatch.setattr(tclearn.consensus.protocols.pbft.node, "last_prepared", lambda _: None)
@@ -178,7 +178,7 @@ def core_and_leaf() -> System:
     hospitals = [NodeId(f"hospital-{number}") for number in range(1, 5)]
     core = QuorumSet(2, tuple(hospitals[:3]))
     sets = dict.fromkeys(hospitals[:3], core) | {hospitals[3]: everybody(hospitals)}
-    trust = Trust(sets)
+    trust = CompiledQuorumSets(sets)
     return System(sets, "scp", 1_000_000, lambda node: ScpNode(node, trust))
 
 
@@ -214,7 +214,7 @@ def test_an_id_plays_the_same_case() -> None:
     for case in (found.case, found.first):
         again = parse_case(str(case), 5, led=True)
         assert again == case
-        fresh = Lockstep(lockstep.system, Pace())
+        fresh = Lockstep(lockstep.system, RoundTiming())
         assert trace(fresh, again).lines == trace(lockstep, case).lines
 
 
@@ -238,7 +238,7 @@ def test_a_sample_is_the_beginning_of_a_larger_one_and_names_no_case_twice() -> 
                 cases.add(str(case))  # noqa: B023
                 return super().play(case)
 
-        search(Listening(of, Pace()), space, Limit(cases=count))
+        search(Listening(of, RoundTiming()), space, Limit(cases=count))
         assert len(cases) == count
         played.append(cases)
     assert played[0] < played[1]
@@ -255,11 +255,11 @@ def test_a_time_limit_leaves_a_fair_draw() -> None:
             cases.append(str(case))
             return super().play(case)
 
-    search(Listening(of, Pace()), space, Limit(cases=FAIR_BATCH))
+    search(Listening(of, RoundTiming()), space, Limit(cases=FAIR_BATCH))
     drawn = set(cases)
     cases.clear()
     ended = Limit(seconds=600.0)
-    search(Listening(of, Pace()), space, ended, stop=lambda: len(cases) == FAIR_BATCH)
+    search(Listening(of, RoundTiming()), space, ended, stop=lambda: len(cases) == FAIR_BATCH)
     assert set(cases) == drawn
 
 

@@ -9,17 +9,17 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.analysis.exploration.system import ExplorationError, interchangeable
+from tclearn.analysis.exploration.system import ExplorationError, group_interchangeable
 from tclearn.analysis.exploration.twins.case import (
     Case,
     Mutation,
-    canonical,
+    canonicalise_case,
     parse_case,
     smaller_cases,
 )
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
-from tclearn.analysis.exploration.twins.search import violation_in
+from tclearn.analysis.exploration.twins.search import find_case_violation
 from tclearn.analysis.exploration.twins.space import Bounds, Space, multiset, multiset_count
 from tclearn.consensus.quorums.sets import QuorumSet, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
@@ -39,15 +39,15 @@ def test_multisets_are_numbered_without_gaps(size: int, kinds: int) -> None:
 def test_hospitals_are_interchangeable_only_if_their_own_quorum_sets_agree() -> None:
     hospitals = [NodeId(name) for name in "abcd"]
     flat = two_thirds_of(hospitals)
-    assert interchangeable(hospitals, dict.fromkeys(hospitals, flat)) == ((0, 1, 2, 3),)
+    assert group_interchangeable(hospitals, dict.fromkeys(hospitals, flat)) == ((0, 1, 2, 3),)
     # Everybody names a and b alike, but a itself trusts others than b does.
     lonely = dict.fromkeys(hospitals, flat) | {hospitals[0]: QuorumSet(4, tuple(hospitals))}
-    assert interchangeable(hospitals, lonely) == ((0,), (1, 2, 3))
+    assert group_interchangeable(hospitals, lonely) == ((0,), (1, 2, 3))
     ring = {
         each: QuorumSet(2, (each, hospitals[(index + 1) % 4]))
         for index, each in enumerate(hospitals)
     }
-    assert interchangeable(hospitals, ring) == ((0,), (1,), (2,), (3,))
+    assert group_interchangeable(hospitals, ring) == ((0,), (1,), (2,), (3,))
 
 
 @pytest.mark.parametrize("protocol", ["majority", "pbft", "scp"])
@@ -58,7 +58,7 @@ def test_every_number_is_another_case(protocol: str, bounds: Bounds) -> None:
     assert len(set(cases)) == space.size
     assert [len(case.twins) for case in cases] == sorted(len(case.twins) for case in cases)
     for case in cases:
-        assert canonical(case) == case
+        assert canonicalise_case(case) == case
         assert parse_case(str(case), 3, led=protocol != "majority") == case
 
 
@@ -77,11 +77,11 @@ def test_symmetry_leaves_out_what_is_only_named_differently() -> None:
     sizes: list[int] = []
     for symmetry in (True, False):
         space = Space(of, Bounds(1, 2, symmetry=symmetry))
-        lockstep, seen = Lockstep(of, Pace()), set()
+        lockstep, seen = Lockstep(of, RoundTiming()), set()
         for number in range(0, space.size, 1 if symmetry else 11):
             case = space.case(number)
             end = lockstep.play(case)
-            violation = violation_in(end, case, lockstep, live=False)
+            violation = find_case_violation(end, case, lockstep, live=False)
             kind = None if violation is None else violation.property
             seen.add((kind, len(end.undecided), len(case.twins)))
         verdicts.append(seen)
@@ -102,7 +102,7 @@ def test_the_columns_of_interchangeable_hospitals_are_multisets() -> None:
 
 
 CASES = st.builds(
-    lambda values, cuts, span, last, variant: canonical(
+    lambda values, cuts, span, last, variant: canonicalise_case(
         Case(
             0,
             (1,),
@@ -125,7 +125,7 @@ CASES = st.builds(
 @given(case=CASES)
 def test_an_id_is_read_as_the_case_it_names(case: Case) -> None:
     assert parse_case(str(case), 3, led=True) == case
-    assert canonical(case) == case
+    assert canonicalise_case(case) == case
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 
 from tclearn.analysis.exploration.twins import lockstep as lockstep_module
 from tclearn.analysis.exploration.twins.case import Case
-from tclearn.analysis.exploration.twins.configurations import Configuration, Pace, Round
+from tclearn.analysis.exploration.twins.configurations import Configuration, Round, RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
@@ -40,11 +40,11 @@ def test_what_was_played_before_changes_no_case(protocol: str, loses: bool) -> N
     space = Space(of, Bounds(3, 1, mutations=True))
     chance = random.Random(7)
     cases = [space.case(chance.randrange(space.size)) for _ in range(10)]
-    shared = Lockstep(of, Pace(loses=loses))
+    shared = Lockstep(of, RoundTiming(loses=loses))
     for case in cases:
         shared.play(case)
     for case in cases[:4]:
-        fresh = Lockstep(of, Pace(loses=loses))
+        fresh = Lockstep(of, RoundTiming(loses=loses))
         assert outcome(shared.play(case)) == outcome(fresh.play(case))
         assert trace(shared, case).lines == trace(fresh, case).lines
 
@@ -53,10 +53,10 @@ def test_forgetting_changes_no_case(monkeypatch: pytest.MonkeyPatch) -> None:
     of = system("pbft", 4)
     space = Space(of, Bounds(2, 1))
     cases = [space.case(number) for number in range(0, space.size, space.size // 6)]
-    lockstep = Lockstep(of, Pace())
+    lockstep = Lockstep(of, RoundTiming())
     kept = [outcome(lockstep.play(case)) for case in cases]
-    monkeypatch.setattr(lockstep_module, "KEPT_MAX", 10)
-    forgetful = Lockstep(of, Pace())
+    monkeypatch.setattr(lockstep_module, "CACHE_SIZE_MAX", 10)
+    forgetful = Lockstep(of, RoundTiming())
     assert [outcome(forgetful.play(case)) for case in cases] == kept
 
 
@@ -113,7 +113,7 @@ def test_a_snapshot_is_the_same_whatever_scp_heard_first() -> None:
 # Rounds
 
 
-def watched(case: Case, pace: Pace) -> list[Round]:
+def watched(case: Case, pace: RoundTiming) -> list[Round]:
     rounds: list[Round] = []
     Lockstep(system("majority", 4), pace).play(case, rounds.append)
     return rounds
@@ -123,14 +123,14 @@ CUT = Case(None, (), (0, 0, 0, 0), ((0, 0, 0, 1), (0, 1, 1, 1)))
 
 
 def test_across_a_cut_messages_wait_until_it_is_gone() -> None:
-    arrived = [[len(parcels) for parcels in each.arrived] for each in watched(CUT, Pace())]
+    arrived = [[len(parcels) for parcels in each.arrived] for each in watched(CUT, RoundTiming())]
     # One instance of four is cut off, then another; nothing that was said is missing at the end.
     assert arrived[:3] == [[0, 0, 0, 0], [2, 2, 2, 0], [0, 1, 1, 2]]
 
 
 def test_across_a_cut_messages_are_lost_if_asked_for() -> None:
     arrived = [
-        [len(parcels) for parcels in each.arrived] for each in watched(CUT, Pace(loses=True))
+        [len(parcels) for parcels in each.arrived] for each in watched(CUT, RoundTiming(loses=True))
     ]
     # The one that was cut off never hears what was said, and no events remain.
     assert arrived == [[0, 0, 0, 0], [2, 2, 2, 0]]
@@ -140,7 +140,7 @@ def test_a_round_in_which_nothing_arrives_lasts_until_the_next_timer() -> None:
     of = system("pbft", 4)
     rounds: list[Round] = []
     lonely = Case(0, (), (0, 0, 0, 0), ((0, 1, 1, 1), (0, 1, 1, 1)))
-    Lockstep(of, Pace(patience=4)).play(lonely, rounds.append)
+    Lockstep(of, RoundTiming(patience=4)).play(lonely, rounds.append)
     first = next(each for each in rounds[1:] if any(step and step.rung for step in each.steps))
     assert first.after.now_us == of.timeout_us
     assert first.after.round_number == 1  # nothing reached anybody: the round lasted so long

@@ -11,24 +11,30 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from ruamel.yaml import YAML
 
-from tclearn.analysis.leakage.epoch_keys import held_epochs, read_card
-from tclearn.analysis.leakage.matrix import Matrix, matrix_of, tap_of
-from tclearn.analysis.leakage.quantum_horizon import DEFAULT, Algorithm, Years, read_years, steps
-from tclearn.analysis.leakage.transcript import parts_of
-from tclearn.analysis.replay.rerun import replayed
+from tclearn.analysis.leakage.epoch_keys import derive_epoch_keys, read_card
+from tclearn.analysis.leakage.matrix import Matrix, build_matrix, make_wiretap
+from tclearn.analysis.leakage.quantum_horizon import (
+    DEFAULT_BREAK_YEARS,
+    Algorithm,
+    BreakYears,
+    break_years,
+    read_years,
+)
+from tclearn.analysis.leakage.transcript import walk_message
+from tclearn.analysis.replay.rerun import replay_in_scratch
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import parse
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import ChannelError, Receiver, SessionKeys, Suite
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import payload_count, read_words, unmasked
+from tclearn.crypto.masking import payload_count, read_words, remove_mask
 from tclearn.crypto.norm_proof import check_sum
 from tclearn.ledger.format.epoch import EpochCandidate
-from tclearn.ledger.format.norm import decode_proof_file, params_of
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.wiretap import KIND, Wiretap, readable
+from tclearn.simulation.runs.wiretap import KIND, Wiretap, read_frames
 from tests.support.engine import MADE_BY, SMALL
 
 PROVEN = {"proof": {"norm_bound": 1.0}, "training": {"epochs": 1, "scheme": "fedavg"}, "rounds": 1}
@@ -43,14 +49,14 @@ def scenario_with(more: Mapping[str, Any] = {}, **protection: Any) -> Scenario:
 
 
 def heard(
-    years: Years = DEFAULT, more: Mapping[str, Any] = {}, **protection: Any
+    years: BreakYears = DEFAULT_BREAK_YEARS, more: Mapping[str, Any] = {}, **protection: Any
 ) -> tuple[Wiretap, Matrix, list[str]]:
     scenario = scenario_with(more, **protection)
-    inputs = RunInputs(scenario, found(scenario, MADE_BY))
-    tap = tap_of(inputs)
-    with replayed(inputs, lambda *_: None, follower=tap) as (directory, outcome):
+    inputs = RunInputs(scenario, bootstrap(scenario, MADE_BY))
+    tap = make_wiretap(inputs)
+    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as (directory, outcome):
         types = [row.type.value for row in outcome.rounds]
-        return tap, matrix_of(tap, inputs, directory, years), types
+        return tap, build_matrix(tap, inputs, directory, years), types
 
 
 def opened(matrix: Matrix) -> list[tuple[int, int]]:
@@ -121,7 +127,7 @@ def test_what_others_tell_each_other_opens_with_no_key_that_two_hospitals_have(
 ) -> None:
     """What the table says of them, by trying."""
     tap, _, _ = hidden
-    one, other, *others = sorted(found(scenario_with(**HIDDEN), MADE_BY).nodes)
+    one, other, *others = sorted(bootstrap(scenario_with(**HIDDEN), MADE_BY).nodes)
     link = tap.session_of(*others).link
     between = [each for each in tap.frames if {each.sender, *each.receivers} == set(others)]
     assert between
@@ -138,9 +144,9 @@ def test_no_seed_that_two_hospitals_have_takes_the_last_mask_off_an_update(
 ) -> None:
     """They lack one: that of the two others. All that they hold or heard is tried in its place."""
     tap, _, _ = hidden
-    coalition = found(scenario_with(**HIDDEN), MADE_BY)
+    coalition = bootstrap(scenario_with(**HIDDEN), MADE_BY)
     one, other, *others = sorted(coalition.nodes)
-    said = [cast(Any, content) for _, content in readable(tap.frames, tap.session_of)]
+    said = [cast(Any, content) for _, content in read_frames(tap.frames, tap.session_of)]
     updates = [each for each in said if each[KIND] == "UpdateMessage"]
     update = next(each for each in updates if each["entry"]["author"] in others)
     author = update["entry"]["author"]
@@ -148,24 +154,24 @@ def test_no_seed_that_two_hospitals_have_takes_the_last_mask_off_an_update(
     own_seeds: dict[str, bytes] = {
         each["author"]: each["own_seed"] for each in said if each[KIND] == "SeedMessage"
     }
-    parts = [part for each in said for part in parts_of(each)]
+    parts = [part for each in said for part in walk_message(each)]
     epoch: Any = next(each for each in parts if each[KIND] == "EpochCandidate")
     names = ("number", "since", "slot_count", "members", "pairs", "files")
     agreed = EpochCandidate(*[epoch[name] for name in names])
     cards = [read_card(each) for each in parts if each[KIND] == "KeyCard"]
     place = (coalition.first_secrets, coalition.chain_id, coalition.nodes)
-    (all_keys,) = (each.keys for each in held_epochs(cards, [agreed], *place))
+    (all_keys,) = (each.keys for each in derive_epoch_keys(cards, [agreed], *place))
     held = [all_keys[each] for each in (one, other)]
     slot = update["slot"]
     known = {(author, str(each.node)): each.pair_seeds(slot)[author] for each in held}
     assert coalition.plan.norm is not None
-    params = params_of(coalition.plan.norm.rule)
+    params = derive_proof_params(coalition.plan.norm.rule)
     words = read_words(update["payload"], payload_count(params))
     assert words is not None
 
     def opens(seed: bytes) -> bool:
         pairs = {**known, (author, str(partner)): seed}
-        values = unmasked(params, words, [own_seeds[author]], pairs)
+        values = remove_mask(params, words, [own_seeds[author]], pairs)
         with suppress(ProofError):
             check_sum(params, [decode_proof_file(update["proof"]).commitment], values)
             return True
@@ -208,7 +214,7 @@ def test_who_was_away_reads_what_it_had_missed() -> None:
     away = {"kind": "crash", "hospital": "hospital-1", "at": "600 ms", "recover": "4 s"}
     tap, matrix, types = heard(more={"rounds": 2, "faults": [away]}, **HIDDEN)
     assert types.count("accepted") == 2
-    said = [content for _, content in readable(tap.frames, tap.session_of)]
+    said = [content for _, content in read_frames(tap.frames, tap.session_of)]
     assert any(each[KIND] == "MissedAnswer" and each["blocks"] for each in said)
     one = next(row for row in matrix.rows if row.observer.startswith("one hospital"))
     assert (one.updates, one.sums, one.models) == (0, 2, 2)
@@ -229,15 +235,15 @@ def test_whoever_holds_the_one_key_can_open_all_that_it_gets() -> None:
 
 
 def test_years_are_what_somebody_assumes() -> None:
-    assert read_years([]) == DEFAULT
+    assert read_years([]) == DEFAULT_BREAK_YEARS
     assert read_years(["x25519=never", "bfv-8192=2050"]) == {Algorithm.BFV: 2050}
     for wrong, reason in (("rsa=2030", "no algorithm 'rsa'"), ("x25519=soon", "a year or 'never'")):
         with pytest.raises(ScenarioError, match=reason):
             read_years([wrong])
     both = {Algorithm.X25519: 2040, Algorithm.BFV: 2040, Algorithm.ML_KEM: 2030}
-    classical = steps(both, Suite.CLASSICAL, encrypts=True)
+    classical = break_years(both, Suite.CLASSICAL, encrypts=True)
     assert list(classical) == [(2040, frozenset({Algorithm.X25519, Algorithm.BFV}))]
-    assert not list(steps(both, None, encrypts=False))  # what is in clear waits for nobody
+    assert not list(break_years(both, None, encrypts=False))  # what is in clear waits for nobody
 
 
 @pytest.mark.parametrize(
@@ -308,7 +314,11 @@ def test_who_has_left_or_not_joined_yet_is_sent_no_models() -> None:
     assert former.models in (before, before + 1)
     sent = [frame for frame in tap.frames if "hospital-6" in frame.receivers]
     first = next(
-        (cast(Any, content) for _, content in readable(sent, tap.session_of) if "blocks" in content)
+        (
+            cast(Any, content)
+            for _, content in read_frames(sent, tap.session_of)
+            if "blocks" in content
+        )
     )
     assert all(not files for _, files in first["blocks"])
 

@@ -8,7 +8,7 @@ import pytest
 
 from tclearn.analysis.quorums.core_scenario import core_scenario
 from tclearn.analysis.quorums.files import read_trust_file
-from tclearn.analysis.quorums.probabilities import containing, failure_probabilities
+from tclearn.analysis.quorums.probabilities import containment_probability, failure_probabilities
 from tclearn.analysis.quorums.report import analyse
 from tclearn.config.load import parse
 from tclearn.config.quorum_sets import declared_quorum_sets
@@ -43,7 +43,7 @@ def test_a_random_set_contains_a_minimal_one_as_often_as_all_sets_say(seed: int)
             chosen = {n for n, is_in in zip(fbas.nodes, taken, strict=True) if is_in}
             if any(each <= chosen for each in minimal):
                 expected += prod(0.2 if is_in else 0.8 for is_in in taken)
-        assert containing(family, 0.2) == pytest.approx(expected)
+        assert containment_probability(family, 0.2) == pytest.approx(expected)
 
 
 def core_of(path: Path) -> Scenario:
@@ -59,7 +59,9 @@ def test_a_real_network_is_halted_and_split_as_often_as_its_scenario() -> None:
     assert found.split == pytest.approx(8.382e-4, rel=1e-3)
     scenario = parse(core_scenario(report), "core.yaml")
     sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
-    assert containing(minimal_splitting_sets(Fbas(sets)), 0.01) == pytest.approx(found.split)
+    assert containment_probability(minimal_splitting_sets(Fbas(sets)), 0.01) == pytest.approx(
+        found.split
+    )
     assert {len(each) for each in scenario.tags["organisation"].values()} == {3}
 
 

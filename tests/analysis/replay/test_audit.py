@@ -24,7 +24,7 @@ from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verd
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate, claim_for
+from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import AcceptanceThreshold, evaluate
@@ -38,7 +38,7 @@ from tclearn.ledger.format.block import (
     core_hash,
     decode_block,
     encode_block,
-    recorded_as,
+    record_type_of,
 )
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -46,10 +46,10 @@ from tclearn.ledger.format.genesis import Genesis, run_digest
 from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, sealed_statement
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining
 from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
-from tclearn.simulation.coalition.learning.judge import FIRST_BAR
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs import inputs as replay_inputs
@@ -88,7 +88,7 @@ def recorded(
     directory = RunDirectory(run)
     beginning = {"status": "running", "replicas": None}
     directory.create(resolved_yaml(scenario), beginning)
-    outcome = simulate(scenario, found(scenario), directory, lambda _: None, stopped)
+    outcome = simulate(scenario, bootstrap(scenario), directory, lambda _: None, stopped)
     status = "finished" if outcome.stopped_by is None else "interrupted"
     directory.write_summary(beginning | {"status": status})
     return run
@@ -108,7 +108,7 @@ def twins(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 def operator() -> "Operator":
     scenario = parse(SMALL, "small.yaml")
-    return Operator(RunInputs(scenario, found(scenario)))
+    return Operator(RunInputs(scenario, bootstrap(scenario)))
 
 
 @pytest.fixture
@@ -194,7 +194,7 @@ class Operator:
         assert core.proposer is not None
         judged = candidate_digest(body)
         values = (
-            core_hash(replace(core, type=recorded_as(body))),
+            core_hash(replace(core, type=record_type_of(body))),
             core_hash(replace(core, type=RecordType.REJECTED)),
         )
         signature = self.sign(core.proposer, Proposal(core.slot, judged, *values))
@@ -216,7 +216,7 @@ class Operator:
     def bars(self, run: Path, blocks: Sequence[Block]) -> dict[NodeId, AcceptanceThreshold]:
         """The bars after some blocks."""
         judges = self.inputs.judges
-        bars = dict.fromkeys(judges, FIRST_BAR)
+        bars = dict.fromkeys(judges, FIRST_THRESHOLD)
         for block in blocks:
             body = block.core.body
             if block.core.type is RecordType.ACCEPTED and isinstance(body, ModelCandidate):
@@ -365,7 +365,7 @@ def test_a_verdict_on_no_candidate_is_a_rejection_at_the_deadline(
 ) -> None:
     run = Path(shutil.copytree(twins, tmp_path / "run"))
     scenario = load(run / "scenario.yaml")
-    operator = Operator(RunInputs(scenario, found(scenario)))
+    operator = Operator(RunInputs(scenario, bootstrap(scenario)))
     name, height, seal = next(
         (name, height, seal)
         for name in names(run)
@@ -451,7 +451,7 @@ def test_a_candidate_swapped_judged_signed_and_linked_is_found_by_the_replay_alo
     scaled = from_bytes(plan.model, file)
     score = evaluate(plan.model, scaled, plan.global_set, plan.thresholds.score)
     blobs.put(file)
-    model = model_file(Candidate(file, claim_for(file, score)))
+    model = model_file(Candidate(file, make_claim(file, score)))
     operator.replace_candidate(
         run, replace(old, model=model, global_score=score), file, judged=True
     )

@@ -7,11 +7,11 @@ import pytest
 from pydantic import ValidationError
 
 from tclearn.config.faults.base import BaseFault
-from tclearn.config.faults.equivocation import exchange_of, exchanged
+from tclearn.config.faults.equivocation import make_value_swap, swap_values
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.proofs.forensics import contradiction
-from tclearn.consensus.protocols.scp.order import malformed
+from tclearn.consensus.protocols.scp.order import find_defect
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.consensus.statements import (
     KINDS,
@@ -36,7 +36,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.adversaries import (
     Interposer,
-    interposer_of,
+    build_interposer,
     lying_hospitals,
     stopping_hospitals,
 )
@@ -69,7 +69,7 @@ STATEMENTS: tuple[Statement, ...] = (
 
 
 def interposer(*said: dict[str, Any], count: int = 5) -> Interposer:
-    found = interposer_of(faults(*said), LIAR, names(count), 7)
+    found = build_interposer(faults(*said), LIAR, names(count), 7)
     assert found is not None
     return found
 
@@ -80,14 +80,14 @@ def test_every_kind_of_statement_stands_in_these_tests() -> None:
 
 @pytest.mark.parametrize("statement", STATEMENTS, ids=lambda each: KINDS[type(each)])
 def test_the_second_face_is_sane_and_turns_back(statement: Statement) -> None:
-    exchange = exchange_of(VALUES)
-    second = exchanged(statement, exchange)
+    exchange = make_value_swap(VALUES)
+    second = swap_values(statement, exchange)
     assert type(second) is type(statement)
     assert second.slot == statement.slot
     if isinstance(second, Nominate | Prepare | Confirm | Externalized):
-        assert malformed(second) is None
+        assert find_defect(second) is None
     if not isinstance(statement, Proposal | Prepare):
-        assert exchanged(second, exchange) == statement
+        assert swap_values(second, exchange) == statement
 
 
 @pytest.mark.parametrize(
@@ -100,13 +100,13 @@ def test_the_second_face_is_sane_and_turns_back(statement: Statement) -> None:
     ids=lambda each: KINDS[type(each)],
 )
 def test_two_faces_convict(statement: Statement) -> None:
-    assert contradiction(statement, exchanged(statement, exchange_of(VALUES))) is not None
+    assert contradiction(statement, swap_values(statement, make_value_swap(VALUES))) is not None
 
 
 def test_where_only_one_value_is_known_there_is_no_second_face() -> None:
-    assert exchange_of((A,)) == {}
-    assert exchanged(Vote(1, A), exchange_of(())) == Vote(1, A)
-    assert exchange_of((A, B, ABSENT)) == {A: B, B: A, ABSENT: A}
+    assert make_value_swap((A,)) == {}
+    assert swap_values(Vote(1, A), make_value_swap(())) == Vote(1, A)
+    assert make_value_swap((A, B, ABSENT)) == {A: B, B: A, ABSENT: A}
 
 
 def test_the_second_half_of_the_peers_hears_the_second_face_in_its_rounds() -> None:
@@ -201,7 +201,7 @@ def test_honest_hospitals_have_nothing_before_them() -> None:
     said = faults(
         {"kind": "twin", "hospital": LIAR}, {"kind": "crash", "hospital": ALLY, "at": "1 s"}
     )
-    assert all(interposer_of(said, each, names(3), 1) is None for each in names(3))
+    assert all(build_interposer(said, each, names(3), 1) is None for each in names(3))
 
 
 def test_a_leader_frames_one_hospital_in_its_rounds() -> None:
@@ -316,7 +316,7 @@ def test_a_new_fault_is_one_class() -> None:
             return None if delivery.second_half else statement
 
     faults = [Withhold(kind="withhold", hospital="a", from_round=2)]
-    liar = interposer_of(faults, "a", ["a", "b", "c"], seed=0)
+    liar = build_interposer(faults, "a", ["a", "b", "c"], seed=0)
     sent = [liar.outgoing(peer, Vote(slot, bytes(32))) for slot in (1, 2) for peer in "bc"]
     assert [each is not None for each in sent] == [True, True, True, False]
     assert lying_hospitals(faults) == {"a"}

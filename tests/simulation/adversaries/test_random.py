@@ -14,9 +14,9 @@ import pytest
 from tclearn.config.faults import Poison
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.monitor.stall import StallDetector
-from tclearn.simulation.consensus_only.trial import Verdicts, trial_of
+from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
 from tclearn.simulation.engine.findings import Invariant, Status
 from tests.support import trials
 from tests.support.adversity import adversity
@@ -40,7 +40,7 @@ PARTITIONS: tuple[dict[str, Any], ...] = (
 def test_no_honest_hospital_is_convicted_in_a_random_trial(batch: int) -> None:
     for seed in range(batch, TRIALS, BATCHES):
         scenario = Scenario.model_validate({"scenario": "x", **adversity(seed, 1 + seed % 3)})
-        trial = trial_of(scenario)
+        trial = build_trial(scenario)
         accepting = (1_000_000, 900_000, 500_000)[seed % 3]
         # Whoever is convicted is one that lies: `tests.support.trials.run` asserts it.
         trials.run(replace(trial, verdicts=Verdicts(accepting, 300_000), time_limit_us=20_000_000))
@@ -65,7 +65,7 @@ def test_no_honest_hospital_is_wronged_in_a_random_run(
 
 
 def check_blame(found: Run, scenario: Scenario) -> None:
-    outcome, scenario = found.outcome, expanded(scenario)
+    outcome, scenario = found.outcome, expand_faults(scenario)
     lying = lying_hospitals(scenario.faults)
     assert set(outcome.accused) <= lying, scenario.seed
     common = declared_quorum_sets(scenario.protocol, scenario.hospitals)[scenario.hospitals[0]]

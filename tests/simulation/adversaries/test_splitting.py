@@ -10,11 +10,11 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, majority_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.adversaries import expanded, plan_split
-from tclearn.simulation.adversaries.expansion import carried_out
+from tclearn.simulation.adversaries import expand_faults, plan_split
+from tclearn.simulation.adversaries.expansion import plan_splitting
 from tclearn.simulation.adversaries.splitting import (
     Splitting,
-    analysed,
+    analyse_splitting,
     closed_form,
     minimal_splittings,
     minimum_splitting,
@@ -137,7 +137,7 @@ def test_more_hospitals_with_other_quorum_sets_are_left_to_the_analysis() -> Non
 
 @pytest.mark.parametrize("sets", [coalition(4), coalition(7), organisations(2, 3, 2, 2)])
 def test_the_analysis_agrees_with_the_closed_forms(sets: QuorumSets) -> None:
-    form, found = closed_form(sets), analysed(sets)
+    form, found = closed_form(sets), analyse_splitting(sets)
     assert form is not None
     assert found is not None
     assert len(form.liars) == len(found.liars)
@@ -180,7 +180,7 @@ def scenario(*said: dict[str, object]) -> Scenario:
 
 def test_a_split_in_a_scenario_is_expanded_in_its_place() -> None:
     before = scenario({"kind": "silence", "hospital": "hospital-1"}, {"kind": "split"})
-    after = expanded(before)
+    after = expand_faults(before)
     kinds = [fault.kind for fault in after.faults]
     assert kinds == ["silence", "twin", "twin", "partition"]
     assert after.instances[-2:] == ("hospital-3/twin", "hospital-4/twin")
@@ -188,7 +188,7 @@ def test_a_split_in_a_scenario_is_expanded_in_its_place() -> None:
 
 def test_a_scenario_without_a_split_stays_as_it_is() -> None:
     before = scenario({"kind": "twin", "hospital": "hospital-1"})
-    assert expanded(before) is before
+    assert expand_faults(before) is before
 
 
 def test_an_authority_splits_its_hospitals_alone() -> None:
@@ -241,7 +241,7 @@ def test_every_minimal_set_of_liars_forks_unlike_quorum_sets(protocol: Protocol)
         trust = {str(name): formula_of(each) for name, each in sets.items()}
         assert Quorums(trust, deletion=deletion).fewest_splitting == len(found[0].liars)
         for each in found:
-            faults = carried_out(each, sets, None, deletion=deletion).faults
+            faults = plan_splitting(each, sets, None, deletion=deletion).faults
             outcome = run(Trial(sets, protocol, faults=faults, time_limit_us=MINUTE_US))
             assert status(outcome, Property.AGREEMENT) is Status.VIOLATED, (seed, each.liars)
         seen += 1

@@ -9,10 +9,10 @@ from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.config.errors import MisfitError
 from tclearn.config.load import parse
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.reputation import refusal_score_name
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
-from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
 from tclearn.simulation.coalition.learning.candidates import admit_updates, negate_weights
@@ -37,7 +37,7 @@ def test_one_hospital_no_longer_stops_all_and_is_named(tmp_path: Path) -> None:
     assert found.outcome.quarantined_honest == ()
     assert found.outcome.on_test is not None
     assert found.outcome.on_test.coalition > 900_000
-    name = refusal_of(found.coalition.nodes[-1])
+    name = refusal_score_name(found.coalition.nodes[-1])
     for block in list(found.blocks("hospital-1"))[2:5]:  # rounds 2 to 4
         assert isinstance(block.core.body, ModelCandidate)
         assert len(block.core.body.updates) == 4

@@ -15,13 +15,13 @@ from tclearn.consensus.protocols.scp.predicates import Pledge
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.monitor import checker
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.resume_point import Barrier
-from tclearn.simulation.runs.resuming import inputs_to_go_on
+from tclearn.simulation.runs.resuming import read_resume_inputs
 from tests.support.engine import MADE_BY, SMALL, crash
 
 LIFE: dict[str, Any] = {
@@ -56,7 +56,7 @@ def played(
             raise Killed
 
     return simulate(
-        chosen, found(chosen, MADE_BY), directory, progress, lambda: None, barrier=barrier
+        chosen, bootstrap(chosen, MADE_BY), directory, progress, lambda: None, barrier=barrier
     )
 
 
@@ -84,7 +84,7 @@ def test_a_run_that_was_killed_ends_as_if_it_had_not_been(tmp_path: Path) -> Non
     cut.write_summary({"status": "finished", "replicas": None})
     assert audit_run(cut.path).judgement is Judgement.VALID
     with pytest.raises(StoreError, match="nothing to resume"):
-        inputs_to_go_on(cut.path, None)
+        read_resume_inputs(cut.path, None)
 
 
 def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
@@ -95,7 +95,7 @@ def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:
     with pytest.raises(StoreError, match="cannot be resumed"):
         directory.go_back()  # it never came to a barrier
     with pytest.raises(StoreError, match="cannot be resumed: not comparable"):
-        inputs_to_go_on(directory.path, None)  # made by other sources
+        read_resume_inputs(directory.path, None)  # made by other sources
 
 
 def test_a_long_run_does_not_keep_the_votes_and_blocks_of_settled_slots(monkeypatch):
@@ -110,5 +110,5 @@ def test_a_long_run_does_not_keep_the_votes_and_blocks_of_settled_slots(monkeypa
             kinds = Counter(map(type, gc.get_objects()))
             counts.append((kinds[Block], kinds[Pledge]))
 
-    simulate(scenario, found(scenario), MemoryRun(), count, lambda: None)
+    simulate(scenario, bootstrap(scenario), MemoryRun(), count, lambda: None)
     assert all(late <= early + 6 for early, late in zip(*counts, strict=True)), counts

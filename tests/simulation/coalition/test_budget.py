@@ -9,7 +9,7 @@ from functools import cache
 import pytest
 
 from tclearn.config.load import parse
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.trainer import Trainer
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire.signer import Signer
@@ -76,7 +76,7 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
     for name in ("fsync", "fdatasync"):
         monkeypatch.setattr(os, name, lambda _: None)
     scenario, killed_at = parse(json.dumps(life(chance)), "life.yaml"), chance.randint(3, 6)
-    coalition, directory = found(scenario, MADE_BY), RunDirectory(tmp_path / "run")
+    coalition, directory = bootstrap(scenario, MADE_BY), RunDirectory(tmp_path / "run")
     directory.create("", {"replicas": None})
     try:
         outcome = simulate(scenario, coalition, directory, kill, lambda: None)

@@ -12,7 +12,7 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.segments import SUM_STATE_FILE
-from tclearn.simulation.coalition.aggregation.decryption import responders_of
+from tclearn.simulation.coalition.aggregation.decryption import choose_responders
 from tclearn.simulation.coalition.hospital.hospital import Hospital
 from tclearn.simulation.coalition.wire.joint_key import SumKeys
 from tclearn.simulation.coalition.wire.sum_messages import (
@@ -84,7 +84,7 @@ def test_holders_are_asked_in_turn_and_who_spoils_sums_last() -> None:
         needed: int, *tried: tuple[NodeId, ...], last: Sequence[NodeId] = ()
     ) -> tuple[NodeId, ...]:
         keys = SumKeys(HOSPITALS[0], HOSPITALS, needed, 3, None, None, b"")
-        return responders_of(keys, HOSPITALS, 0, tried, last)
+        return choose_responders(keys, HOSPITALS, 0, tried, last)
 
     one, two, three, four = HOSPITALS
     assert asked(3) == (one, two, three)

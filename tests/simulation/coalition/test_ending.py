@@ -12,7 +12,7 @@ from tclearn.reports.run_report import _run_facts
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import ended
+from tclearn.simulation.runs.running import summarise_outcome
 from tclearn.simulation.runs.summary import Summary
 from tests.support.engine import PROTOCOLS, Run, crash, faults, run, status_of
 
@@ -56,7 +56,7 @@ def test_a_run_that_meets_its_time_limit_says_so_everywhere(
     assert outcome.time_us == last_event_us(found) == 30_000_000
     assert status_of(outcome) == 3
 
-    facts = ended(Summary(status="running"), outcome)
+    facts = summarise_outcome(Summary(status="running"), outcome)
     assert (facts.status, facts.reason, facts.simulated_us) == ("time-limit", sentence, 30_000_000)
     assert facts.verdicts is not None
     assert facts.verdicts["termination"].reason.startswith(sentence)

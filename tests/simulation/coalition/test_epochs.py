@@ -15,16 +15,16 @@ from tclearn.config.provenance import Provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import Suite, kem_key
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.crypto.encrypted_file import open_file
-from tclearn.crypto.errors import SealedFileError
+from tclearn.crypto.encrypted_file import decrypt_file
+from tclearn.crypto.errors import EncryptedFileError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, KeyMessage
-from tclearn.ledger.secure_aggregation.keystore import KeptKeys
-from tclearn.simulation.adversaries import expanded, lying_hospitals
-from tclearn.simulation.coalition.bootstrap import found as founded
+from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
+from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.simulation.engine.host import Host
 from tests.support.adversity import hidden_adversity
@@ -52,15 +52,15 @@ def epochs(found: Run, instance: str = "hospital-1") -> list[EpochCandidate]:
 def files_keys(monkeypatch: pytest.MonkeyPatch) -> Mapping[str, list[bytes]]:
     """What each hospital seals and opens files with, epoch by epoch: who leaves keeps copies."""
     found: dict[str, list[bytes]] = {}
-    follow = KeptKeys.follow
+    follow = EpochKeyStore.follow
 
-    def followed(self: KeptKeys, epoch: EpochCandidate) -> None:
+    def followed(self: EpochKeyStore, epoch: EpochCandidate) -> None:
         follow(self, epoch)
         mine = found.setdefault(self._node, [])
         if self.keys is not None and self.keys.files not in mine:
             mine.append(self.keys.files)
 
-    monkeypatch.setattr(KeptKeys, "follow", followed)
+    monkeypatch.setattr(EpochKeyStore, "follow", followed)
     return found
 
 
@@ -70,8 +70,8 @@ def opened_with(found: Run, keys: Sequence[bytes]) -> set[str]:
     for path in (found.folder / "blobs" / "sha256").rglob("*"):
         if path.is_file():
             for key in keys:
-                with suppress(SealedFileError):
-                    open_file(key, Digest(bytes.fromhex(path.name)), path.read_bytes())
+                with suppress(EncryptedFileError):
+                    decrypt_file(key, Digest(bytes.fromhex(path.name)), path.read_bytes())
                     names.add(path.name)
     return names
 
@@ -228,7 +228,9 @@ def test_whatever_happens_fewer_than_a_third_open_no_update(tmp_path: Path, batc
     for seed in range(batch, RUNS, 2):
         keys = hidden_adversity(seed)
         found = run(tmp_path / str(seed), **keys)
-        liars = lying_hospitals(expanded(Scenario.model_validate({"scenario": "x", **keys})).faults)
+        liars = lying_hospitals(
+            expand_faults(Scenario.model_validate({"scenario": "x", **keys})).faults
+        )
         members = keys["hospitals"] - ("leave" in {each["kind"] for each in keys["notices"]})
         if 3 * len(liars) < members:
             for invariant in (Invariant.AGREEMENT, Invariant.OPENING, Invariant.CONFIDENTIALITY):

@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.config.load import parse
 from tclearn.ledger.format.block import RecordType
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
@@ -35,7 +35,7 @@ LAST = "hospital-4"
 )
 def test_notices_do_not_shift_a_fault(fault, rounds):
     scenario = parse(SCENARIO, "rounds.yaml", overrides=[f"faults=[{{{fault}}}]"])
-    rows = simulate(scenario, found(scenario), MemoryRun(), lambda _: None, lambda: None).rounds
+    rows = simulate(scenario, bootstrap(scenario), MemoryRun(), lambda _: None, lambda: None).rounds
     assert [row.type for row in rows[1:3]] == [RecordType.OPINION] * 2
     learning = [rows[0], *rows[3:7]]
     sound = [row.type is RecordType.ACCEPTED and LAST in row.authors for row in learning]
@@ -53,6 +53,6 @@ def test_a_quarantine_does_not_shift_a_fault_in_a_run_without_messages():
     scenario = parse(
         SCENARIO, "rounds.yaml", overrides=[*settings, f"faults=[{', '.join(faults)}]"]
     )
-    outcome = learn(scenario, found(scenario))
+    outcome = learn(scenario, bootstrap(scenario))
     assert outcome.rounds[1].type is RecordType.MEMBERSHIP
     assert [row.origin.poisoned for row in outcome.updates] == [True, False, False, True, True]

@@ -7,7 +7,7 @@ import pytest
 
 from tclearn.config.load import load, parse
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.coalition.fl_only import why_not
+from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tests.support.engine import faults
 from tests.support.fl_only import check_equal
 from tests.support.places import CAMPAIGN
@@ -79,4 +79,4 @@ def test_so_it_is_in_the_library(name: str) -> None:
     ],
 )
 def test_what_is_more_than_learning_is_named(name: str, sentence: str) -> None:
-    assert why_not(load(name)) == sentence
+    assert unsupported_reason(load(name)) == sentence

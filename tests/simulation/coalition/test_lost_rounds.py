@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.config.load import parse
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
-from tclearn.simulation.coalition.monitor.lost_rounds import Outages, tolerated
+from tclearn.simulation.coalition.monitor.lost_rounds import Outages, count_tolerated_failures
 from tests.support.engine import faults, run, status_of
 
 NODES = tuple(f"hospital-{number}" for number in range(1, 6))
@@ -51,4 +51,4 @@ def test_a_partition_is_an_outage_while_no_side_has_a_quorum(cut_off, start_us, 
 def test_the_limit_is_one_less_than_the_smallest_blocking_set():
     nested = QuorumSet(2, (), (QuorumSet(1, NODES[:2], ()), QuorumSet(1, NODES[2:], ())))
     for quorum_set, limit in ((two_thirds_of(NODES), 1), (majority_of(NODES), 2), (nested, 1)):
-        assert tolerated(dict.fromkeys(NODES, quorum_set)) == limit
+        assert count_tolerated_failures(dict.fromkeys(NODES, quorum_set)) == limit

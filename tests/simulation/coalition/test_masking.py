@@ -10,18 +10,18 @@ import pytest
 
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import deal, nearest, payload_count, read_words, unmasked
+from tclearn.crypto.masking import deal, nearest, payload_count, read_words, remove_mask
 from tclearn.crypto.norm_proof import encode_payload
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate, Pledge
-from tclearn.ledger.format.norm import check_total, decode_proof_file, params_of
+from tclearn.ledger.format.norm import check_total, decode_proof_file, derive_proof_params
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.secure_aggregation import dispute
 from tclearn.ledger.secure_aggregation import masking as collecting
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
-from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.segments import EPOCH_KEYS_FILE
@@ -102,7 +102,7 @@ def secrecy(found: Run, *liars: str) -> SecrecyChecker:
 
 def keys_of(found: Run, node: str) -> EpochKeys:
     """What a hospital holds at the end."""
-    kept = KeptKeys(found.folder / "ledger" / node / EPOCH_KEYS_FILE, NodeId(node), bytes(32))
+    kept = EpochKeyStore(found.folder / "ledger" / node / EPOCH_KEYS_FILE, NodeId(node), bytes(32))
     kept.close()
     assert kept.keys is not None
     return kept.keys
@@ -176,14 +176,14 @@ def test_a_leader_opens_no_update_with_all_that_it_holds(whole: Any) -> None:
     found, updates, others = whole
     block = next(each for each in found.blocks("hospital-1") if each.core.height == 2)
     leader, rule = block.core.proposer, found.coalition.plan.norm.rule
-    params, keys = params_of(rule), keys_of(found, leader)
+    params, keys = derive_proof_params(rule), keys_of(found, leader)
     own = {each.author: each.own_seed for _, each in others if each.slot == 3}
     for message in (each for each in updates if each.slot == 2):
         author = message.entry.author
         words = read_words(message.payload, payload_count(params))
         assert words is not None
         known = {(str(author), str(leader)): keys.pair_seeds(2)[author]}
-        guess = unmasked(params, words, [own[author]], known).reshape(-1)
+        guess = remove_mask(params, words, [own[author]], known).reshape(-1)
         bins = np.bincount((guess % (2**32 - 5)) >> 24, minlength=256)
         expected = len(guess) / 256
         assert ((bins - expected) ** 2 / expected).sum() < 255 + 5 * (2 * 255) ** 0.5
@@ -475,7 +475,7 @@ def draw(monkeypatch: pytest.MonkeyPatch, *drawn: tuple[str, str]) -> None:
             sums.append(context)
         return (drawn[sums.index(context)],)
 
-    monkeypatch.setattr(dispute, "drawn_pairs", pair_of_sum)
+    monkeypatch.setattr(dispute, "draw_pairs", pair_of_sum)
 
 
 def test_two_who_back_each_other_are_not_named_until_their_seed_is_drawn(
@@ -615,9 +615,9 @@ def test_who_can_fork_the_ledger_opens_an_honest_update(tmp_path: Path) -> None:
         if victim in keys.pairs
     }
     assert len(known) == 3
-    params = params_of(norm.rule)
+    params = derive_proof_params(norm.rule)
     words = read_words(message.payload, payload_count(params))
     assert words is not None
-    update = unmasked(params, words, [seeds[victim].own_seed], known)
+    update = remove_mask(params, words, [seeds[victim].own_seed], known)
     commitment = decode_proof_file(message.proof).commitment
     assert np.any(check_total(norm.rule, [commitment], encode_payload(update)))

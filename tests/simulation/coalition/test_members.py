@@ -17,12 +17,12 @@ from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import private_key
 from tclearn.ledger.audit import Judgement
-from tclearn.ledger.format.attestation import attestations
+from tclearn.ledger.format.attestation import required_attestations
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import MembershipNotice, OpinionNotice, membership
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.simulation.coalition.wire.messages import NoticeMessage
-from tclearn.simulation.consensus_only.trial import PROTOCOLS, trial_of
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, build_trial
 from tclearn.simulation.engine.host import Host
 from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
 from tests.support.places import CAMPAIGN
@@ -86,7 +86,7 @@ def stolen(
     assert said.member is not None
     keys = replace(said.member, voting_key=thief.public_key)
     asked = membership(said.action, said.node, "", keys)
-    (needed,) = attestations(asked, chain_id, turn, chain_id)
+    (needed,) = required_attestations(asked, chain_id, turn, chain_id)
     return asked, NodeSeal(said.node, sign_value(thief, needed.label, needed.fields))
 
 
@@ -259,7 +259,7 @@ def test_somebody_founds_the_coalition() -> None:
 def test_agreement_alone_refuses_changes_of_members() -> None:
     scenario = parse(f"{SMALL}notices: [{{kind: leave, hospital: {H1}, from_round: 1}}]", "x")
     with pytest.raises(SimulationError, match="cannot change members"):
-        trial_of(scenario)
+        build_trial(scenario)
 
 
 # Models found bad, opinions, consent

@@ -10,7 +10,7 @@ import pytest
 from tclearn.ledger import secure_aggregation as hiding
 from tclearn.ledger.wire import WireMessage
 from tclearn.simulation import coalition
-from tclearn.simulation.coalition.wire.handlers import handled_by
+from tclearn.simulation.coalition.wire.handlers import find_handler_names
 
 
 def classes() -> Iterator[type]:
@@ -32,6 +32,6 @@ def test_a_message_states_its_slot_size_purpose_and_disclosure(message: type) ->
 
 def test_every_message_has_exactly_one_handler() -> None:
     """A hospital drops a message without a handler, and a second handler would hide the first."""
-    handled = [kind.__name__ for each in CLASSES for kind in handled_by(each)]
+    handled = [kind.__name__ for each in CLASSES for kind in find_handler_names(each)]
     assert "UpdateMessage" in handled
     assert sorted(handled) == sorted(each.__name__ for each in MESSAGES)

@@ -16,7 +16,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.simulation.coalition.aggregation import clear
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning import norms
 from tclearn.simulation.coalition.learning.candidates import apply_total, make_candidate
 from tclearn.simulation.coalition.outcome import Outcome
@@ -46,7 +46,7 @@ def run(folder: Path, text: str) -> tuple[Outcome, AuditReport]:
     made = parse(text, "proven.yaml")
     directory = RunDirectory(folder / "run")
     directory.create("", {"replicas": None})
-    outcome = simulate(made, found(made), directory, lambda _: None, lambda: None)
+    outcome = simulate(made, bootstrap(made), directory, lambda _: None, lambda: None)
     return outcome, audit_run(directory.path)
 
 

@@ -7,13 +7,13 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.config.plugins import OwnCodeError
-from tclearn.fl.aggregation.rules import Setting, check_chain, combined
+from tclearn.config.plugins import PluginError
+from tclearn.fl.aggregation.rules import RuleInputs, apply_rules, check_chain
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
-from tclearn.simulation.coalition.learning.plugins import attacks_of, check_of, rule_of
+from tclearn.simulation.coalition.learning.plugins import load_attacks, load_check, load_rule
 from tests.support.own_code import EXAMPLES, allowed, written
 
 LEARNING = str(EXAMPLES / "learning.py")
@@ -31,18 +31,20 @@ def _allowed() -> Iterator[None]:
 
 
 def test_a_rule_follows_built_in_ones_and_gives_one_step() -> None:
-    chain = ("clip", rule_of(LEARNING, last=True))
+    chain = ("clip", load_rule(LEARNING, last=True))
     check_chain(chain, 4, 1)
-    found = combined(chain, UPDATES, Setting(1))
+    found = apply_rules(chain, UPDATES, RuleInputs(1))
     assert found.shape == (2,)
     assert found.abs().max() < 3, "the one that is far from the median has no say"
 
 
 def test_in_front_of_another_rule_a_file_mixes(tmp_path: Path) -> None:
     file = written(tmp_path, "mine.py", "def mix(updates, faulty):\n    return updates[:2]\n")
-    chain = (rule_of(file, last=False), "mean")
+    chain = (load_rule(file, last=False), "mean")
     check_chain(chain, 4, 1)
-    torch.testing.assert_close(combined(chain, UPDATES, Setting()), torch.tensor([1.25, 2.25]))
+    torch.testing.assert_close(
+        apply_rules(chain, UPDATES, RuleInputs()), torch.tensor([1.25, 2.25])
+    )
 
 
 ATTACKS = """
@@ -65,7 +67,7 @@ def test_a_file_attacks_data_updates_and_rounds_and_one_is_meant_by_its_name(
     tmp_path: Path,
 ) -> None:
     file = written(tmp_path, "mine.py", "import torch\n" + ATTACKS)
-    data, update, together = attacks_of(file)
+    data, update, together = load_attacks(file)
     before = PATIENTS.features.copy()
     poisoned = [poison_samples(data, PATIENTS, 2, seed) for seed in (3, 3, 4)]
     assert [len(each) for each in poisoned] == [2, 2, 2]
@@ -75,14 +77,14 @@ def test_a_file_attacks_data_updates_and_rounds_and_one_is_meant_by_its_name(
     assert poison_delta(update, UPDATES[0], 1).tolist() == [-1, -2]
     scene = AttackerKnowledge(UPDATES[:2], UPDATES[2:3], lambda each: each)  # type: ignore[arg-type, return-value]
     assert collude(together, scene).tolist() == [4.5, 5.5]
-    (named,) = attacks_of(f"{file}:doubled")
+    (named,) = load_attacks(f"{file}:doubled")
     assert poison_delta(named, UPDATES[0], 1).tolist() == [2, 4]
 
 
 def test_hospitals_that_name_one_file_collude() -> None:
     """Their attacks are equal, by which a round knows who acts together."""
-    assert attacks_of(LEARNING) == attacks_of(LEARNING)
-    assert isinstance(attacks_of(LEARNING)[0], Attack)
+    assert load_attacks(LEARNING) == load_attacks(LEARNING)
+    assert isinstance(load_attacks(LEARNING)[0], Attack)
 
 
 WRONG_RULES = {
@@ -96,9 +98,9 @@ WRONG_RULES = {
 @pytest.mark.parametrize("line", WRONG_RULES)
 def test_what_is_wrong_with_a_rule_is_told_with_its_line(line: str, tmp_path: Path) -> None:
     text = f"import torch\n\ndef combine(updates, faulty):\n    {line}\n"
-    rule = rule_of(written(tmp_path, "mine.py", text), last=True)
-    with pytest.raises(OwnCodeError) as caught:
-        rule.run(UPDATES, Setting())
+    rule = load_rule(written(tmp_path, "mine.py", text), last=True)
+    with pytest.raises(PluginError) as caught:
+        rule.run(UPDATES, RuleInputs())
     assert str(caught.value).startswith(f"mine.py:3: {WRONG_RULES[line]}")
 
 
@@ -112,21 +114,21 @@ WRONG_DATA = {
 @pytest.mark.parametrize("line", WRONG_DATA)
 def test_what_is_wrong_with_an_attack_on_data_is_told(line: str, tmp_path: Path) -> None:
     text = f"def poison_data(features, labels, chance):\n    {line}\n"
-    (attack,) = attacks_of(written(tmp_path, "mine.py", text))
-    with pytest.raises(OwnCodeError) as caught:
+    (attack,) = load_attacks(written(tmp_path, "mine.py", text))
+    with pytest.raises(PluginError) as caught:
         poison_samples(attack, PATIENTS, 2, 1)
     assert str(caught.value).startswith(f"mine.py:1: {WRONG_DATA[line]}")
 
 
 def test_a_function_says_by_its_first_parameter_what_it_attacks(tmp_path: Path) -> None:
     file = written(tmp_path, "mine.py", "\n\ndef harm(model):\n    return model\n")
-    with pytest.raises(OwnCodeError, match=r"^mine.py:3: expected a first parameter 'features', "):
-        attacks_of(f"{file}:harm")
+    with pytest.raises(PluginError, match=r"^mine.py:3: expected a first parameter 'features', "):
+        load_attacks(f"{file}:harm")
 
 
 def test_a_check_sees_the_candidate_and_the_model_in_force(tmp_path: Path) -> None:
     one, other = (initial_weights(MODEL, seed) for seed in (1, 2))
-    assert check_of(LEARNING)(MODEL, one, to_bytes(one), PATIENTS)
+    assert load_check(LEARNING)(MODEL, one, to_bytes(one), PATIENTS)
     text = """
     def check(model, before, patients):
         features, labels = patients
@@ -136,10 +138,8 @@ def test_a_check_sees_the_candidate_and_the_model_in_force(tmp_path: Path) -> No
         return model(patients[0])
     """
     file = written(tmp_path, "mine.py", text)
-    assert check_of(file)(MODEL, one, to_bytes(other), PATIENTS)
-    assert not check_of(file)(MODEL, one, to_bytes(one), PATIENTS)
-    assert not check_of(file)(MODEL, one, b"", PATIENTS), "before the first model it is its own"
-    with pytest.raises(
-        OwnCodeError, match=r"^mine.py:6: expected true or false from unsure, found"
-    ):
-        check_of(f"{file}:unsure")(MODEL, one, b"", PATIENTS)
+    assert load_check(file)(MODEL, one, to_bytes(other), PATIENTS)
+    assert not load_check(file)(MODEL, one, to_bytes(one), PATIENTS)
+    assert not load_check(file)(MODEL, one, b"", PATIENTS), "before the first model it is its own"
+    with pytest.raises(PluginError, match=r"^mine.py:6: expected true or false from unsure, found"):
+        load_check(f"{file}:unsure")(MODEL, one, b"", PATIENTS)

@@ -7,7 +7,7 @@ import pytest
 from tclearn.config.errors import MisfitError, ScenarioError
 from tclearn.config.load import parse
 from tclearn.ledger.audit import Judgement, audit_run
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
@@ -33,7 +33,7 @@ privacy: {level: %s, epsilon: 8}
 def run(folder: Path, text: str) -> Outcome:
     made, directory = parse(text, "private.yaml"), RunDirectory(folder / "run")
     directory.create("", {"replicas": None})
-    return simulate(made, found(made, MADE_BY), directory, lambda _: None, lambda: None)
+    return simulate(made, bootstrap(made, MADE_BY), directory, lambda _: None, lambda: None)
 
 
 @pytest.mark.parametrize("level", ["record", "hospital"])
@@ -75,7 +75,7 @@ def test_what_cannot_be_had_is_refused(changed: str, more: str, sentence: str) -
         "level: record" if "level" in changed else "epsilon: 8", changed
     )
     with pytest.raises(MisfitError, match=sentence):
-        found(parse(text + more, "private.yaml"), MADE_BY)
+        bootstrap(parse(text + more, "private.yaml"), MADE_BY)
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_training_rows_may_not_leave_a_hospital_without_noise(more):
 def loss_with_visits(keys):
     text = PRIVATE.replace("level: %s, epsilon: 8", keys) + "data: {source: ageing}"
     scenario = parse(text, "private.yaml")
-    coalition = found(scenario, MADE_BY)
+    coalition = bootstrap(scenario, MADE_BY)
     return learn(scenario, coalition).privacy_loss, coalition.cohort
 
 

@@ -9,7 +9,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround, Trigger
 from tclearn.simulation.coalition.governance.examination import Examination
-from tclearn.simulation.coalition.governance.recalls import RecallDesk
+from tclearn.simulation.coalition.governance.recalls import RecallManager
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.drill_measures import measure_drill, read_only_periods
 from tclearn.simulation.runs.recalls import rollbacks
@@ -140,7 +140,7 @@ def test_invented_evidence_recalls_nothing(tmp_path, monkeypatch, evidence, trus
             return None
         return RollBackNotice(H1, 1, state.models[1].model.tensors, "", recall=evidence)
 
-    monkeypatch.setattr(RecallDesk, "request", request)
+    monkeypatch.setattr(RecallManager, "request", request)
     (recall,) = requests(run(tmp_path, FEDAVG, rounds=3, recall={"trust": trust}))
     assert (recall.accepted, list(recall.votes), recall.withdrawn) == (False, ["against"], ())
 

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tclearn.config.data import timeline_of
+from tclearn.config.data import load_timeline
 from tclearn.fl.data.timeline import NEVER, Calendar
 from tclearn.ledger import chain, models
 from tclearn.ledger.audit import audit_run
@@ -21,7 +21,7 @@ from tclearn.ledger.format.block import RecordType, core_hash
 from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.record_list import read_record_list
 from tclearn.ledger.storage.segments import BUDGET_FILE
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import batch_training
 from tclearn.simulation.coalition.learning.judge import Judge
@@ -52,12 +52,12 @@ def test_a_block_has_arrived_from_its_first_round_on(rounds, blocks, block):
 
 
 def test_drift_changes_later_blocks_only_and_makes_the_last_class_more_common():
-    plain = timeline_of(scenario(), 1).test_set
-    scanner = timeline_of(scenario("data.arrivals.drift.scanner=0.2"), 1).test_set
+    plain = load_timeline(scenario(), 1).test_set
+    scanner = load_timeline(scenario("data.arrivals.drift.scanner=0.2"), 1).test_set
     moved = np.abs(scanner.samples.features - plain.samples.features).mean(axis=1)
     first, second, third = (moved[plain.blocks == each].mean() for each in range(3))
     assert 0 == first < second < third
-    later = timeline_of(scenario("data.arrivals.drift.population=80 %"), 1).test_set
+    later = load_timeline(scenario("data.arrivals.drift.population=80 %"), 1).test_set
     ill = [later.samples.labels[later.blocks == each].mean() for each in (0, 2)]
     assert ill[1] > ill[0] + 0.3
 
@@ -123,7 +123,7 @@ def test_the_signature_of_an_update_covers_its_data(honest):
 
 
 def test_no_row_of_a_withdrawn_patient_is_trained_or_validated_on(honest, monkeypatch):
-    coalition, trained, judged = found(scenario()), [], []
+    coalition, trained, judged = bootstrap(scenario()), [], []
     train, judge = batch_training.learn, Judge.judge
 
     def watch_training(spec, base, sets, *rest):
@@ -229,7 +229,7 @@ def test_unlearning_goes_back_before_the_block_even_beyond_the_remembered_models
     tmp_path, monkeypatch
 ):
     monkeypatch.setattr(models, "MODELS_MAX", 2)
-    train = found(scenario()).data.timeline.train[1]
+    train = bootstrap(scenario()).data.timeline.train[1]
     patient = train.ids[train.blocks == 1][0]
     leaves = f"withdraw=[{{hospital: hospital-2, from_round: 5, patients: [{patient}]}}]"
     asks = "notices=[{kind: unlearn, hospital: hospital-2, from_round: 5}]"

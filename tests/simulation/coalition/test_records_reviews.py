@@ -14,7 +14,7 @@ from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.running import run
 from tests.support.records import audit_with_data, scenario, steps_of
 
@@ -40,7 +40,7 @@ def test_each_new_block_is_reviewed_and_the_run_is_valid_at_l5(played):
 
 def test_two_reviews_cover_the_same_patients_or_disjoint_ones(played):
     small_blocks = "data.arrivals.blocks_per_year=4", "withdraw.0.from_round=4"
-    data = found(scenario(*small_blocks, "data.arrivals.rate=20 %")).data
+    data = bootstrap(scenario(*small_blocks, "data.arrivals.rate=20 %")).data
     shown = {
         frozenset(data.under_review("hospital-1", each.after)[0].patients.tolist())
         for each in steps_of(played)
@@ -78,7 +78,7 @@ def test_a_review_finds_the_gaps_of_a_new_block(tmp_path):
 
 
 def test_experts_rate_on_their_patients_who_have_arrived_and_have_consent(played):
-    coalition = found(scenario(*SETTINGS))
+    coalition = bootstrap(scenario(*SETTINGS))
     (step,) = (each for each in steps_of(played) if isinstance(each.block.core.body, OpinionNotice))
     own, train = coalition.data.timeline.experts[1], coalition.data.timeline.train[1]
     assert not set(own.ids) & set(train.ids)
@@ -92,4 +92,4 @@ def test_experts_rate_on_their_patients_who_have_arrived_and_have_consent(played
 
 def test_images_do_not_travel_if_patients_withdraw():
     with pytest.raises(ScenarioError, match="expected 'sums' with 'withdraw'"):
-        found(scenario("data.source=scanners", "review={}"))
+        bootstrap(scenario("data.source=scanners", "review={}"))

@@ -18,7 +18,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.data_blocks import salted_root
 from tclearn.ledger.storage.record_list import encode_record_list, read_record_list
 from tclearn.ledger.storage.salt_secrets import read_salt_secrets
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.runs.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
@@ -45,8 +45,12 @@ def copy(played, tmp_path):
 
 
 def test_only_random_salts_differ_between_two_runs_of_a_scenario(played):
-    assert found(scenario()).chain_id == found(scenario()).chain_id
-    one, other, state = found(salted()).data, found(salted()).data, steps_of(played[0])[3].before
+    assert bootstrap(scenario()).chain_id == bootstrap(scenario()).chain_id
+    one, other, state = (
+        bootstrap(salted()).data,
+        bootstrap(salted()).data,
+        steps_of(played[0])[3].before,
+    )
     ours, theirs = (each.statement("hospital-1", state) for each in (one, other))
     assert ours.root != theirs.root
     assert ours.new[0].root != theirs.new[0].root
@@ -62,7 +66,7 @@ def test_a_finished_run_holds_no_earlier_secret_and_opens_no_earlier_root(played
     assert len(earlier) >= 3
     assert not any(each in files or each.hex().encode() in files for each in earlier)
     assert (path / SALTS).stat().st_mode & 0o077 == 0
-    names, timeline = salted().hospitals, found(salted()).data.timeline
+    names, timeline = salted().hospitals, bootstrap(salted()).data.timeline
     for secrets in (kept, replace(kept, roots={})):
         thief = CommittedData(timeline, names, 0, dict.fromkeys(names, secrets))
         for step in steps_of(path)[1:7]:

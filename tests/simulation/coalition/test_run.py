@@ -17,7 +17,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.costs import CostProfile
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, UpdateMessage
@@ -83,7 +83,7 @@ def test_federated_averaging_combines_the_signed_updates_of_all(tmp_path: Path) 
     parsed = parse(scenario, "quick.yaml")
     directory = RunDirectory(tmp_path / "run")
     directory.create("", {"replicas": None})
-    coalition = found(parsed)
+    coalition = bootstrap(parsed)
     outcome = simulation.simulate(parsed, coalition, directory, lambda _: None, lambda: None)
     assert outcome.as_expected
     assert all(len(row.authors) == 4 for row in outcome.rounds if row.authors)
@@ -95,7 +95,9 @@ def test_a_run_in_memory_comes_to_the_same_as_one_on_a_disk(tmp_path: Path) -> N
     faults = "faults: [{kind: crash, hospital: hospital-2, at: 0.2 s, recover: 5 s}]"
     outcome, _ = run(tmp_path, faults)
     scenario = parse(QUICK + faults, "quick.yaml")
-    kept = simulation.simulate(scenario, found(scenario), MemoryRun(), lambda _: None, lambda: None)
+    kept = simulation.simulate(
+        scenario, bootstrap(scenario), MemoryRun(), lambda _: None, lambda: None
+    )
     assert kept == outcome
 
 
@@ -217,7 +219,7 @@ class Wire:
 
     def __init__(self, folder: Path, stack: ExitStack, text: str = "") -> None:
         self.scenario = parse(QUICK + text, "quick.yaml")
-        self.coalition = found(self.scenario)
+        self.coalition = bootstrap(self.scenario)
         self.refused: list[tuple[str, str]] = []
         self.seen: list[StatementMessage | UpdateMessage] = []
         self.folder = folder
@@ -386,7 +388,7 @@ def test_an_update_that_is_not_what_its_author_signed_is_refused(tmp_path: Path)
             "rounds: 2", "rounds: 3"
         )
         wire.scenario = parse(text, "quick.yaml")
-        wire.coalition = found(wire.scenario)
+        wire.coalition = bootstrap(wire.scenario)
         outcome = wire.run(forge)
     reasons = " ".join(reason for _, reason in wire.refused)
     for expected in ("BAD_UPDATE", "signature", "bytes"):

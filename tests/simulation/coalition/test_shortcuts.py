@@ -10,17 +10,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.config.load import parse
-from tclearn.fl.candidate import claim_for
+from tclearn.fl.candidate import make_claim
 from tclearn.fl.model import from_bytes, to_bytes
-from tclearn.fl.validate import Measured, Reason, evaluate, measure
+from tclearn.fl.validate import Reason, ScoredCandidate, evaluate, measure
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_bytes
 from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.storage.sign_state import ConflictError, SignState
-from tclearn.simulation.coalition.bootstrap import found
-from tclearn.simulation.coalition.learning.judge import FIRST_BAR, Judge
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD, Judge
 from tclearn.simulation.engine.trace import json_line
-from tclearn.simulation.runs.wiretap import on_the_wire
+from tclearn.simulation.runs.wiretap import to_wire_value
 from tests.support.coalition_runs import QUICK, run
 from tests.support.forge import committed, small_rule, sum_of
 
@@ -37,12 +37,12 @@ def test_a_trace_line_is_that_of_json(time_us, event, lines):
 
 
 def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
-    coalition = found(parse(QUICK, "quick.yaml"))
+    coalition = bootstrap(parse(QUICK, "quick.yaml"))
     plan, file, claim = coalition.plan, coalition.first_model.file, coalition.first_model.claim
     plain = measure(plan.model, file, claim, plan.thresholds.score, plan.global_set)
     assert plan.on_g(file).global_ppm == plain.global_ppm
     first = plan.measure(file, claim)
-    assert isinstance(first, Measured)
+    assert isinstance(first, ScoredCandidate)
     assert first.global_ppm == plain.global_ppm
     assert plan.measure(file, claim) is first is plan.on_g(file)
     inflated = replace(claim, global_score_ppm=claim.global_score_ppm + 1)
@@ -53,7 +53,7 @@ def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
 
 
 def test_remembered_scores_are_those_of_their_own_model():
-    coalition = found(parse(QUICK, "quick.yaml"))
+    coalition = bootstrap(parse(QUICK, "quick.yaml"))
     plan, local = coalition.plan, coalition.cohort.shares[0].local
     start, judge, score = coalition.first_model.file, Judge(plan, local), plan.thresholds.score
     models = [from_bytes(plan.model, start) for _ in range(4)]
@@ -65,18 +65,18 @@ def test_remembered_scores_are_those_of_their_own_model():
         weights, file = models[number], to_bytes(models[number])
         on_g, on_l = (evaluate(plan.model, weights, x, score) for x in (plan.global_set, local))
         for other in (file, start):
-            judge.validate(other, claim_for(other, plan.on_g(other).global_ppm), FIRST_BAR)
-        bar = judge.bar_after(FIRST_BAR, file, 7)
+            judge.validate(other, make_claim(other, plan.on_g(other).global_ppm), FIRST_THRESHOLD)
+        bar = judge.threshold_after(FIRST_THRESHOLD, file, 7)
         assert (bar.best_global_ppm, bar.last_global_ppm, bar.last_local_ppm) == (7, on_g, on_l)
         seen.add(on_l)
     assert len(seen) > 1
 
 
 def test_the_cached_bytes_of_a_core_are_not_sent():
-    core = replace(found(parse(QUICK, "quick.yaml")).genesis.core, body=None)
-    before = on_the_wire(core)
+    core = replace(bootstrap(parse(QUICK, "quick.yaml")).genesis.core, body=None)
+    before = to_wire_value(core)
     assert core_bytes(core) is core.stored
-    assert on_the_wire(core) == before
+    assert to_wire_value(core) == before
 
 
 def test_a_total_that_was_checked_opens_no_other_commitments():

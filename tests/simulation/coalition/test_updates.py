@@ -7,8 +7,8 @@ import pytest
 import torch
 
 from tclearn import load_run
-from tclearn.fl.quantize import Quantizer, clipped
-from tclearn.fl.update import norm_of
+from tclearn.fl.quantize import Quantizer, clip_delta
+from tclearn.fl.update import l2_norm
 from tclearn.simulation.coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
 from tclearn.simulation.runs.metrics import write_tables
 from tclearn.simulation.runs.tables import COLUMNS
@@ -130,11 +130,11 @@ def test_the_norm_that_is_told_is_the_one_that_is_clipped() -> None:
     generator = torch.Generator().manual_seed(1)
     for exponent in range(-30, 31, 3):
         delta = torch.randn(1000, generator=generator) * 10.0**exponent
-        norm = norm_of(delta)
+        norm = l2_norm(delta)
         assert norm == pytest.approx(float(torch.linalg.vector_norm(delta.double())), rel=1e-12)
         for bound, over in ((norm, False), (math.nextafter(norm, 0), True)):
             quantizer = Quantizer(1000, bound, 2**14)
-            unchanged = bool((clipped(quantizer, delta) == delta.double().numpy()).all())
+            unchanged = bool((clip_delta(quantizer, delta) == delta.double().numpy()).all())
             assert unchanged is not over
             assert (norm > bound) is over
 
@@ -143,7 +143,7 @@ def test_the_norm_that_is_told_is_the_one_that_is_clipped() -> None:
     ("entry", "expected"), [(math.nan, "nan"), (math.inf, "inf"), (0.0, "0.0"), (3.4e38, "big")]
 )
 def test_the_norm_of_anything_is_told(entry: float, expected: str) -> None:
-    norm = norm_of(torch.full((4,), entry))
+    norm = l2_norm(torch.full((4,), entry))
     assert str(norm) == expected or norm == pytest.approx(2 * 3.4e38)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 import tclearn.simulation.engine.driver as driver
 from tclearn.consensus.messages import Recall
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Ballot, Confirm, Prepare, Verdict, ViewCommit, Vote
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
@@ -14,7 +14,7 @@ from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.checker import Checker
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_trial
-from tclearn.simulation.consensus_only.trial import Trial, Waits
+from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts
 from tclearn.simulation.engine.findings import Status
 from tests.support.trials import MINUTE_US, VOTING, coalition, faults, violated
 
@@ -113,7 +113,7 @@ def amnesia() -> Trial:
         {"kind": "crash", "hospital": "h03", "at": "60 ms", "recover": "3 s"},
     )
     trial = Trial(coalition(4), "majority", faults=said, seed=1, mode="judged")
-    waits = Waits(verdict_us=MINUTE_US, rebroadcast_us=MINUTE_US)
+    waits = TrialTimeouts(verdict_us=MINUTE_US, rebroadcast_us=MINUTE_US)
     return replace(trial, time_limit_us=5 * MINUTE_US, waits=waits)
 
 
@@ -136,7 +136,7 @@ def test_a_hospital_that_forgets_its_sign_state_contradicts_itself(
 def test_counting_heads_in_the_place_of_slices_forks_below_the_bound(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def most(self: Trust, node: NodeId, members: int) -> bool:
+    def most(self: CompiledQuorumSets, node: NodeId, members: int) -> bool:
         del node
         return 2 * members.bit_count() > len(self.nodes)
 
@@ -144,7 +144,7 @@ def test_counting_heads_in_the_place_of_slices_forks_below_the_bound(
     assert not liars.possible
     trial = Trial(coalition(7), "majority", faults=liars.faults, time_limit_us=MINUTE_US)
     assert Property.AGREEMENT not in violated(run_trial(trial))
-    monkeypatch.setattr(Trust, "convinces", most)
+    monkeypatch.setattr(CompiledQuorumSets, "convinces", most)
     assert violated(run_trial(trial)) == [Property.AGREEMENT]
 
 

@@ -11,9 +11,9 @@ from tclearn.config.sections import Protocol
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only import run as engine
-from tclearn.simulation.consensus_only.fast_path import play, serves
+from tclearn.simulation.consensus_only.fast_path import run_fast_path, supports_fast_path
 from tclearn.simulation.consensus_only.run import run_events, run_trial
-from tclearn.simulation.consensus_only.trial import Trial, Verdicts, Waits
+from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
 from tests.support.trials import coalition, faults, names, organisations
 
 COUNTING: Sequence[Protocol] = ("majority", "authority", "pbft")
@@ -34,8 +34,8 @@ def network(said: dict[str, Any]) -> NetworkSection:
 
 def played(trial: Trial) -> bool:
     """Whether the fast path played a trial; then its outcome is that of the event engine."""
-    assert serves(trial)
-    found = play(trial)
+    assert supports_fast_path(trial)
+    found = run_fast_path(trial)
     if found is not None:
         exact = run_events(trial)
         assert found == exact
@@ -68,7 +68,7 @@ def test_what_the_hospitals_think_decides_in_both(protocol: Protocol, good_ppm: 
     for seed in range(20):
         trial = Trial(coalition(9), protocol, seed=seed, mode="judged", verdicts=Verdicts(good_ppm))
         if played(trial):
-            outcome = play(trial)
+            outcome = run_fast_path(trial)
             assert outcome is not None
             values.add(outcome.decisions["h01"][0].value)
     assert len(values) == (2 if good_ppm == 700_000 else 1)  # three of nine reject
@@ -99,15 +99,17 @@ def test_arrivals_in_the_last_microsecond_are_told_apart_or_played() -> None:
     assert count >= 60
 
 
-@pytest.mark.parametrize("waits", [Waits(view_us=100_000), Waits(proposal_us=100_000)])
-def test_where_a_timer_runs_out_the_events_are_played(waits: Waits) -> None:
+@pytest.mark.parametrize(
+    "waits", [TrialTimeouts(view_us=100_000), TrialTimeouts(proposal_us=100_000)]
+)
+def test_where_a_timer_runs_out_the_events_are_played(waits: TrialTimeouts) -> None:
     trial = Trial(coalition(7), "pbft", waits=waits, mode="judged", seed=3)
-    assert play(trial) is None
+    assert run_fast_path(trial) is None
     assert run_trial(trial) == run_events(trial)
 
 
 def test_where_the_time_is_up_before_the_events_are_played() -> None:
-    assert play(Trial(coalition(4), "majority", time_limit_us=20_000)) is None
+    assert run_fast_path(Trial(coalition(4), "majority", time_limit_us=20_000)) is None
 
 
 def test_a_trial_that_is_watched_is_played_event_by_event() -> None:
@@ -121,7 +123,7 @@ def test_a_trial_that_is_watched_is_played_event_by_event() -> None:
 def test_others_are_left_to_the_event_engine() -> None:
     plain = Trial(coalition(4), "majority")
     ring, loses = ({"graph": "ring"}, {"loss": "1 %", "retransmit": "never"})
-    assert serves(plain)
+    assert supports_fast_path(plain)
     for other in (
         replace(plain, protocol="scp"),
         replace(plain, uniform=False),
@@ -134,7 +136,7 @@ def test_others_are_left_to_the_event_engine() -> None:
         Trial({**coalition(4), NodeId("h05"): majority_of(names(5))}, "majority"),
         Trial(dict.fromkeys(names(4), QuorumSet(3, (*names(2), NodeId("x")))), "majority"),
     ):
-        assert not serves(other)
+        assert not supports_fast_path(other)
 
 
 def test_run_trial_takes_the_fast_path_where_it_serves(monkeypatch: pytest.MonkeyPatch) -> None:

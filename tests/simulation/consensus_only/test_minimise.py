@@ -15,7 +15,7 @@ from tclearn.simulation.consensus_only.minimise import minimise
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.shrinking import ddmin
 from tclearn.simulation.consensus_only.text import from_text, to_text
-from tclearn.simulation.consensus_only.trial import Trial, Verdicts, Waits
+from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
 from tests.support.trials import MINUTE_US, coalition, faults, organisations
 
 
@@ -76,7 +76,7 @@ def test_a_trial_reads_back_from_its_text() -> None:
     )
     network = NetworkSection.model_validate({"loss": "1 %", "gst": "3 s", "retransmit": "never"})
     sets = organisations(2, 3, 2, 3)
-    trial = Trial(sets, "scp", network, said, 5, 3, MINUTE_US, Waits(view_us=7), "judged")
+    trial = Trial(sets, "scp", network, said, 5, 3, MINUTE_US, TrialTimeouts(view_us=7), "judged")
     trial = replace(trial, verdicts=Verdicts(1, 2), signature_bytes=64)
     assert from_text(to_text(trial)) == trial
     assert from_text(to_text(Trial(sets))) == Trial(sets)

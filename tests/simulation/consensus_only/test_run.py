@@ -16,11 +16,11 @@ from tclearn.consensus.quorums.sets import QuorumSet, majority_of
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.certificates import Evidence, check
+from tclearn.simulation.consensus_only.certificates import Evidence, check_trial_certificate
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
-from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, trial_of
-from tclearn.simulation.consensus_only.values import values_of
+from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, build_trial
+from tclearn.simulation.consensus_only.values import derive_slot_values
 from tclearn.simulation.consensus_only.wire import Certificate
 from tclearn.simulation.engine.findings import Status
 from tests.support.trials import (
@@ -38,7 +38,7 @@ from tests.support.trials import (
 )
 
 LOSSY = NetworkSection.model_validate({"loss": "20 %", "retransmit": "never"})
-A, B = values_of(1).accepted, values_of(1).rejected
+A, B = derive_slot_values(1).accepted, derive_slot_values(1).rejected
 
 
 def heights(outcome: TrialOutcome) -> set[int]:
@@ -53,7 +53,7 @@ def test_an_honest_trial_holds_everything(count: int, protocol: Protocol, mode: 
     outcome = run(replace(trial, mode="judged" if mode == "judged" else "bare"))
     assert all(finding.status is Status.HELD for finding in outcome.findings.values())
     assert heights(outcome) == {3}
-    expected = [values_of(slot).accepted for slot in (1, 2, 3)]
+    expected = [derive_slot_values(slot).accepted for slot in (1, 2, 3)]
     for decisions in outcome.decisions.values():
         assert [each.value for each in decisions] == expected
     assert [each.slot for each in outcome.latencies] == [1, 2, 3]
@@ -192,15 +192,19 @@ def test_a_certificate_is_checked_and_never_believed(
 ) -> None:
     statements = tuple((NodeId(node), Vote(1, value)) for node, value in votes)
     with pytest.raises(CertificateError, match=sentence):
-        check(Certificate(1, A, statements), "majority", NodeId("h04"), coalition(4))
+        check_trial_certificate(
+            Certificate(1, A, statements), "majority", NodeId("h04"), coalition(4)
+        )
 
 
 def test_a_certificate_of_another_protocol_or_slot_is_refused() -> None:
     votes = tuple((node, Vote(1, A)) for node in names(3))
-    check(Certificate(1, A, votes), "majority", NodeId("h04"), coalition(4))
+    check_trial_certificate(Certificate(1, A, votes), "majority", NodeId("h04"), coalition(4))
     for slot, protocol in ((2, "majority"), (1, "pbft")):
         with pytest.raises(CertificateError, match="expected what decides slot"):
-            check(Certificate(slot, A, votes), protocol, NodeId("h04"), coalition(4))
+            check_trial_certificate(
+                Certificate(slot, A, votes), protocol, NodeId("h04"), coalition(4)
+            )
 
 
 def test_evidence_is_kept_for_a_bounded_number_of_slots() -> None:
@@ -214,7 +218,7 @@ def test_evidence_is_kept_for_a_bounded_number_of_slots() -> None:
 
 def test_colluders_below_a_quorum_do_not_get_a_poisoned_candidate_accepted() -> None:
     poison = {"kind": "poison", "hospital": "h01", "attack": "sign-flip"}
-    rejected, accepted = values_of(1).rejected, values_of(1).accepted
+    rejected, accepted = derive_slot_values(1).rejected, derive_slot_values(1).accepted
     for liar_count, expected in ((0, rejected), (1, rejected), (4, rejected), (5, accepted)):
         liars = names(7)[1 : liar_count + 1]
         said = [poison]
@@ -236,7 +240,7 @@ def test_hospitals_judge_by_chance_with_the_given_probability() -> None:
         for seed in range(40):
             trial = Trial(coalition(4), "majority", seed=seed, mode="judged")
             outcome = run(replace(trial, verdicts=Verdicts(good_ppm=ppm)))
-            count += outcome.decisions["h01"][0].value == values_of(1).accepted
+            count += outcome.decisions["h01"][0].value == derive_slot_values(1).accepted
         return count
 
     assert accepted(0) == 0
@@ -254,7 +258,7 @@ def test_a_scenario_becomes_a_trial_with_its_split_expanded() -> None:
         "protocol": {"name": "majority", "rule": "majority", "round_timeout": "3 s"},
         "faults": [{"kind": "split"}],
     }
-    trial = trial_of(Scenario.model_validate(said))
+    trial = build_trial(Scenario.model_validate(said))
     assert trial.hospitals == tuple(f"hospital-{number}" for number in range(1, 6))
     assert set(trial.quorum_sets.values()) == {majority_of(trial.hospitals)}
     assert (trial.protocol, trial.mode, trial.slots, trial.seed) == ("majority", "judged", 2, 9)

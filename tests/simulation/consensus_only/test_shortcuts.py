@@ -9,17 +9,17 @@ import pytest
 from tclearn.config.network import NetworkSection
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Verdict, ViewPrepare, Vote
-from tclearn.consensus.validity import FACES_MAX, JudgingNode
-from tclearn.simulation.adversaries import interposer_of
+from tclearn.consensus.validity import FACES_MAX, ValidatingNode
+from tclearn.simulation.adversaries import build_interposer
 from tclearn.simulation.consensus_only import wire
-from tclearn.simulation.consensus_only.nodes import trust_of
+from tclearn.simulation.consensus_only.nodes import compile_trial_trust
 from tclearn.simulation.consensus_only.relays import Relays
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts
-from tclearn.simulation.consensus_only.values import values_of
+from tclearn.simulation.consensus_only.values import derive_slot_values
 from tests.support.trials import MINUTE_US, coalition, faults, names
 
-VALUES = values_of(1).known
+VALUES = derive_slot_values(1).known
 VERDICT = Verdict(1, VALUES[0], True, "ok", ())
 LIARS = [{"kind": "equivocate", "hospital": each} for each in ("h01", "h02")]
 MORE = {
@@ -86,8 +86,8 @@ def test_a_random_trial_ends_as_it_does_without_shortcuts():
 
 
 def test_relayed_verdicts_are_skipped(monkeypatch):
-    inputs, step = [], JudgingNode.step
-    monkeypatch.setattr(JudgingNode, "step", lambda *given: inputs.append(1) or step(*given))
+    inputs, step = [], ValidatingNode.step
+    monkeypatch.setattr(ValidatingNode, "step", lambda *given: inputs.append(1) or step(*given))
     run_events(with_relays("scp", 1))
     fast = len(inputs)
     traced(with_relays("scp", 1))
@@ -110,7 +110,7 @@ def test_statements_of_the_agreement_are_never_skipped():
 
 @pytest.mark.parametrize("more", ["nothing", "mutation"])
 def test_lying_to_all_peers_at_once_equals_lying_to_each(more):
-    liar = interposer_of(faults(*LIARS, *MORE[more]), "h02", names(12), seed=1)
+    liar = build_interposer(faults(*LIARS, *MORE[more]), "h02", names(12), seed=1)
     peers, vote = names(12)[2:], Vote(1, VALUES[0])
     plain = [liar.outgoing(peer, vote, VALUES) for peer in peers]
     assert len(set(plain)) > 1
@@ -119,7 +119,7 @@ def test_lying_to_all_peers_at_once_equals_lying_to_each(more):
 
 def test_the_catalogue_gives_the_sizes_of_the_encoding_also_when_it_overflows(monkeypatch):
     monkeypatch.setattr(wire, "_KEPT_MAX", 3)
-    trust = trust_of(coalition(100))
+    trust = compile_trial_trust(coalition(100))
     catalogue = wire.Catalogue(trust, 64)
     for signed in 2 * [
         (node, said) for node in ("h01", "h100") for said in (VERDICT, Vote(1, b""))

@@ -17,8 +17,12 @@ from tclearn.config.scenario import Scenario
 from tclearn.simulation.engine.network.channel import Traffic
 from tclearn.simulation.engine.network.delays import draw
 from tclearn.simulation.engine.network.network import RoutedNetwork
-from tclearn.simulation.engine.network.partitions import cuts_between, disturbances_of, release_us
-from tclearn.simulation.engine.network.topology import build
+from tclearn.simulation.engine.network.partitions import (
+    collect_disturbances,
+    cuts_between,
+    release_us,
+)
+from tclearn.simulation.engine.network.topology import build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
@@ -51,10 +55,10 @@ def network_of(scenario: Scenario, seed: int = 1) -> tuple[SimpyClock, RoutedNet
     clock = SimpyClock()
     network: RoutedNetwork[str] = RoutedNetwork(
         clock,
-        build(scenario.network, scenario.hospitals, seed),
+        build_graph(scenario.network, scenario.hospitals, seed),
         scenario.network,
         seed=seed,
-        disturbances=disturbances_of(scenario.faults),
+        disturbances=collect_disturbances(scenario.faults),
     )
     log: Log = []
 

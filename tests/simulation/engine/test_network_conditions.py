@@ -12,8 +12,8 @@ from tclearn.config.faults import Delay, Firewall, Partition
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.engine.network.channel import BACKOFF_MAX_US, RETRIES_MAX, Traffic
 from tclearn.simulation.engine.network.network import RoutedNetwork
-from tclearn.simulation.engine.network.partitions import disturbances_of
-from tclearn.simulation.engine.network.topology import build
+from tclearn.simulation.engine.network.partitions import collect_disturbances
+from tclearn.simulation.engine.network.topology import build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
@@ -45,10 +45,10 @@ class Run:
         self.clock = SimpyClock()
         self.network: RoutedNetwork[int] = RoutedNetwork(
             self.clock,
-            build(scenario.network, scenario.hospitals, seed),
+            build_graph(scenario.network, scenario.hospitals, seed),
             scenario.network,
             seed=seed,
-            disturbances=disturbances_of(scenario.faults),
+            disturbances=collect_disturbances(scenario.faults),
         )
         self.log: Log = []
         for instance in scenario.instances:

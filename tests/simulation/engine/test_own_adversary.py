@@ -7,13 +7,13 @@ import pytest
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.load import parse
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.statements import Message
-from tclearn.simulation.adversaries import interposer_of
-from tclearn.simulation.consensus_only.phases import phases_of
+from tclearn.simulation.adversaries import build_interposer
+from tclearn.simulation.consensus_only.phases import discover_phases
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
-from tclearn.simulation.consensus_only.trial import Trial, trial_of
+from tclearn.simulation.consensus_only.trial import Trial, build_trial
 from tclearn.simulation.engine.findings import Status
 from tests.support.engine import run
 from tests.support.own_code import EXAMPLES, A, B, allowed, written
@@ -116,7 +116,7 @@ def test_what_it_may_not_do_is_told_with_its_line(moves: str, tmp_path: Path) ->
         def step(self, event):
             return {moves}
     """
-    with pytest.raises(OwnCodeError) as caught:
+    with pytest.raises(PluginError) as caught:
         attacked(written(tmp_path, "mine.py", text), 1)
     line = 3 if "silence" in moves else 7
     assert str(caught.value).startswith(f"mine.py:{line}: {WRONG[moves]}")
@@ -135,7 +135,7 @@ def test_a_lie_without_a_memory_is_a_function(tmp_path: Path) -> None:
     outcome = attacked(file, 1)
     assert status(outcome, Property.TERMINATION) is Status.HELD
     assert outcome.lying == {"h01"}
-    with pytest.raises(OwnCodeError, match=r"^mine.py:5: expected a Message or None from nothing"):
+    with pytest.raises(PluginError, match=r"^mine.py:5: expected a Message or None from nothing"):
         attacked(f"{file}:nothing", 1)
 
 
@@ -148,9 +148,9 @@ def test_a_phase_of_a_users_protocol_may_differ_alone() -> None:
     faults: [{{kind: equivocate, hospital: hospital-4, what: prevot}}]
     """
     with pytest.raises(MisfitError, match=r"no phase 'prevot'; did you mean 'prevote'\?"):
-        trial_of(parse(text, "mine.yaml"))
-    trial = trial_of(parse(text.replace("prevot}", "prevote}"), "mine.yaml"))
-    liar = interposer_of(trial.faults, "hospital-4", trial.instances, 1)
+        build_trial(parse(text, "mine.yaml"))
+    trial = build_trial(parse(text.replace("prevot}", "prevote}"), "mine.yaml"))
+    liar = build_interposer(trial.faults, "hospital-4", trial.instances, 1)
     assert liar is not None
     for phase, second in (("prevote", B), ("commit", A)):
         said = Message(1, phase, 0, A)
@@ -160,8 +160,8 @@ def test_a_phase_of_a_users_protocol_may_differ_alone() -> None:
 
 def test_the_portfolio_lies_in_each_phase_of_a_users_protocol() -> None:
     trial = Trial(coalition(4), TENDERMINT)
-    assert phases_of(trial) == ("proposal", "prevote", "commit")
-    assert phases_of(Trial(coalition(4), "majority")) == ("vote",)
+    assert discover_phases(trial) == ("proposal", "prevote", "commit")
+    assert discover_phases(Trial(coalition(4), "majority")) == ("vote",)
 
 
 def test_in_a_run_on_the_ledger_whom_it_held_is_a_liar_to_the_end(tmp_path: Path) -> None:

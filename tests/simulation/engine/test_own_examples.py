@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 from tclearn.analysis.exploration.limits import Limit
-from tclearn.analysis.exploration.system import system_of
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.system import build_system
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.load import parse
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.properties import Property
@@ -21,7 +21,7 @@ from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.findings import Status
 from tclearn.studies.cell import replications
-from tclearn.studies.identity import identity_of
+from tclearn.studies.identity import compute_identity
 from tclearn.studies.plan import plan
 from tclearn.studies.source import parse as parse_study
 from tests.support.own_code import EXAMPLES, allowed, written
@@ -64,9 +64,9 @@ def test_who_crashes_takes_up_where_it_stopped(protocol: str) -> None:
 
 def explored(name: str, cases: int) -> TwinsResult:
     text = f"scenario: mine\nhospitals: 4\nrounds: 1\nprotocol: {{name: '{PROTOCOLS[0]}:{name}'}}\n"
-    system = system_of(parse(text, "mine.yaml"))
+    system = build_system(parse(text, "mine.yaml"))
     space = Space(system, Bounds(5, 1, 1, 12))
-    return search(Lockstep(system, Pace(free=True)), space, Limit(cases))
+    return search(Lockstep(system, RoundTiming(free=True)), space, Limit(cases))
 
 
 def test_the_exploration_finds_the_rule_that_is_missing_in_the_twin() -> None:
@@ -90,16 +90,16 @@ def test_an_edit_while_a_study_runs_changes_nothing(tmp_path: Path) -> None:
     source = (EXAMPLES / "vote.py").read_text()
     written(tmp_path, "mine.py", source)
     planned = plan(parse_study(STUDY, "mine.yaml", tmp_path))
-    task, identity = planned.families[0].cell(None).task, identity_of(planned)
+    task, identity = planned.families[0].cell(None).task, compute_identity(planned)
     before = replications(task, 0, 3)
     written(tmp_path, "mine.py", "this is half a li")
     assert replications(task, 0, 3) == before
-    assert identity_of(planned) == identity
-    with allowed(), pytest.raises(OwnCodeError, match=r"^mine.py:1: SyntaxError"):
+    assert compute_identity(planned) == identity
+    with allowed(), pytest.raises(PluginError, match=r"^mine.py:1: SyntaxError"):
         run_trial(Trial(coalition(4), str(tmp_path / "mine.py")))  # the next command reads it anew
     with allowed():
         other = plan(parse_study(STUDY, "mine.yaml", tmp_path))
-        assert identity_of(other) != identity
+        assert compute_identity(other) != identity
 
 
 def test_a_protocol_counts_by_whatever_quorum_sets_are_declared() -> None:

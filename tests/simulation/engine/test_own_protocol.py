@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.config.sections import BuiltIn
 from tclearn.consensus.messages import (
     Accuse,
@@ -118,7 +118,7 @@ def test_a_breach_is_an_error_of_the_file_with_its_line(
 ) -> None:
     node = machine(stepping(tmp_path, *lines))
     given(node, opened())
-    with pytest.raises(OwnCodeError) as caught:
+    with pytest.raises(PluginError) as caught:
         given(node, may(A))
     assert str(caught.value).startswith(sentence)
     assert str(caught.value).endswith(f", at {H1}, given Justified")
@@ -207,9 +207,7 @@ def test_what_grows_convicts_by_the_protocols_own_rule_alone(tmp_path: Path) -> 
         assert rule(first, longer) is None
     node = machine(f"{file}:Broken")
     given(node, opened(), heard(H2, first))
-    with pytest.raises(
-        OwnCodeError, match=r"^mine.py:21: says two messages of slot 1 that the pro"
-    ):
+    with pytest.raises(PluginError, match=r"^mine.py:21: says two messages of slot 1 that the pro"):
         given(node, heard(H3, first))
 
 
@@ -254,5 +252,5 @@ def test_what_cannot_be_taken_is_said(tmp_path: Path) -> None:
     file = stepping(tmp_path, "self.later = lambda: 1")
     node = machine(file)
     given(node, opened(), may(A))
-    with pytest.raises(OwnCodeError, match=r"^mine.py:3: .*lambda.*, when its state was saved"):
+    with pytest.raises(PluginError, match=r"^mine.py:3: .*lambda.*, when its state was saved"):
         node.snapshot()

@@ -32,15 +32,15 @@ from tclearn.consensus.statements import Proposal, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.simulation.coalition.bootstrap import Coalition, found
+from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.costs import CostProfile
 from tclearn.simulation.coalition.hospital.validation import judge
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.state.slot import Slot
-from tclearn.simulation.consensus_only.nodes import node_of
+from tclearn.simulation.consensus_only.nodes import build_trial_node
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_events
-from tclearn.simulation.consensus_only.trial import Trial, Verdicts, trial_of
+from tclearn.simulation.consensus_only.trial import Trial, Verdicts, build_trial
 from tclearn.simulation.consensus_only.values import SlotValues, accepts, reason_of
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Invariant
@@ -145,7 +145,7 @@ def founded(count: int, protocol: str) -> Coalition:
         for seed in range(1000)
         if len((each := scenario_of(seed)).hospitals) == count and each.protocol.name == protocol
     )
-    return replace(found(scenario, MADE_BY), costs=NoCosts(*[0 for _ in fields(CostProfile)]))
+    return replace(bootstrap(scenario, MADE_BY), costs=NoCosts(*[0 for _ in fields(CostProfile)]))
 
 
 def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
@@ -201,14 +201,14 @@ def by_agreement(trial: Trial, known: Course) -> Course:
             course.stepped(self.instance, 0, event, outputs)
             return outputs
 
-    make: Callable[..., Node] = node_of
+    make: Callable[..., Node] = build_trial_node
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            "tclearn.simulation.consensus_only.run.node_of",
+            "tclearn.simulation.consensus_only.run.build_trial_node",
             lambda *given: Followed(given[2], make(*given)),
         )
-        patch.setattr("tclearn.simulation.consensus_only.payload.values_of", values_of)
-        patch.setattr("tclearn.simulation.consensus_only.payload.proposal_of", proposal_of)
+        patch.setattr("tclearn.simulation.consensus_only.payload.derive_slot_values", values_of)
+        patch.setattr("tclearn.simulation.consensus_only.payload.derive_proposal", proposal_of)
         outcome = run_events(trial)
     findings: Mapping[Property, Any] = outcome.findings
     course.end_us = outcome.end_us
@@ -217,7 +217,7 @@ def by_agreement(trial: Trial, known: Course) -> Course:
 
 
 def both(scenario: Scenario, folder: Path, good_ppm: int = 1_000_000) -> tuple[Course, Course]:
-    trial = replace(trial_of(scenario), verdicts=Verdicts(good_ppm, 0))
+    trial = replace(build_trial(scenario), verdicts=Verdicts(good_ppm, 0))
     first = by_coalition(scenario, trial, folder)
     return first, by_agreement(trial, first)
 

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.engine.network.topology import Routes, build, mean_us
+from tclearn.simulation.engine.network.topology import Routes, build_graph, mean_us
 
 CONSTANT = {"distribution": "constant", "value": "10 ms"}
 
@@ -19,7 +19,7 @@ CONSTANT = {"distribution": "constant", "value": "10 ms"}
 def graph_of(network: dict[str, Any], hospitals: int | list[str], seed: int = 1) -> "nx.Graph[str]":
     given = {"scenario": "x", "hospitals": hospitals, "network": {"latency": CONSTANT} | network}
     scenario = Scenario.model_validate(given)
-    return build(scenario.network, scenario.hospitals, seed)
+    return build_graph(scenario.network, scenario.hospitals, seed)
 
 
 def links(graph: "nx.Graph[str]") -> set[frozenset[str]]:

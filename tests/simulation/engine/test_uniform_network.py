@@ -13,8 +13,8 @@ from tclearn.simulation.consensus_only.minimise import trace_lines
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.network import Traffic
-from tclearn.simulation.engine.network.partitions import Disturbances, disturbances_of
-from tclearn.simulation.engine.network.uniform import UniformNetwork, serves
+from tclearn.simulation.engine.network.partitions import Disturbances, collect_disturbances
+from tclearn.simulation.engine.network.uniform import UniformNetwork, supports_uniform
 from tests.support.trials import MINUTE_US, coalition, faults, names, run
 
 CONSTANT = {"latency": {"distribution": "constant", "value": "20 ms"}}
@@ -99,15 +99,15 @@ def test_as_many_messages_get_lost_in_both() -> None:
 def test_what_the_swift_network_does_not_know_it_leaves_to_the_plain_one(
     said: dict[str, Any],
 ) -> None:
-    assert not serves(NetworkSection.model_validate(said), Disturbances())
+    assert not supports_uniform(NetworkSection.model_validate(said), Disturbances())
 
 
 def test_firewalls_and_delays_are_left_to_the_plain_network() -> None:
     wall = {"kind": "firewall", "senders": ["h01"], "receivers": ["h02"]}
     slow = {"kind": "delay", "hospital": "h01", "extra": "1 s"}
-    assert serves(NetworkSection(), disturbances_of(faults(*CUTS)))
-    assert not serves(NetworkSection(), disturbances_of(faults(wall)))
-    assert not serves(NetworkSection(), disturbances_of(faults(slow)))
+    assert supports_uniform(NetworkSection(), collect_disturbances(faults(*CUTS)))
+    assert not supports_uniform(NetworkSection(), collect_disturbances(faults(wall)))
+    assert not supports_uniform(NetworkSection(), collect_disturbances(faults(slow)))
 
 
 def test_nobody_is_connected_twice() -> None:

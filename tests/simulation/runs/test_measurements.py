@@ -12,14 +12,14 @@ from tclearn.config.load import load, parse
 from tclearn.fl.planning.baselines import best_returns, usual_returns
 from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
 from tclearn.fl.planning.patients import dose_planning
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs import wiretap
 from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.norm_proofs import rule_words
 from tclearn.simulation.runs.running import run
 from tclearn.simulation.runs.summary import Cheats, read_summary
 from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
-from tclearn.simulation.runs.wire_meter import meter_for
+from tclearn.simulation.runs.wire_meter import make_wire_meter
 from tests.support.engine import SMALL
 
 PROVEN = ("training.scheme=fedavg", "proof.norm_bound=1")
@@ -41,7 +41,7 @@ def test_a_run_counts_proven_and_clipped_updates(tmp_path) -> None:
 
 
 def test_the_bound_is_read_from_the_rule_of_the_genesis() -> None:
-    rule = found(small("proof.norm_bound=0.3")).plan.norm.rule
+    rule = bootstrap(small("proof.norm_bound=0.3")).plan.norm.rule
     assert rule_words(rule) == "norm at most 0.3, proven"
     for name in ("another", "x/clip=0x1.0000000000000p+9999/"):
         assert rule_words(replace(rule, quantiser=name)) == "integer norm at most 16384, proven"
@@ -55,9 +55,9 @@ def test_breaking_x25519_is_tried_on_the_messages_of_a_run(tmp_path, transport, 
 
 
 def test_the_meter_notices_a_cipher_that_does_nothing_and_survives_any_message(monkeypatch) -> None:
-    monkeypatch.setattr(wiretap, "seal_for_all", lambda _, kind, body, key: (body, (key,)))
+    monkeypatch.setattr(wiretap, "encrypt_broadcast", lambda _, kind, body, key: (body, (key,)))
     scenario = small("protection.transport=hybrid")
-    meter = meter_for(scenario, found(scenario))
+    meter = make_wire_meter(scenario, bootstrap(scenario))
     meter.sent("hospital-1", ("hospital-2",), {"vote": 1})
     assert meter.counted.readable == meter.counted.sent > 0
     meter.sent("hospital-1", ("hospital-2",), {"vote": 0.5})
@@ -67,7 +67,7 @@ def test_the_meter_notices_a_cipher_that_does_nothing_and_survives_any_message(m
 @pytest.mark.parametrize("openers", [3, 4])
 def test_both_cheats_beat_a_joint_key_and_an_honest_ciphertext_does_not(openers) -> None:
     protection = f"protection={{aggregation: he-threshold, openers: {openers}}}"
-    coalition = found(small(*PROVEN, protection))
+    coalition = bootstrap(small(*PROVEN, protection))
     assert try_cheats(coalition, coalition.plan.norm) == Cheats(3, 3, round_lost=True)
     honest = _Round(coalition, coalition.plan.norm)
     assert honest.decrypted_updates(honest.own) == 0
@@ -117,4 +117,4 @@ def test_observers_reconstruct_patients_only_from_what_they_opened(tmp_path) -> 
 def test_a_policy_is_not_inverted() -> None:
     scenario = load("dose-planning")
     with pytest.raises(ScenarioError, match="found a dosing policy"):
-        check_invertible(RunInputs(scenario, found(scenario)))
+        check_invertible(RunInputs(scenario, bootstrap(scenario)))

@@ -9,7 +9,7 @@ from tclearn.analysis.replay import audit_by_replay, replay
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load, scenario_digest
 from tclearn.simulation.coalition.costs import PROFILES
-from tclearn.simulation.runs.recorded import unpacked, with_data
+from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
 from tests.support.recorded import SMALL, recorded
 
 TEXT = f"""{SMALL}
@@ -50,8 +50,10 @@ def test_nothing_in_a_run_says_where_it_was(made: Path) -> None:
 
 def test_a_recorded_scenario_is_the_one_that_was_run(made: Path) -> None:
     run = made / "own" / "run"
-    assert scenario_digest(unpacked(run)) == scenario_digest(load(made / "own" / "small.yaml"))
-    assert scenario_digest(load(run / "scenario.yaml")) == scenario_digest(unpacked(run))
+    assert scenario_digest(read_run_scenario(run)) == scenario_digest(
+        load(made / "own" / "small.yaml")
+    )
+    assert scenario_digest(load(run / "scenario.yaml")) == scenario_digest(read_run_scenario(run))
 
 
 def test_a_run_that_was_moved_is_replayed_with_the_data_where_they_are(
@@ -65,7 +67,7 @@ def test_a_run_that_was_moved_is_replayed_with_the_data_where_they_are(
     found = replay(run, lambda *_: None, data=made / "ward.csv")
     assert (found.replayed, found.differences, found.unchecked) == (True, (), ())
     shutil.copy(made / "ward.csv", tmp_path / "sent")  # beside the run
-    beside = with_data(unpacked(run), run, None)
+    beside = locate_run_data(read_run_scenario(run), run, None)
     assert beside is not None
     assert beside.data.files[""] == tmp_path / "sent" / "ward.csv"
 
@@ -74,11 +76,11 @@ def test_no_other_file_is_read_in_the_place_of_the_data(made: Path, tmp_path: Pa
     run = moved(made, tmp_path)
     secret = tmp_path / "sent" / "ward.csv"
     secret.write_text("diagnosis\nsecret\n")
-    assert with_data(unpacked(run), run, None) is None
+    assert locate_run_data(read_run_scenario(run), run, None) is None
     with pytest.raises(
         ScenarioError, match="is not the training data of the run: expected"
     ) as raised:
-        with_data(unpacked(run), run, secret)
+        locate_run_data(read_run_scenario(run), run, secret)
     assert "diagnosis" not in str(raised.value)
 
 
@@ -94,4 +96,4 @@ def test_a_run_names_no_files_outside_of_it(made: Path, tmp_path: Path, link: bo
         text = (run / "scenario.yaml").read_text()
         (run / "scenario.yaml").write_text(text.replace("inputs/mine.yaml", str(outside)))
     with pytest.raises(ScenarioError, match=r"costs: expected a file in inputs/, found"):
-        unpacked(run)
+        read_run_scenario(run)

@@ -16,7 +16,7 @@ from tclearn.fl.validate import loss
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.history import entries
 from tclearn.simulation.runs.tables import COLUMNS
 from tests.support.places import ROOT
@@ -57,7 +57,7 @@ def test_columns_have_their_types_and_gaps_are_gaps(small: Path) -> None:
 
 def test_the_loss_of_every_candidate_is_its_cross_entropy_on_g(small: Path) -> None:
     run = load_run(small)
-    plan = found(run.scenario).plan
+    plan = bootstrap(run.scenario).plan
     replica = next(iter(replica_directories(small)))
     blobs = BlobStore(small / "blobs")
     measured = {}

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from tclearn.config.load import load
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.studies.papers.appendix import Measurements
 from tclearn.studies.papers.published_crypto import NormProof, encrypted_mean
 from tclearn.studies.papers.published_protocol import Cheat, Experiment, run_published
@@ -14,7 +14,7 @@ from tclearn.studies.papers.published_protocol import Cheat, Experiment, run_pub
 
 @pytest.fixture(scope="module")
 def coalition():
-    return found(load("zkfl-pq-plain"))
+    return bootstrap(load("zkfl-pq-plain"))
 
 
 @pytest.mark.parametrize("cheat", Cheat, ids=lambda cheat: cheat.name)

@@ -15,7 +15,7 @@ CaseT_co = TypeVar("CaseT_co", covariant=True)
 
 
 @dataclass(frozen=True, slots=True)
-class Found(Generic[CaseT_co]):
+class Counterexample(Generic[CaseT_co]):
     """A counterexample."""
 
     violation: Violation
@@ -59,7 +59,7 @@ class CaseTrace:
         ]
 
 
-def culprits_of(system: System, signed: Iterable[Signed]) -> dict[NodeId, str]:
+def find_culprits(system: System, signed: Iterable[Signed]) -> dict[NodeId, str]:
     """The hospitals that contradict themselves in a transcript, with the reason."""
     rule = protocol_kind(system.protocol).contradicts
     return {node: rule(*pair) or "" for node, pair in sorted(convict(signed, rule).items())}

@@ -6,13 +6,13 @@ from typing import Final
 
 from tclearn.simulation.consensus_only.run import without_collector
 
-from .findings import Found
+from .findings import Counterexample
 from .limits import Limit
 from .schedules.execution import Testbed
-from .schedules.guided import Coverage, GuidedSearch, scaled_runs
+from .schedules.guided import Coverage, GuidedSearch, scale_run_count
 from .schedules.schedule import Schedule
 from .schedules.systematic import ClassCoverage, SystematicSearch
-from .schedules.witness import minimised
+from .schedules.witness import minimise_schedule
 from .twins.case import Case
 from .twins.lockstep import Lockstep
 from .twins.search import BATCH, CaseCount, search
@@ -35,7 +35,7 @@ class Exploration:
     twins: CaseCount | None = None
     guided: Coverage | None = None
     systematic: ClassCoverage | None = None
-    found: Found[Case | Schedule] | None = None
+    found: Counterexample[Case | Schedule] | None = None
 
     @property
     def complete(self) -> bool:
@@ -93,7 +93,7 @@ class Exploration:
         if self.found or self.stop():
             return
         if limit == Limit():
-            limit = Limit(scaled_runs(GUIDED_RUNS, len(testbed.hospitals), power=2))
+            limit = Limit(scale_run_count(GUIDED_RUNS, len(testbed.hospitals), power=2))
         guided, time_is_up = GuidedSearch(testbed, faulty, testbed.system.seed), limit.timer()
         coverage = self.guided = guided.coverage
         while not (self.found or coverage.runs == limit.cases or time_is_up() or self.stop()):
@@ -103,7 +103,7 @@ class Exploration:
             )
             if run.violation is not None:
                 self.show("minimising the counterexample", coverage.runs, limit.cases)
-                self.found = minimised(testbed, run.schedule(), run.violation, self.stop)
+                self.found = minimise_schedule(testbed, run.schedule(), run.violation, self.stop)
 
     def search_systematic(self, systematic: SystematicSearch, limit: Limit) -> None:
         """Run the systematic search; a limit on cases counts its states."""
@@ -116,4 +116,4 @@ class Exploration:
                     break
                 self.show(f"{coverage.states:,} states", coverage.steps_done, coverage.steps)
         if systematic.found is not None:
-            self.found = minimised(systematic.testbed, *systematic.found)
+            self.found = minimise_schedule(systematic.testbed, *systematic.found)

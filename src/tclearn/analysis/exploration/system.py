@@ -10,12 +10,12 @@ from tclearn.config.load import check_code
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Begin, Restorable
-from tclearn.consensus.protocols.scp.leaders import Electorate
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp.leaders import LeaderWeights
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.crypto.digest import Digest, digest
-from tclearn.crypto.keys.identity import NodeId, natural
-from tclearn.simulation.engine.nodes import me_of
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.simulation.engine.nodes import configure_node
 from tclearn.simulation.engine.protocols import protocol_kind
 
 HOSPITALS_MAX = 10
@@ -50,7 +50,7 @@ class System:
     @property
     def hospitals(self) -> tuple[NodeId, ...]:
         """The hospitals in the order in which they lead and ids number them."""
-        return tuple(sorted(self.quorum_sets, key=natural))
+        return tuple(sorted(self.quorum_sets, key=natural_sort_key))
 
     @property
     def led(self) -> bool:
@@ -63,7 +63,7 @@ class System:
         return protocol_kind(self.protocol).turns == "order"
 
 
-def system_of(scenario: Scenario) -> System:
+def build_system(scenario: Scenario) -> System:
     """Take from a scenario what agreement alone needs.
 
     Raises:
@@ -76,13 +76,13 @@ def system_of(scenario: Scenario) -> System:
     check_code(scenario)
     section = scenario.protocol
     quorum_sets = declared_quorum_sets(section, scenario.hospitals)
-    trust = Trust(quorum_sets)
+    trust = CompiledQuorumSets(quorum_sets)
     kind = protocol_kind(section.name)  # one for all: their states are compared
     return System(
         quorum_sets,
         section.name,
         section.round_timeout_us,
-        lambda node: kind.make(me_of(section, node, trust), section.arguments),
+        lambda node: kind.make(configure_node(section, node, trust), section.arguments),
         section.authority,
         scenario.seed,
     )
@@ -122,7 +122,7 @@ def value_digests() -> tuple[Digest, ...]:
     return tuple(sorted(digest(_LABEL, ["value", name]) for name in VALUES))
 
 
-def opening(system: System, leader: int | None) -> Begin:
+def open_slot(system: System, leader: int | None) -> Begin:
     """Open a slot in which a hospital leads PBFT's first view or SCP's first nomination."""
     hospitals = system.hospitals
     absent = digest(_LABEL, ["absent"])
@@ -137,8 +137,8 @@ def opening(system: System, leader: int | None) -> Begin:
 
 def _find_leader_seed(system: System, slot: int, leader: NodeId) -> Digest:
     """Find a seed under which the most hospitals take `leader` as their only first leader."""
-    trust = Trust(system.quorum_sets)
-    electorates = [Electorate.of(node, trust) for node in trust.nodes]
+    trust = CompiledQuorumSets(system.quorum_sets)
+    electorates = [LeaderWeights.of(node, trust) for node in trust.nodes]
     best, most = digest(_LABEL, ["lots", 0]), -1
     for number in range(_TRIES_MAX):
         previous = digest(_LABEL, ["lots", number])
@@ -155,7 +155,7 @@ def instance_names(hospitals: Sequence[NodeId], twins: Sequence[int]) -> tuple[s
     return (*hospitals, *(f"{hospitals[twin]}/twin" for twin in twins))
 
 
-def interchangeable(
+def group_interchangeable(
     hospitals: Sequence[NodeId], quorum_sets: Mapping[NodeId, QuorumSet]
 ) -> tuple[tuple[int, ...], ...]:
     """The classes of interchangeable hospitals, by their positions.

@@ -29,13 +29,13 @@ Namer = Callable[[Digest], str]
 """Gives the letter of a value."""
 
 
-def letters_of(values: Iterable[Digest]) -> Namer:
+def make_value_namer(values: Iterable[Digest]) -> Namer:
     """The letters of some values; any other value is shown by its first digits."""
     letters: Mapping[Digest, str] = dict(zip(values, VALUES, strict=False))
     return lambda value: letters.get(value, value.hex()[:8])
 
 
-def in_words(statement: Statement, name: Namer) -> str:
+def describe_statement(statement: Statement, name: Namer) -> str:
     """A statement in words."""
     match statement:
         case Vote(value=value):

@@ -47,7 +47,7 @@ class HeldEpoch:
     """By hospital, the keys that the observer has."""
 
 
-def held_epochs(
+def derive_epoch_keys(
     cards: Iterable[KeyCard],
     epochs: Sequence[EpochCandidate],
     secrets: Mapping[NodeId, bytes],

@@ -25,43 +25,49 @@ import torch
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.homomorphic.threshold import open_sum, partial_decryption
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.masking import added, payload_count, rebuilt, shares_in, unmasked
-from tclearn.crypto.masking.field import Words, negated
+from tclearn.crypto.masking import (
+    add_words,
+    payload_count,
+    reconstruct_secret,
+    remove_mask,
+    shares_in,
+)
+from tclearn.crypto.masking.field import Words, negate_words
 from tclearn.crypto.norm_proof import check_sum, decode_payload
 from tclearn.crypto.norm_proof.commitment import collect
 from tclearn.fl.errors import FlError
 from tclearn.fl.model import ModelSpec, flatten, from_bytes, parameter_count
-from tclearn.fl.update import delta_from_bytes, update_digest_of
+from tclearn.fl.update import delta_from_bytes, update_digest_from_bytes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.collection import decode_pledge
-from tclearn.ledger.format.norm import decode_proof_file, params_of
-from tclearn.ledger.secure_aggregation.masking import packet_of
+from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
+from tclearn.ledger.secure_aggregation.masking import read_packet
 from tclearn.simulation.coalition.wire.joint_key import packing_of
 from tclearn.simulation.runs.wiretap import Content
 
-from .epoch_keys import HeldEpoch, held_epochs
-from .transcript import Name, Overheard, Payload, parts_of
+from .epoch_keys import HeldEpoch, derive_epoch_keys
+from .transcript import Name, ObserverTranscript, Payload, walk_message
 
 _OWN: Final = 0
 """The number of an author's own seed among those that it shares."""
 
 
-class Knowledge(Overheard):
+class Knowledge(ObserverTranscript):
     """The updates, sums and models that one observer can recover."""
 
     def read(self, messages: Iterable[Content]) -> None:
         """Read messages from the wire, and derive all that follows from them."""
         for message in messages:
-            for part in parts_of(message):
+            for part in walk_message(message):
                 self.take(part)
         key_material = (self._secrets, self._chain_id, self._holders)
         self._held_epochs = [
-            held_epochs(self._cards, epochs, *key_material) for epochs in self._epochs
+            derive_epoch_keys(self._cards, epochs, *key_material) for epochs in self._epochs
         ]
         for name, delta in self._deltas.items():
             entry = self._entries[name]
             if (
-                update_digest_of(name[1], cast(int, entry["sample_count"]), delta)
+                update_digest_from_bytes(name[1], cast(int, entry["sample_count"]), delta)
                 == entry["update"]
             ):
                 self.updates.add(name)
@@ -76,7 +82,7 @@ class Knowledge(Overheard):
                 self._keep(name, unmasked_payload)
         for names, masked_sum in self._masked_sums:
             vectors = [self._masked[name] for name in names if name in self._masked]
-            true = added(vectors) if len(vectors) == len(names) else masked_sum
+            true = add_words(vectors) if len(vectors) == len(names) else masked_sum
             for unmasked_payload in self._unmask(names, true):
                 self._keep_sum(names, unmasked_payload)
         for names, total in self._totals:
@@ -92,7 +98,7 @@ class Knowledge(Overheard):
                 yield frozenset([name[1]]), delta_from_bytes(spec, delta)
         singles = {frozenset([name]): payload for name, payload in self._payloads.items()}
         for names, payload in (self._remainders | singles).items():
-            integers = collect(params_of(self._rule), payload)[: self._rule.length]
+            integers = collect(derive_proof_params(self._rule), payload)[: self._rule.length]
             values = torch.tensor(integers, dtype=torch.float32)
             yield frozenset(name[1] for name in names), values[: parameter_count(spec)]
         for models, authors in self._steps.items():
@@ -102,7 +108,7 @@ class Knowledge(Overheard):
 
     def _decode_payload(self, payload: bytes) -> Payload | None:
         with suppress(ProofError):
-            return decode_payload(params_of(self._rule), payload)
+            return decode_payload(derive_proof_params(self._rule), payload)
         return None
 
     def _decrypt(self, name: Name, ciphertexts: Payload) -> Payload | None:
@@ -119,7 +125,7 @@ class Knowledge(Overheard):
         ]
         if not shares:
             return None
-        params, numbers = params_of(self._rule), [share.number for share in shares]
+        params, numbers = derive_proof_params(self._rule), [share.number for share in shares]
         parts = []
         for share in shares:
             lone = replace(share, threshold=len(shares))
@@ -131,8 +137,8 @@ class Knowledge(Overheard):
         """Recover the one vector that was not sent, the leader's own, from the masked sum."""
         missing = [name for name in names if name not in self._masked]
         if len(missing) == 1:
-            others = [negated(self._masked[name]) for name in names if name in self._masked]
-            self._masked[missing[0]] = added([masked_sum, *others])
+            others = [negate_words(self._masked[name]) for name in names if name in self._masked]
+            self._masked[missing[0]] = add_words([masked_sum, *others])
 
     def _unmask(self, names: Sequence[Name], words: Words) -> Iterator[Payload]:
         """Unmask one update, or a sum of updates, if all their seeds are known.
@@ -145,7 +151,7 @@ class Knowledge(Overheard):
             )
             seeds = None if epoch is None else self._collect_seeds(names, epoch)
             if seeds is not None:
-                yield unmasked(params_of(self._rule), words, *seeds)
+                yield remove_mask(derive_proof_params(self._rule), words, *seeds)
 
     def _collect_seeds(
         self, names: Sequence[Name], epoch: HeldEpoch
@@ -196,10 +202,10 @@ class Knowledge(Overheard):
         for holder, keys in epoch.keys.items():
             if holder != author:
                 with suppress(MaskingError):
-                    body = packet_of(pledge, author, keys, slot)
+                    body = read_packet(pledge, author, keys, slot)
                     shares[members.index(holder)] = shares_in(body)[number]
         with suppress(MaskingError):
-            return rebuilt(shares) if shares else None
+            return reconstruct_secret(shares) if shares else None
         return None
 
     def _keep_sum(self, names: Sequence[Name], total: Payload | None) -> None:
@@ -223,6 +229,6 @@ class Knowledge(Overheard):
         """Whether a payload opens the sum of some authors' commitments."""
         with suppress(KeyError, ProofError, Violation):
             commitments = [decode_proof_file(self._proofs[name]).commitment for name in names]
-            check_sum(params_of(self._rule), commitments, payload)
+            check_sum(derive_proof_params(self._rule), commitments, payload)
             return True
         return False

@@ -8,29 +8,37 @@ from typing import Final
 from tclearn.config.faults import hospital_of
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import SessionKeys, Suite
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.epoch import EpochCandidate
-from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.summary import stated_by
-from tclearn.simulation.runs.wiretap import Content, Wiretap, readable
+from tclearn.simulation.runs.summary import read_summary_or_unknown
+from tclearn.simulation.runs.wiretap import Content, Wiretap, read_frames
 
-from ..replay.audit import inputs_of, main_group
+from ..replay.audit import main_group, rebuild_group_inputs
 from ..replay.report import Progress, ReplayReport, ReplayReportBuilder
-from ..replay.rerun import compare_replicas, replayed
+from ..replay.rerun import compare_replicas, replay_in_scratch
 from .knowledge import Knowledge
-from .on_disk import epochs_of, members_of, recorded
+from .on_disk import read_drafts, read_epochs, read_final_members
 from .patients import Reconstruction, check_invertible, reconstruct
-from .quantum_horizon import DEFAULT, KEYS_SUITE, NAMES, Algorithm, Years, opens, steps
+from .quantum_horizon import (
+    DEFAULT_BREAK_YEARS,
+    KEYS_SUITE,
+    NAMES,
+    Algorithm,
+    BreakYears,
+    break_years,
+    is_suite_broken,
+)
 
 ONE_HOSPITAL: Final = "one hospital"
 """The prefix of the name of an observer that is a single member."""
 
-TOGETHER_MAX: Final = 8
+COLLUDERS_MAX: Final = 8
 """The size of the largest group of colluding hospitals that gets a row."""
 
 
@@ -68,7 +76,7 @@ def observe(
     run: Path,
     progress: Progress,
     data: Path | None = None,
-    years: Years = DEFAULT,
+    years: BreakYears = DEFAULT_BREAK_YEARS,
     *,
     patients: bool = False,
 ) -> tuple[Matrix | None, ReplayReport]:
@@ -85,20 +93,20 @@ def observe(
     """
     tally = ReplayReportBuilder()
     group = main_group(run, tally)
-    inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
+    inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
     if group is None or inputs is None:
         return None, tally.report()
     if patients:
         check_invertible(inputs)
-    tap = tap_of(inputs)
-    with replayed(inputs, progress, follower=tap) as (replay_directory, outcome):
-        whole = outcome.stopped_by is None and stated_by(run).status in WHOLE
+    tap = make_wiretap(inputs)
+    with replay_in_scratch(inputs, progress, follower=tap) as (replay_directory, outcome):
+        whole = outcome.stopped_by is None and read_summary_or_unknown(run).status in WHOLE
         compare_replicas(run, group.replicas, replay_directory, inputs, tally, whole=whole)
-        matrix = matrix_of(tap, inputs, replay_directory, years, patients=patients)
+        matrix = build_matrix(tap, inputs, replay_directory, years, patients=patients)
     return matrix, tally.report()
 
 
-def tap_of(inputs: RunInputs) -> Wiretap:
+def make_wiretap(inputs: RunInputs) -> Wiretap:
     """The wiretap for a run."""
     scenario, coalition = inputs.scenario, inputs.coalition
     return Wiretap(scenario.seed, coalition.chain_id, coalition.keys, _suite(scenario))
@@ -110,19 +118,19 @@ def _suite(scenario: Scenario) -> Suite | None:
     return Suite(section.transport) if section is not None and scenario.seals_messages else None
 
 
-def matrix_of(
+def build_matrix(
     tap: Wiretap,
     inputs: RunInputs,
     directory: RunDirectory,
-    years: Years = DEFAULT,
+    years: BreakYears = DEFAULT_BREAK_YEARS,
     *,
     patients: bool = False,
 ) -> Matrix:
     """Return the matrix for recorded traffic and the files of the run."""
     coalition = inputs.coalition
-    nodes = tuple(sorted(coalition.nodes, key=natural))
+    nodes = tuple(sorted(coalition.nodes, key=natural_sort_key))
     replicas = replica_directories(directory.path)
-    epochs = tuple({tuple(epochs_of(each)) for each in replicas} - {()})
+    epochs = tuple({tuple(read_epochs(each)) for each in replicas} - {()})
     everybody = Knowledge(coalition, frozenset(nodes), epochs)
     omniscient = _read_traffic(tap, everybody, tap.session_of)[0]
 
@@ -142,11 +150,11 @@ def matrix_of(
     rows = [
         row(name, *_read_traffic(tap, knowledge, session))
         for name, knowledge, session in _observers(
-            tap, inputs, epochs, nodes, members_of(replicas[0]), years
+            tap, inputs, epochs, nodes, read_final_members(replicas[0]), years
         )
     ]
     auditor = Knowledge(coalition, _NOBODY, epochs)
-    for draft in recorded(directory, nodes[0]):
+    for draft in read_drafts(directory, nodes[0]):
         auditor.take_draft(draft)
     auditor.read(())
     rows.append(row("an auditor (ledger and files)", auditor))
@@ -163,7 +171,7 @@ def _observers(
     epochs: Sequence[Sequence[EpochCandidate]],
     nodes: tuple[NodeId, ...],
     staying: frozenset[NodeId],
-    years: Years,
+    years: BreakYears,
 ) -> Iterator[tuple[str, Knowledge, _Session]]:
     """Yield each observer's name, its prior knowledge, and the sessions that it can decrypt."""
     coalition, suite = inputs.coalition, _suite(inputs.scenario)
@@ -180,7 +188,7 @@ def _observers(
         return tap.broken_session(tap.exchanges[low, high])
 
     yield "network eavesdropper", Knowledge(coalition, _NOBODY, epochs), members(_NOBODY)
-    for year, broken_algorithms in steps(
+    for year, broken_algorithms in break_years(
         years, suite, encrypts=bool(coalition.sum_keys), makes_keys=bool(epochs)
     ):
         names = " and ".join(NAMES[each] for each in Algorithm if each in broken_algorithms)
@@ -190,20 +198,20 @@ def _observers(
             _NOBODY,
             epochs,
             breaks_encryption=Algorithm.BFV in broken_algorithms,
-            breaks_keys=opens(KEYS_SUITE, broken_algorithms),
+            breaks_keys=is_suite_broken(KEYS_SUITE, broken_algorithms),
         )
-        session = broken if opens(suite, broken_algorithms) else members(_NOBODY)
+        session = broken if is_suite_broken(suite, broken_algorithms) else members(_NOBODY)
         yield f"the same in {year}, once {names} {verb} broken", knowledge, session
-    for count in range(1, min(len(nodes), TOGETHER_MAX + 1)):
+    for count in range(1, min(len(nodes), COLLUDERS_MAX + 1)):
         group = frozenset(nodes[:count])
         name = f"{count} hospitals together" if count > 1 else f"{ONE_HOSPITAL} ({nodes[0]})"
         yield name, Knowledge(coalition, group, epochs), members(group)
-    for node in sorted(set(nodes) - staying, key=natural):
+    for node in sorted(set(nodes) - staying, key=natural_sort_key):
         own = frozenset((node,))
         yield f"{node}, which has left", Knowledge(coalition, own, epochs), members(own)
-    liars = lying_hospitals(expanded(inputs.scenario).faults)
+    liars = lying_hospitals(expand_faults(inputs.scenario).faults)
     if len(liars) > 1:
-        names = ", ".join(sorted(liars, key=natural))
+        names = ", ".join(sorted(liars, key=natural_sort_key))
         yield (
             f"Byzantine hospitals together ({names})",
             Knowledge(coalition, liars, epochs),
@@ -220,7 +228,7 @@ def _read_traffic(tap: Wiretap, knowledge: Knowledge, session: _Session) -> tupl
 
     def messages() -> Iterator[Content]:
         nonlocal read
-        for frame, content in readable(tap.frames, session):
+        for frame, content in read_frames(tap.frames, session):
             read += frame.size
             yield content
 
@@ -233,7 +241,7 @@ def most_updates_read(tap: Wiretap, coalition: Coalition, directory: RunDirector
 
     A leader receives more than the others, so all members are tried.
     """
-    epochs = {tuple(epochs_of(each)) for each in replica_directories(directory.path)} - {()}
+    epochs = {tuple(read_epochs(each)) for each in replica_directories(directory.path)} - {()}
     counts = []
     for node in coalition.nodes:
         knowledge = Knowledge(coalition, frozenset([node]), tuple(epochs))
@@ -247,4 +255,4 @@ def _member_messages(tap: Wiretap, node: NodeId) -> Iterator[Content]:
         is_party = node in (hospital_of(one), hospital_of(other))
         return tap.session_of(one, other) if is_party else None
 
-    return (content for _, content in readable(tap.frames, session))
+    return (content for _, content in read_frames(tap.frames, session))

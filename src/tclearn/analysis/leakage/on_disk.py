@@ -13,10 +13,10 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.wire.messages import Draft
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.walk import ChainStep, walk
-from tclearn.simulation.runs.wiretap import Content, on_the_wire
+from tclearn.simulation.runs.wiretap import Content, to_wire_value
 
 
-def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
+def read_drafts(directory: RunDirectory, instance: str) -> Iterator[Content]:
     """Yield the updates and models of a replica, with the files that it names.
 
     Encrypted files are left out, because only members have their key.
@@ -26,13 +26,13 @@ def recorded(directory: RunDirectory, instance: str) -> Iterator[Content]:
         return
     for step in walk(directory.ledger(instance)):
         if isinstance(step, ChainStep):
-            draft = draft_of(files.get, step.block)
-            content = None if draft is None else on_the_wire(draft)
+            draft = rebuild_draft(files.get, step.block)
+            content = None if draft is None else to_wire_value(draft)
             if isinstance(content, dict):
                 yield content
 
 
-def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
+def read_epochs(replica: Path) -> Iterator[EpochCandidate]:
     """Yield the epoch records of a replica."""
     for step in walk(replica):
         if isinstance(step, ChainStep) and step.block.core.type is RecordType.EPOCH:
@@ -41,7 +41,7 @@ def epochs_of(replica: Path) -> Iterator[EpochCandidate]:
                 yield body
 
 
-def members_of(replica: Path) -> frozenset[NodeId]:
+def read_final_members(replica: Path) -> frozenset[NodeId]:
     """The members at the end of a replica."""
     members = frozenset[NodeId]()
     for step in walk(replica):
@@ -50,7 +50,7 @@ def members_of(replica: Path) -> frozenset[NodeId]:
     return members
 
 
-def draft_of(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
+def rebuild_draft(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
     """Rebuild the draft of a block with its files; None if it has no model or updates."""
     body = block.core.body
     if not isinstance(body, CollectionCandidate | ModelCandidate):

@@ -6,7 +6,12 @@ import torch
 
 from tclearn.config.errors import ScenarioError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.inversion import class_likeness, likeness, mean_interval, revealed
+from tclearn.fl.inversion import (
+    class_mean_correlation,
+    mean_interval,
+    reconstruct_inputs,
+    reconstruction_correlation,
+)
 from tclearn.simulation.runs.inputs import RunInputs
 
 from .knowledge import Knowledge
@@ -46,16 +51,18 @@ def reconstruct(knowledge: Knowledge, inputs: RunInputs) -> Reconstruction | Non
     shares = dict(zip(inputs.scenario.hospitals, cohort.shares, strict=True))
     nearest, control = dict[NodeId, torch.Tensor](), dict[NodeId, torch.Tensor]()
     for authors, change in knowledge.changes(spec):
-        rows = revealed(spec, change)
+        rows = reconstruct_inputs(spec, change)
         for author in sorted(authors - knowledge.own) if len(rows) else ():
             for best, samples in ((nearest, shares[author].train), (control, cohort.test_set)):
                 if len(samples):
-                    correlation = likeness(spec, rows, samples)
+                    correlation = reconstruction_correlation(spec, rows, samples)
                     best[author] = torch.maximum(best.get(author, correlation), correlation)
     if not nearest:
         return None
     attack = torch.cat(list(nearest.values()))
-    public = torch.cat([class_likeness(spec, cohort.global_set, shares[n].train) for n in nearest])
+    public = torch.cat(
+        [class_mean_correlation(spec, cohort.global_set, shares[n].train) for n in nearest]
+    )
     return Reconstruction(
         patients=len(attack),
         attack=float(attack.mean()),

@@ -19,7 +19,7 @@ class Algorithm(StrEnum):
     BFV = "bfv-8192"
 
 
-Years = Mapping[Algorithm, int]
+BreakYears = Mapping[Algorithm, int]
 """The year in which each algorithm is broken; a missing one never is."""
 
 NAMES: Final[Mapping[Algorithm, str]] = {
@@ -27,7 +27,7 @@ NAMES: Final[Mapping[Algorithm, str]] = {
     Algorithm.ML_KEM: "ML-KEM-768",
     Algorithm.BFV: "BFV",
 }
-DEFAULT: Final[Years] = {Algorithm.X25519: 2035}
+DEFAULT_BREAK_YEARS: Final[BreakYears] = {Algorithm.X25519: 2035}
 
 _OPENED_BY: Final[Mapping[Suite, frozenset[Algorithm]]] = {
     Suite.CLASSICAL: frozenset({Algorithm.X25519}),
@@ -39,18 +39,18 @@ KEYS_SUITE: Final = Suite.HYBRID
 _YEAR_MAX: Final = 9999
 
 
-def opens(suite: Suite | None, broken: Collection[Algorithm]) -> bool:
+def is_suite_broken(suite: Suite | None, broken: Collection[Algorithm]) -> bool:
     """Whether sessions of a suite can be decrypted once these algorithms are broken."""
     return suite is not None and _OPENED_BY[suite] <= set(broken)
 
 
-def read_years(stated: Sequence[str]) -> Years:
+def read_years(stated: Sequence[str]) -> BreakYears:
     """Read assumptions such as ``x25519=2035`` and ``ml-kem-768=never``.
 
     Raises:
         ScenarioError: An assumption is malformed or names an unknown algorithm.
     """
-    years = dict(DEFAULT)
+    years = dict(DEFAULT_BREAK_YEARS)
     for each in stated:
         name, _, year = map(str.strip, each.partition("="))
         if name not in set(Algorithm):
@@ -65,8 +65,8 @@ def read_years(stated: Sequence[str]) -> Years:
     return years
 
 
-def steps(
-    years: Years, suite: Suite | None, *, encrypts: bool, makes_keys: bool = False
+def break_years(
+    years: BreakYears, suite: Suite | None, *, encrypts: bool, makes_keys: bool = False
 ) -> Iterator[tuple[int, frozenset[Algorithm]]]:
     """Yield each year in which an algorithm of the run is broken, with all broken by then.
 

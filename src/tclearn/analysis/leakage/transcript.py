@@ -20,22 +20,22 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.epoch import EpochCandidate
-from tclearn.ledger.format.norm import NormRule, params_of
+from tclearn.ledger.format.norm import NormRule, derive_proof_params
 from tclearn.ledger.secure_aggregation.key_exchange import KeyCard
 from tclearn.ledger.wire import Disclosure, WireMessage
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.wire.joint_key import packing_of
-from tclearn.simulation.runs.wiretap import KIND, Content, on_the_wire
+from tclearn.simulation.runs.wiretap import KIND, Content, to_wire_value
 
 from .epoch_keys import read_card
-from .on_disk import draft_of
+from .on_disk import rebuild_draft
 
 Name: TypeAlias = tuple[int, NodeId, Digest]
 """An update's slot, author and digest; an equivocating author submits two in one slot."""
 Payload: TypeAlias = NDArray[np.int64]
 
 
-class Overheard:
+class ObserverTranscript:
     """The messages that an observer has read, sorted by subject."""
 
     def __init__(
@@ -122,7 +122,7 @@ class Overheard:
             self._proofs[name] = cast(bytes, update["proof"])
         if pledge:
             self._pledges[name] = pledge
-            words = read_words(payload, payload_count(params_of(self._rule)))
+            words = read_words(payload, payload_count(derive_proof_params(self._rule)))
             if words is not None:
                 self._masked[name] = words
         elif payload and self._sum_keys:
@@ -145,7 +145,7 @@ class Overheard:
     def _take_vectors(self, author: NodeId, vectors: Content) -> None:
         """Note the masked update that an author publishes in a dispute."""
         payload = cast(bytes, vectors["payload"])
-        words = read_words(payload, payload_count(params_of(self._rule)))
+        words = read_words(payload, payload_count(derive_proof_params(self._rule)))
         for name, pledge in self._pledges.items():
             is_it = name[1] == author and decode_pledge(pledge).payload == sha256(payload)
             if is_it and words is not None:
@@ -160,9 +160,9 @@ class Overheard:
         """Read the blocks of a state sync, with their files, as proposals."""
         for payload, files in cast("list[tuple[bytes, list[bytes]]]", answer["blocks"]):
             block, by_digest = decode_block(payload)[0], {sha256(each): each for each in files}
-            draft = draft_of(by_digest.__getitem__, block) if files else None
+            draft = rebuild_draft(by_digest.__getitem__, block) if files else None
             if draft is not None:
-                self.take_draft(cast(Content, on_the_wire(draft)))
+                self.take_draft(cast(Content, to_wire_value(draft)))
         if answer["model"]:
             model = cast(bytes, answer["model"])
             self.models.add(tensor_digest(model))
@@ -183,7 +183,7 @@ class Overheard:
             self._pledges.update(zip(names, cast("list[bytes]", draft["pledges"]), strict=False))
         if collects:
             self._collections.add(slot)
-            words = read_words(total, payload_count(params_of(self._rule)))
+            words = read_words(total, payload_count(derive_proof_params(self._rule)))
             if words is not None:
                 self._masked_sums.append((names, words))
             return
@@ -213,7 +213,9 @@ class Overheard:
 
     def _ciphertexts(self, data: Value) -> Payload:
         rule = self._rule
-        return bfv.read(cast(bytes, data), packing_of(rule), payload_count(params_of(rule)))
+        return bfv.read(
+            cast(bytes, data), packing_of(rule), payload_count(derive_proof_params(rule))
+        )
 
     @property
     def _rule(self) -> NormRule:
@@ -235,13 +237,13 @@ def _is_model(file: bytes, tensors: Digest) -> bool:
     return False
 
 
-def parts_of(value: Value) -> Iterator[Content]:
+def walk_message(value: Value) -> Iterator[Content]:
     """Yield a message, then each nested part of it that has a kind."""
     if isinstance(value, Mapping):
         if KIND in value:
             yield value
         for each in value.values():
-            yield from parts_of(each)
+            yield from walk_message(each)
     elif isinstance(value, list):
         for each in value:
-            yield from parts_of(each)
+            yield from walk_message(each)

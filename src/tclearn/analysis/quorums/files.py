@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any, Final, Never, TypeAlias
 
 from tclearn.config.document import read_file
-from tclearn.config.errors import shown
+from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 
 from .errors import TrustError
 from .graph import ORGANISATION, TrustGraph, TrustNode
@@ -66,8 +66,9 @@ def read_organisations(path: Path) -> dict[NodeId, str]:
             node = expect_name(each, f"{place}: a validator")
             if owners.setdefault(node, name) != name:
                 raise TrustError(
-                    f"{place}: expected each node in one organisation, found {shown(node)} in "
-                    f"'{shown(owners[node])}' and '{shown(name)}'"
+                    f"{place}: expected each node in one organisation, found "
+                    f"{sanitise_input(node)} in "
+                    f"'{sanitise_input(owners[node])}' and '{sanitise_input(name)}'"
                 )
     return owners
 
@@ -79,7 +80,7 @@ def _read_node_list(entries: list[Any], path: Path) -> TrustGraph:
         core = "publicKey" not in entry and "node" in entry
         node = expect_name(entry.get("node" if core else "publicKey"), f"{place}: its key")
         value = entry.get("qset" if core else "quorumSet")
-        where = f"{place} ({shown(node)}): quorumSet"
+        where = f"{place} ({sanitise_input(node)}): quorumSet"
         # stellar-core writes {} for a node whose quorum set it has not seen.
         return node, None if value in (None, {}) else sets.get(value, where)
 
@@ -107,7 +108,9 @@ def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
         fields = expect_object(entry, place)
         node, quorum_set = read(fields, place)
         if node in quorum_sets:
-            raise TrustError(f"{place}: expected each node once, found {shown(node)} twice")
+            raise TrustError(
+                f"{place}: expected each node once, found {sanitise_input(node)} twice"
+            )
         quorum_sets[node] = quorum_set
         members.append(_read_member(node, fields))
     return TrustGraph(str(path), tuple(members), quorum_sets)
@@ -118,13 +121,13 @@ def _read_member(node: NodeId, fields: dict[str, Any]) -> TrustNode:
     if isinstance(more, dict):
         fields = {**more, **fields}
     attributes = {
-        formed(key): formed(value)
+        normalise_text(key): normalise_text(value)
         for key, value in fields.items()
-        if isinstance(value, str) and 0 < len(formed(value)) <= _VALUE_MAX
+        if isinstance(value, str) and 0 < len(normalise_text(value)) <= _VALUE_MAX
     }
     geography = fields.get("geoData")
     if isinstance(geography, dict) and isinstance(geography.get("countryName"), str):
-        attributes["country"] = formed(geography["countryName"])
+        attributes["country"] = normalise_text(geography["countryName"])
     owner = attributes.get("organizationId") or attributes.get("homeDomain")
     if owner:
         attributes.setdefault(ORGANISATION, owner)
@@ -173,7 +176,7 @@ def _refuse_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         seen: set[str] = set()
         for key, _ in pairs:
             if key in seen:
-                raise _KeyTwiceError(f"'{shown(key)}'")
+                raise _KeyTwiceError(f"'{sanitise_input(key)}'")
             seen.add(key)
     return fields
 

@@ -4,11 +4,11 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
-from tclearn.config.errors import shown
+from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.analysis import Fbas
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import alike, folded, formed, listed
+from tclearn.fl.text import fold_text, format_names, group_spellings, normalise_text
 
 from .errors import TrustError
 
@@ -61,7 +61,7 @@ class TrustGraph:
         Raises:
             TrustError: A name matches no node.
         """
-        return frozenset(node for name in names for node in self._find(formed(name)))
+        return frozenset(node for name in names for node in self._find(normalise_text(name)))
 
     def _find(self, name: str) -> frozenset[NodeId]:
         if name in self.quorum_sets:
@@ -79,7 +79,9 @@ class TrustGraph:
         choices |= {each.attributes.get(ORGANISATION, each.name) for each in self.members}
         near = get_close_matches(name, sorted(choices), n=3)
         advice = f"; did you mean {' or '.join(map(repr, near))}?" if near else ""
-        raise TrustError(f"{self.source}: expected one of its nodes, found '{shown(name)}'{advice}")
+        raise TrustError(
+            f"{self.source}: expected one of its nodes, found '{sanitise_input(name)}'{advice}"
+        )
 
     def groups(self, attribute: str) -> dict[NodeId, str]:
         """The group of each node; a node without the attribute is its own group.
@@ -92,7 +94,7 @@ class TrustGraph:
             has = f"it has {', '.join(attributes)}" if attributes else "its nodes have none"
             raise TrustError(
                 f"{self.source}: expected an attribute to merge by, found "
-                f"'{shown(attribute)}'; {has}"
+                f"'{sanitise_input(attribute)}'; {has}"
             )
         names = self.names()
         return {
@@ -112,18 +114,18 @@ class TrustGraph:
             )
         owners = [each.attributes.get(ORGANISATION, "") for each in self.members]
         remarks += [
-            f"{listed(names)} differ in spelling only, and count as {len(names)} groups."
-            for names in alike(owners if groups is None else groups.values())
+            f"{format_names(names)} differ in spelling only, and count as {len(names)} groups."
+            for names in group_spellings(owners if groups is None else groups.values())
         ]
         return remarks
 
     def _with_near_name(self, validator: str) -> str:
         by_folded_name = {
-            folded(name): each.node for each in self.members for name in (each.name, each.node)
+            fold_text(name): each.node for each in self.members for name in (each.name, each.node)
         }
-        near = get_close_matches(folded(validator), by_folded_name, n=1, cutoff=0.75)
-        advice = f" (did you mean '{shown(by_folded_name[near[0]])}'?)" if near else ""
-        return f"'{shown(validator)}'{advice}"
+        near = get_close_matches(fold_text(validator), by_folded_name, n=1, cutoff=0.75)
+        advice = f" (did you mean '{sanitise_input(by_folded_name[near[0]])}'?)" if near else ""
+        return f"'{sanitise_input(validator)}'{advice}"
 
     def with_organisations(self, owners: Mapping[NodeId, str]) -> "TrustGraph":
         """The same graph, with the organisations of another file."""

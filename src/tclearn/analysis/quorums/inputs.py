@@ -15,7 +15,7 @@ from tclearn.consensus.quorums.analysis import (
     Deadline,
 )
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 
 from .errors import TrustError
 from .files import read_trust_file
@@ -34,7 +34,7 @@ _MERGE_BY: Final = {"org": ORGANISATION, "organization": ORGANISATION}
 """Synonyms of attributes."""
 
 
-def graph_of(source: str) -> TrustGraph:
+def load_trust_graph(source: str) -> TrustGraph:
     """Read the graph of a library scenario, a scenario file, or a file of nodes."""
     path = Path(source)
     if path.suffix.lower() in _YAML_SUFFIXES or any(each.name == source for each in library()):
@@ -46,16 +46,18 @@ def graph_of(source: str) -> TrustGraph:
 
 def attribute_named(word: str) -> str:
     """Return the node attribute that a word names."""
-    return _MERGE_BY.get(formed(word).lower(), formed(word))
+    return _MERGE_BY.get(normalise_text(word).lower(), normalise_text(word))
 
 
-def members_of(source: str | None, organisations: str | None) -> Mapping[str, Sequence[NodeId]]:
+def read_hospital_groups(
+    source: str | None, organisations: str | None
+) -> Mapping[str, Sequence[NodeId]]:
     """Return hospitals by organisation, from a file or from sizes such as ``3,3,2``."""
     if (source is None) == (organisations is None):
         raise TrustError("expected either FILE or --organisations, found both or neither")
     groups: dict[str, list[NodeId]] = {}
     if source is not None:
-        graph = graph_of(source)
+        graph = load_trust_graph(source)
         names = graph.names()
         for each in graph.members:
             owner = each.attributes.get(ORGANISATION, names[each.node])
@@ -71,15 +73,15 @@ def members_of(source: str | None, organisations: str | None) -> Mapping[str, Se
 
 
 def _parse_sizes(text: str) -> list[int]:
-    if not re.fullmatch(r"[1-9][0-9]{0,3}(( *[,;] *| +)[1-9][0-9]{0,3})*,?", formed(text)):
+    if not re.fullmatch(r"[1-9][0-9]{0,3}(( *[,;] *| +)[1-9][0-9]{0,3})*,?", normalise_text(text)):
         raise TrustError(
             "--organisations: expected the number of hospitals in each, such as 3,3,2, found "
             f"'{text}'"
         )
-    return [int(each) for each in re.findall("[0-9]+", formed(text))]
+    return [int(each) for each in re.findall("[0-9]+", normalise_text(text))]
 
 
-def probability(text: str) -> float:
+def parse_probability(text: str) -> float:
     """Parse the value of ``--chance``."""
     try:
         return parse_fraction(text) / PPM
@@ -87,7 +89,7 @@ def probability(text: str) -> float:
         raise TrustError(f"--chance: {error}") from None
 
 
-def time_limit_us(text: str) -> int:
+def parse_time_limit_us(text: str) -> int:
     """Parse the value of ``--limit``."""
     try:
         return parse_duration(text)
@@ -95,7 +97,7 @@ def time_limit_us(text: str) -> int:
         raise TrustError(f"--limit: {error}") from None
 
 
-def deadlines(limit_us: int) -> NewDeadline:
+def share_time_limit(limit_us: int) -> NewDeadline:
     """Give each question an equal share of the time that earlier questions have left."""
     end_ns = time.monotonic_ns() + 1000 * limit_us
     left = QUESTION_COUNT

@@ -42,8 +42,8 @@ def failure_probabilities(report: QuorumAnalysis, each: float) -> tuple[FailureP
         FailureProbabilities(
             of,
             each,
-            containing(blocking, each),
-            containing(splitting, each),
+            containment_probability(blocking, each),
+            containment_probability(splitting, each),
             exact=blocking.complete and splitting.complete,
         )
         for of, blocking, splitting in families
@@ -53,7 +53,7 @@ def failure_probabilities(report: QuorumAnalysis, each: float) -> tuple[FailureP
 def probability_sentence(risk: FailureProbabilities) -> str:
     """Describe the probabilities in one sentence."""
     least = "" if risk.exact else "at least "
-    halted, split = (f"{least}{in_percent(each)}" for each in (risk.halted, risk.split))
+    halted, split = (f"{least}{format_probability(each)}" for each in (risk.halted, risk.split))
     often = f"{100 * risk.each:g} %"
     fails = (
         f"If each {risk.of} of the core fails with probability {often}, the rest halts with "
@@ -65,14 +65,14 @@ def probability_sentence(risk: FailureProbabilities) -> str:
     )
 
 
-def in_percent(probability: float | None) -> str:
+def format_probability(probability: float | None) -> str:
     """Format a probability with two significant digits."""
     if probability is None:
         return "a probability that takes too long to compute"
     return f"{100 * probability:.2g} %" if probability < 0.995 else "100 %"
 
 
-def containing(family: Family, each: float) -> float | None:
+def containment_probability(family: Family, each: float) -> float | None:
     """The probability that a random set, with each node at rate `each`, contains a member.
 
     Returns:

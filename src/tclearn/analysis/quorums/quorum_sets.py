@@ -14,10 +14,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from tclearn.config.errors import shown
+from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 
 from .errors import TrustError
 
@@ -43,7 +43,7 @@ class _Count:
             raise TrustError(f"{place}: expected at most {ENTRIES_MAX} entries, found more")
 
 
-def nested(value: object, place: str) -> QuorumSet:
+def read_nested_set(value: object, place: str) -> QuorumSet:
     """A quorum set as stellarbeat and stellar-core write it.
 
     Raises:
@@ -66,7 +66,7 @@ class NestedSetReader:
         """
         key = marshal.dumps(value)  # the quickest way from a tree of JSON to something hashable
         if key not in self._cache:
-            self._cache[key] = nested(value, place)
+            self._cache[key] = read_nested_set(value, place)
         return self._cache[key]
 
 
@@ -100,7 +100,7 @@ class NamedSetReader:
     """Quorum sets that name each other, as python-fbas writes them."""
 
     def __init__(self, sets: Mapping[str, Any], place: str) -> None:
-        self._sets = {formed(name): each for name, each in sets.items()}
+        self._sets = {normalise_text(name): each for name, each in sets.items()}
         if len(self._sets) < len(sets):
             raise TrustError(f"{place}: two names differ only in spaces or the form of an accent")
         self._place = place
@@ -115,9 +115,9 @@ class NamedSetReader:
         return self._get(name, ())[0]
 
     def _get(self, name: str, above: tuple[str, ...]) -> tuple[QuorumSet, int]:
-        place = f"{self._place}.{shown(name)}"
+        place = f"{self._place}.{sanitise_input(name)}"
         if name in above:
-            cycle = " in ".join(map(shown, [*above[above.index(name) :], name][::-1]))
+            cycle = " in ".join(map(sanitise_input, [*above[above.index(name) :], name][::-1]))
             raise TrustError(f"{place}: expected no quorum set inside itself, found {cycle}")
         if len(above) > DEPTH_MAX:
             raise TrustError(
@@ -172,11 +172,11 @@ def expect_list(value: object, place: str) -> list[Any]:
 
 def expect_name(value: object, place: str) -> NodeId:
     """Return the identity of a node, or raise `TrustError`."""
-    if not isinstance(value, str) or not 1 <= len(formed(value)) <= NAME_MAX:
+    if not isinstance(value, str) or not 1 <= len(normalise_text(value)) <= NAME_MAX:
         raise TrustError(
             f"{place}: expected a text of 1 to {NAME_MAX} characters, found {_describe(value)}"
         )
-    return NodeId(formed(value))
+    return NodeId(normalise_text(value))
 
 
 def _describe(value: object) -> str:
@@ -186,9 +186,9 @@ def _describe(value: object) -> str:
         case bool():
             return "true" if value else "false"
         case str():
-            return f"'{shown(value)}'"
+            return f"'{sanitise_input(value)}'"
         case int() | float():
-            return shown(repr(value))
+            return sanitise_input(repr(value))
         case list():
             return "a list"
         case _:

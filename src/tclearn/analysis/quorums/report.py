@@ -9,19 +9,19 @@ from tclearn.consensus.quorums.analysis import (
     Deadline,
     Family,
     Fbas,
-    Merged,
+    GroupAnalysis,
     Minimum,
     UndecidedError,
+    analyse_groups,
     core,
     disjoint_quorums,
-    merged,
     minimal_blocking_sets,
     minimal_quorums,
     minimal_splitting_sets,
     minimum_blocking_set,
     minimum_quorum,
     minimum_splitting_set,
-    restricted,
+    restrict_fbas,
     satisfiable,
 )
 from tclearn.crypto.keys.identity import NodeId
@@ -77,7 +77,7 @@ class QuorumAnalysis:
     """The minimal splitting sets within the core."""
     groups: Mapping[NodeId, str] | None
     """The group of each node, if nodes were merged."""
-    merged: Merged | None
+    merged: GroupAnalysis | None
     """The minimal sets of groups."""
 
     @property
@@ -135,7 +135,7 @@ def analyse(
         minimal_blocking_sets(core_fbas, deadline()),
         minimal_splitting_sets(core_fbas, deadline()),
         groups,
-        None if groups is None else merged(core_fbas, groups, deadline()),
+        None if groups is None else analyse_groups(core_fbas, groups, deadline()),
     )
 
 
@@ -182,7 +182,7 @@ def ask(
 
 
 def _without(fbas: Fbas, failed: frozenset[NodeId]) -> Fbas:
-    return restricted(fbas, fbas.trust.members & ~fbas.mask(failed))
+    return restrict_fbas(fbas, fbas.trust.members & ~fbas.mask(failed))
 
 
 def _check_intersection(

@@ -20,9 +20,9 @@ from tclearn.consensus.quorums.analysis import (
     ClosedForm,
     Deadline,
     Fbas,
+    analyse_groups,
     common_form,
     flat,
-    merged,
     minimum_blocking_set,
     minimum_quorum,
     minimum_splitting_set,
@@ -208,7 +208,7 @@ def _confirm_by_search(
     fbas = Fbas(dict.fromkeys(owners, proposal.quorum_set))
     searches = (minimum_quorum, minimum_blocking_set, minimum_splitting_set)
     minima = [search(fbas, deadline) for search in searches]
-    together = merged(fbas, owners, deadline)
+    together = analyse_groups(fbas, owners, deadline)
     if not (
         all(each.proved for each in minima)
         and together.blocking.complete

@@ -6,7 +6,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from tclearn.consensus.quorums.analysis import Family, Minimum
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import percent_of_one, plural
 
 from .report import QuorumAnalysis, QuorumAnswer
@@ -26,7 +26,7 @@ Names = Mapping[NodeId, str]
 """The display name of each node."""
 
 
-def sentences(report: QuorumAnalysis) -> list[str]:
+def describe_analysis(report: QuorumAnalysis) -> list[str]:
     """Describe an analysis, one paragraph per entry."""
     names = report.graph.names()
     lines = [_describe_size(report), *report.graph.remarks(report.groups)]
@@ -57,7 +57,7 @@ def sentences(report: QuorumAnalysis) -> list[str]:
     return lines
 
 
-def answered(answer: QuorumAnswer, names: Names) -> str:
+def describe_answer(answer: QuorumAnswer, names: Names) -> str:
     """Describe the answer to one question."""
     if not answer.core:
         return _NO_QUORUM
@@ -205,7 +205,7 @@ def _describe_groups(report: QuorumAnalysis) -> list[str]:
 
 
 def _join_names(nodes: Iterable[NodeId], names: Names) -> str:
-    return ", ".join(sorted((names[each] for each in nodes), key=natural)) or "nobody"
+    return ", ".join(sorted((names[each] for each in nodes), key=natural_sort_key)) or "nobody"
 
 
 def _minimum_json(minimum: Minimum) -> dict[str, Any]:

@@ -12,12 +12,12 @@ from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.consent import NEED_DATA
 from tclearn.ledger.audit.finding import worst
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.simulation.engine.directory import SCENARIO_FILE
-from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
 from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 
@@ -60,11 +60,11 @@ def audit_by_replay(
         StoreError: When ``run`` is not a run directory, or there is no room for the replay.
     """
     tally = ReplayReportBuilder()
-    groups = by_genesis(run, tally)
+    groups = group_by_genesis(run, tally)
     chain_ids = {each.name: group.chain_id for group in groups for each in group.replicas}
     scope = ConvictionScope(chain_ids, anchored)
     for group in groups:
-        inputs = inputs_of(run, group, tally, data, alone=len(groups) == 1)
+        inputs = rebuild_group_inputs(run, group, tally, data, alone=len(groups) == 1)
         if inputs is None:
             continue
         from .rerun import rerun
@@ -78,16 +78,16 @@ def audit_by_replay(
     return tally.report()
 
 
-def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
+def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
     """Group the replicas of a run by their genesis, the group of the reference replica first."""
     groups: dict[Digest, ChainReplicas] = {}
-    reference = reference_of(run).directory
+    reference = choose_reference(run).directory
     main: Digest | None = None
     for directory in replica_directories(run):
         match next(walk(directory), None):
             case None:
                 tally.leave(f"{directory.name}: contains no block")
-            case Broken(violation=violation):
+            case BrokenBlock(violation=violation):
                 reason = f"its genesis is invalid ({violation.code})"
                 tally.leave(f"{directory.name}: not replayed: {reason}")
             case ChainStep(after=state):
@@ -101,14 +101,14 @@ def by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
 
 def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
     """The replicas that a replay is compared with; the others are reported as unchecked."""
-    groups = by_genesis(run, tally)
+    groups = group_by_genesis(run, tally)
     for group in groups[1:]:
         names = ", ".join(each.name for each in group.replicas)
         tally.leave(f"{names}: not replayed: another genesis; see tclearn audit")
     return groups[0] if groups else None
 
 
-def inputs_of(
+def rebuild_group_inputs(
     run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
 ) -> "RunInputs | None":
     """Rebuild the inputs that a genesis names; on failure None, with the reason in `tally`."""
@@ -140,7 +140,7 @@ def inputs_of(
     return inputs
 
 
-def with_replay(
+def add_replay_findings(
     report: AuditReport,
     run: Path,
     options: AuditOptions,

@@ -11,15 +11,15 @@ from typing import Any, Literal
 
 import pandas as pd
 
-from tclearn.config.load import resolved
-from tclearn.ledger.audit.target import subject_of
+from tclearn.config.load import resolve_scenario
+from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import Loss, Score
 
-from .fork_point import ReplicaDivergence, common_replicas, parting
+from .fork_point import ReplicaDivergence, common_replicas, find_fork_point
 
 RUNS_MAX = 10
 """Runs that are compared at once."""
@@ -98,7 +98,7 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
 
 def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
-    flat = [dict(_flatten(resolved(run.scenario))) for run in runs]
+    flat = [dict(_flatten(resolve_scenario(run.scenario))) for run in runs]
     names = dict.fromkeys(name for each in flat for name in each if name != "description")
     for name in names:
         values = tuple(each.get(name) for each in flat)
@@ -252,7 +252,7 @@ def _length(value: Sized | None) -> int | None:
 def _find_divergence(first: Path, second: Path) -> ReplicaDivergence | None:
     """Compare the first replica that both runs have; None if they share none."""
     try:
-        pairs = common_replicas(subject_of(first), subject_of(second))
+        pairs = common_replicas(identify_target(first), identify_target(second))
     except StoreError:
         return None
-    return next((parting(*pair) for pair in pairs), None)
+    return next((find_fork_point(*pair) for pair in pairs), None)

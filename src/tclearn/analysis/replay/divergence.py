@@ -33,7 +33,7 @@ def first_divergence(first: Core, second: Core) -> Divergence | None:
     return _compare(core_value(first), core_value(second), ())
 
 
-def trained_otherwise(first: Body, second: Body) -> tuple[NodeId, ...]:
+def authors_of_differing_updates(first: Body, second: Body) -> tuple[NodeId, ...]:
     """The authors whose updates differ between two models with the same base and authors."""
     match first, second:
         case ModelCandidate(), ModelCandidate() if first.base == second.base:

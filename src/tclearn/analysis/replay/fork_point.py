@@ -6,7 +6,7 @@ from itertools import zip_longest
 from pathlib import Path
 
 from tclearn.ledger.audit.target import AuditTarget
-from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
 from .divergence import Divergence, first_divergence
 
@@ -40,7 +40,7 @@ def common_replicas(first: AuditTarget, second: AuditTarget) -> Iterator[tuple[P
             yield each, theirs[each.name]
 
 
-def parting(first: Path, second: Path) -> ReplicaDivergence:
+def find_fork_point(first: Path, second: Path) -> ReplicaDivergence:
     """Find the first block in which two replicas differ.
 
     Raises:
@@ -49,7 +49,7 @@ def parting(first: Path, second: Path) -> ReplicaDivergence:
     name = first.name if first.name == second.name else f"{first.name} and {second.name}"
     common = -1
     for one, other in zip_longest(walk(first), walk(second)):
-        if isinstance(one, Broken) or isinstance(other, Broken):
+        if isinstance(one, BrokenBlock) or isinstance(other, BrokenBlock):
             sentence = f"cannot be compared from height {common + 1} on: see tclearn audit"
             return ReplicaDivergence(
                 name, common, None, f"the chains of {name} {sentence}", compared=False

@@ -13,10 +13,10 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.simulation.engine.directory import TRACE_FILE, replica_name
 from tclearn.simulation.engine.findings import WHOLE, Ending
-from tclearn.simulation.runs.summary import stated_by
+from tclearn.simulation.runs.summary import read_summary_or_unknown
 from tclearn.simulation.runs.walk import ChainStep, walk
 
-from .audit import inputs_of, main_group
+from .audit import main_group, rebuild_group_inputs
 from .report import Progress, ReplayReportBuilder
 from .traces import TraceComparison, compare_traces
 
@@ -114,7 +114,7 @@ def replay(
     tally = ReplayReportBuilder()
     directories = replica_directories(run)
     group = main_group(run, tally)
-    inputs = None if group is None else inputs_of(run, group, tally, data, alone=True)
+    inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
     if group is None or inputs is None:
         return _not_replayed(run, directories, tally)
     return _replay(run, directories, group.replicas, inputs, tally, progress, timeline)
@@ -129,9 +129,9 @@ def _replay(
     progress: Progress,
     timeline: "Timeline | None",
 ) -> Replay:
-    from .rerun import compare_replicas, replayed
+    from .rerun import compare_replicas, replay_in_scratch
 
-    stated = stated_by(run)
+    stated = read_summary_or_unknown(run)
     status = stated.status
     recorded = {each.name: _read_end(each) for each in directories}
     last = max((height for height, _ in recorded.values() if height is not None), default=0)
@@ -150,7 +150,7 @@ def _replay(
             enough = status not in WHOLE and reached > last
         return _ENOUGH if enough else None
 
-    with replayed(inputs, show, stopped, timeline) as (replay_directory, outcome):
+    with replay_in_scratch(inputs, show, stopped, timeline) as (replay_directory, outcome):
         whole = outcome.stopped_by is None and status in WHOLE
         compare_replicas(run, replicas, replay_directory, inputs, tally, whole=whole)
         trace = _check_trace(run, replay_directory.trace, tally, whole=whole)
@@ -169,7 +169,7 @@ def _replay(
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
     pairs = {each.name: ReplicaPair(*_read_end(each), *_NOTHING) for each in directories}
-    report, stated = tally.report(), stated_by(run)
+    report, stated = tally.report(), read_summary_or_unknown(run)
     compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)
     return Replay(stated.status, False, False, None, *compared)
 

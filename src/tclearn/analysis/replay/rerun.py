@@ -12,16 +12,16 @@ from tempfile import TemporaryDirectory
 
 from tclearn.ledger.audit.target import LEDGER_FOLDER
 from tclearn.ledger.errors import StoreError, Violation
-from tclearn.simulation.adversaries import expanded
+from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.coalition.run import Follower, Stopped, simulate
 from tclearn.simulation.engine.directory import RunDirectory, replica_name
 from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.summary import stated_by
-from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+from tclearn.simulation.runs.summary import read_summary_or_unknown
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
-from .divergence import Divergence, first_divergence, trained_otherwise
+from .divergence import Divergence, authors_of_differing_updates, first_divergence
 from .report import Progress, ReplayReportBuilder
 
 
@@ -37,12 +37,12 @@ def rerun(
     Raises:
         StoreError: When a ledger cannot be read, or the replay cannot be written.
     """
-    with replayed(inputs, progress) as (directory, _):
+    with replay_in_scratch(inputs, progress) as (directory, _):
         compare_replicas(run, replicas, directory, inputs, tally)
 
 
 @contextmanager
-def replayed(
+def replay_in_scratch(
     inputs: RunInputs,
     progress: Progress,
     stopped: Stopped = lambda: None,
@@ -84,8 +84,8 @@ def compare_replicas(
     whole: bool = True,
 ) -> None:
     """Compare recorded and replayed replicas by block; unless `whole`, only their common part."""
-    names = {replica_name(each): each for each in expanded(inputs.scenario).instances}
-    finished = stated_by(run).status in WHOLE
+    names = {replica_name(each): each for each in expand_faults(inputs.scenario).instances}
+    finished = read_summary_or_unknown(run).status in WHOLE
     comparison = _Comparison(run, tally, finished=finished, whole=whole)
     for directory in replicas:
         if directory.name in names:
@@ -113,7 +113,7 @@ class _Comparison:
         name = recorded.name
         sound = (step for step in walk(replayed) if isinstance(step, ChainStep))
         for height, (ours, theirs) in enumerate(zip_longest(sound, walk(recorded))):
-            if isinstance(theirs, Broken):
+            if isinstance(theirs, BrokenBlock):
                 reason = f"the block is invalid ({theirs.violation.code})"
                 self._tally.leave(f"{name}: not replayed from height {height} on: {reason}")
                 return
@@ -151,7 +151,7 @@ class _Comparison:
         )
 
     def _report_difference(self, name: str, ours: ChainStep, theirs: ChainStep) -> None:
-        authors = trained_otherwise(ours.block.core.body, theirs.block.core.body)
+        authors = authors_of_differing_updates(ours.block.core.body, theirs.block.core.body)
         if authors:
             expected = f"the update that training on the data of {', '.join(authors)} yields"
             self.find(name, expected, "another, signed by its author", theirs)

@@ -16,17 +16,17 @@ from tclearn.crypto.norm_proof import commit
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.update import update_digest
 from tclearn.formatting.humanize import plural
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.errors import BlobError, StoreError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.norm import decode_proof_file, params_of
+from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, read_record_list
-from tclearn.simulation.adversaries import expanded
-from tclearn.simulation.coalition.bootstrap import batch_training_of, make_trainer
+from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.coalition.bootstrap import make_batch_training, make_trainer
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.salts import Records
@@ -58,7 +58,10 @@ def retrain(
     progress: Progress,
 ) -> None:
     """Check every update of the longest certified replica, if the run keeps its data in blocks."""
-    if inputs.coalition.data is None or (replica := reference_of(run).directory) not in replicas:
+    if (
+        inputs.coalition.data is None
+        or (replica := choose_reference(run).directory) not in replicas
+    ):
         return
     trainer = _Trainer(inputs, inputs.coalition.data, run)
     first: dict[tuple[str, NodeId], ChainStep] = {}
@@ -111,9 +114,12 @@ class _Trainer:
     """The hospitals of a run, all honest."""
 
     def __init__(self, inputs: RunInputs, data: CommittedData, run: Path) -> None:
-        scenario, coalition = expanded(inputs.scenario), replace(inputs.coalition, poisonings={})
+        scenario, coalition = (
+            expand_faults(inputs.scenario),
+            replace(inputs.coalition, poisonings={}),
+        )
         batch, honest = (
-            batch_training_of(scenario, coalition),
+            make_batch_training(scenario, coalition),
             scenario.model_copy(update={"faults": ()}),
         )
         self._trainers = {
@@ -156,4 +162,4 @@ class _Trainer:
             return update_digest(update) == entry.update
         secret = proof_randomness(self._seed, (instance, slot))[0]
         recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
-        return commit(params_of(norm.rule), integers, secret).commitment == recorded
+        return commit(derive_proof_params(norm.rule), integers, secret).commitment == recorded

@@ -42,11 +42,11 @@ from tclearn.simulation.coalition.hospital.validation import (
 )
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.walk import Broken, ChainStep, walk
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
 from .report import Progress, ReplayReportBuilder
 from .signers import Signers
-from .validation_cache import Bars, ValidationCache
+from .validation_cache import ThresholdsByHospital, ValidationCache
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,14 +127,14 @@ class _Replica:
         self._tally = tally
         self._signers = signers
         self._data = data
-        self._bars: Bars = cache.first_bars()
+        self._bars: ThresholdsByHospital = cache.first_bars()
 
     def advance(self) -> int:
         """Judge the next block; the bytes it has, 0 where there is nothing more to judge."""
         match next(self._steps, None):
             case None:
                 return 0
-            case Broken(height=height, violation=violation):
+            case BrokenBlock(height=height, violation=violation):
                 return self._stop(height, f"the block is invalid ({violation.code})")
             case ChainStep() as step:
                 self._signers.follow(step)

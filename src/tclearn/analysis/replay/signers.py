@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.keyring import Keyring
 from tclearn.ledger.seal_verification import sealed_statements, signature_check
-from tclearn.ledger.signatures import invalid
+from tclearn.ledger.signatures import find_signature_error
 from tclearn.simulation.runs.walk import ChainStep
 
 
@@ -50,7 +50,7 @@ class Signers:
         statements = sealed_statements(step.block, step.core_hash, deciding)
         return (
             any(
-                invalid(signature_check("BAD_SIGNATURE", each, deciding)) is None
+                find_signature_error(signature_check("BAD_SIGNATURE", each, deciding)) is None
                 for each in statements
                 if each.node == node and isinstance(each.statement, kind)
             )

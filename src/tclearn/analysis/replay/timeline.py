@@ -29,7 +29,7 @@ from tclearn.consensus.messages import (
     Validated,
 )
 from tclearn.consensus.statements import kind_of
-from tclearn.simulation.engine.trace import Word, short, words_of
+from tclearn.simulation.engine.trace import TraceField, short, statement_fields
 
 Kind = Literal[
     "opens",
@@ -100,7 +100,7 @@ _STATED = ("slot", "value")
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class TimelineEvent:
     """One event at a hospital."""
 
     time_us: int
@@ -110,7 +110,7 @@ class Moment:
     slot: int
     """The slot that was open there, or the one decided last."""
     kind: Kind
-    words: Mapping[str, Word]
+    words: Mapping[str, TraceField]
     """The rest: who, what, why; scores in millionths, digests by their beginnings."""
     line: int | None = None
     """The line of the trace that says so, from 1; None where the trace does not."""
@@ -126,7 +126,7 @@ class Timeline:
     """The last slot; None for all."""
     main_only: bool = False
     """Whether to keep what a summary shows and nothing else."""
-    moments: list[Moment] = field(default_factory=list)
+    moments: list[TimelineEvent] = field(default_factory=list)
     """The collected events, in the order of time."""
     _slots: dict[str, int] = field(default_factory=dict)
     _heights: dict[str, int] = field(default_factory=dict)
@@ -150,7 +150,9 @@ class Timeline:
         for kind, words in (_describe_input(event), *_describe_outputs(outputs)):
             self._keep(time_us, instance, kind, words, None)
 
-    def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+    def traced(
+        self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]
+    ) -> None:
         """Record the event of a new trace line."""
         self._line += 1
         if instance not in self.instances:
@@ -170,16 +172,16 @@ class Timeline:
         """Ignore a message that is sent: the trace records its delivery."""
 
     def _keep(
-        self, time_us: int, at: str, kind: Kind, words: Mapping[str, Word], line: int | None
+        self, time_us: int, at: str, kind: Kind, words: Mapping[str, TraceField], line: int | None
     ) -> None:
         slot = self._slots.get(at, 0)
         if self.until is not None and self._heights.get(at, -1) >= self.until:
             return
         if not self.main_only or kind in MAIN:
-            self.moments.append(Moment(time_us, at, slot, kind, words, line))
+            self.moments.append(TimelineEvent(time_us, at, slot, kind, words, line))
 
 
-def _describe_input(event: Input) -> tuple[Kind, dict[str, Word]]:
+def _describe_input(event: Input) -> tuple[Kind, dict[str, TraceField]]:
     match event:
         case Begin():
             return "opens", {"slot": event.slot, "leader": event.leader}
@@ -192,16 +194,16 @@ def _describe_input(event: Input) -> tuple[Kind, dict[str, Word]]:
         case Learn(quorum_set=quorum_set):
             return "learns", {"threshold": quorum_set.threshold}
         case Receive(sender=sender, statement=statement):
-            named: dict[str, Word] = {"by": sender, "kind": kind_of(statement)}
-            return "hears", named | {"slot": statement.slot, **words_of(statement)}
+            named: dict[str, TraceField] = {"by": sender, "kind": kind_of(statement)}
+            return "hears", named | {"slot": statement.slot, **statement_fields(statement)}
         case Validated():
-            judged: dict[str, Word] = {"accept": event.accept, "reason": event.reason}
+            judged: dict[str, TraceField] = {"accept": event.accept, "reason": event.reason}
             return "judges", judged | dict(event.scores) | {"candidate": short(event.candidate)}
         case TimerExpired(timer=timer):
             return "timer ends", {"timer": timer}
 
 
-def _describe_outputs(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, Word]]]:
+def _describe_outputs(outputs: tuple[Output, ...]) -> Iterator[tuple[Kind, dict[str, TraceField]]]:
     """The outputs of a node that no trace line shows."""
     for output in outputs:
         match output:

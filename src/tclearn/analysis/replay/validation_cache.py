@@ -17,11 +17,11 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.learning.candidates import claim_of
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
-from tclearn.simulation.coalition.learning.judge import FIRST_BAR, Judge
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD, Judge
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
-from tclearn.simulation.coalition.learning.triggers import guarded
+from tclearn.simulation.coalition.learning.triggers import refuse_backdoor
 
-Bars = Mapping[NodeId, AcceptanceThreshold]
+ThresholdsByHospital = Mapping[NodeId, AcceptanceThreshold]
 """The acceptance thresholds, by hospital."""
 
 
@@ -38,20 +38,20 @@ class ValidationCache:
         self._scores: dict[Digest, int | None] = {}
         self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
         self._raised: dict[tuple[NodeId, Digest, AcceptanceThreshold], AcceptanceThreshold] = {}
-        self._followed: tuple[Digest, Bars] | None = None
+        self._followed: tuple[Digest, ThresholdsByHospital] | None = None
         self.validation_count = 0
         """Validations that were computed."""
 
-    def first_bars(self) -> Bars:
+    def first_bars(self) -> ThresholdsByHospital:
         """The bars before any model was accepted."""
-        return dict.fromkeys(self._judges, FIRST_BAR)
+        return dict.fromkeys(self._judges, FIRST_THRESHOLD)
 
     def forget(self) -> None:
         """Drop all answers, because the replicas advance to the next height."""
         for answers in (self._files, self._scores, self._validations, self._raised):
             answers.clear()
 
-    def follow(self, data: CommittedData, state: ChainState) -> Bars:
+    def follow(self, data: CommittedData, state: ChainState) -> ThresholdsByHospital:
         """Validate on the G and L of the round after a chain from now on; return its thresholds.
 
         Raises:
@@ -63,7 +63,10 @@ class ValidationCache:
             judges = {node: Judge(plan, data.share(node, state).local) for node in self._judges}
             file = self._blobs.get(state.model.file)
             best = data.best_score(plan, state, lambda model: self._blobs.get(model.file))
-            bars = {node: each.bar_after(FIRST_BAR, file, best) for node, each in judges.items()}
+            bars = {
+                node: each.threshold_after(FIRST_THRESHOLD, file, best)
+                for node, each in judges.items()
+            }
             self._plan, self._judges, self._followed = plan, judges, (state.head, bars)
             self.forget()
         return self._followed[1]
@@ -126,9 +129,9 @@ class ValidationCache:
         self, validation: Validation, candidate: ModelCandidate, before: ChainState
     ) -> Validation:
         """The validation after the check for recalled backdoors."""
-        return guarded(validation, self._plan, self._file(candidate), before.triggers)
+        return refuse_backdoor(validation, self._plan, self._file(candidate), before.triggers)
 
-    def raised(self, bars: Bars, candidate: ModelCandidate) -> Bars:
+    def raised(self, bars: ThresholdsByHospital, candidate: ModelCandidate) -> ThresholdsByHospital:
         """The bars after this candidate was accepted.
 
         Raises:
@@ -137,7 +140,7 @@ class ValidationCache:
         """
         return {node: self._raise(node, bar, candidate) for node, bar in bars.items()}
 
-    def tried(self, bars: Bars, candidate: ModelCandidate) -> Bars:
+    def tried(self, bars: ThresholdsByHospital, candidate: ModelCandidate) -> ThresholdsByHospital:
         """The bars after this candidate was put to the vote, whatever became of it.
 
         Raises:
@@ -148,7 +151,7 @@ class ValidationCache:
         file = self._file(candidate)
         return {node: self._judges[node].tried(bar, file) for node, bar in bars.items()}
 
-    def after(self, bars: Bars, state: ChainState) -> Bars:
+    def after(self, bars: ThresholdsByHospital, state: ChainState) -> ThresholdsByHospital:
         """The bars after the coalition went back to an earlier model.
 
         Raises:
@@ -157,7 +160,9 @@ class ValidationCache:
         """
         last = state.models[-1]
         file, best = self._blobs.get(last.model.file), last.best_score if last.height else None
-        return {node: self._judges[node].bar_after(bar, file, best) for node, bar in bars.items()}
+        return {
+            node: self._judges[node].threshold_after(bar, file, best) for node, bar in bars.items()
+        }
 
     def _raise(
         self, node: NodeId, bar: AcceptanceThreshold, candidate: ModelCandidate

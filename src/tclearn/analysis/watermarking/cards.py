@@ -14,8 +14,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import ModelSpec, Weights, spec_of, to_bytes
-from tclearn.fl.weight_import import foreign_weights
+from tclearn.fl.model import ModelSpec, Weights, read_model_spec, to_bytes
+from tclearn.fl.weight_import import import_weights
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
@@ -50,7 +50,7 @@ class Card:
     """The recipient of the copy; None if it has no fingerprint."""
 
 
-def card(
+def sign_model_card(
     files: Mapping[str, bytes],
     source: RecordedModel,
     member: NodeId | None,
@@ -85,8 +85,8 @@ def load(path: Path) -> SuspectModel:
         MarkError: It cannot be read, or contains no model.
     """
     try:
-        weights = foreign_weights(_read(path))
-        return SuspectModel(spec_of(to_bytes(weights)), weights)
+        weights = import_weights(_read(path))
+        return SuspectModel(read_model_spec(to_bytes(weights)), weights)
     except WeightsError as error:
         raise MarkError(f"{path} contains no model: {error}") from None
 
@@ -98,7 +98,7 @@ def _read(path: Path) -> bytes:
         raise MarkError(f"cannot read {path}: {error.strerror}") from None
 
 
-def verified_card(path: Path, chain: ChainState) -> Card:
+def verify_card(path: Path, chain: ChainState) -> Card:
     """Return the card of a model, if a member signed it and its digest matches the file.
 
     Args:
@@ -109,9 +109,9 @@ def verified_card(path: Path, chain: ChainState) -> Card:
         CardError: The card is forged, or belongs to another file or another chain.
         MarkError: A file cannot be read.
     """
-    place, file = card_of(path), _read(path)
+    place, file = card_path(path), _read(path)
     if path.suffix == ".onnx" and not place.exists():  # one card covers both files of an export
-        place = card_of(path.with_suffix(".safetensors"))
+        place = card_path(path.with_suffix(".safetensors"))
     try:
         data = read_regular(place, STATEMENT_SIZE_MAX)
     except OSError as error:
@@ -136,6 +136,6 @@ def verified_card(path: Path, chain: ChainState) -> Card:
     return Card(signer, height, member)
 
 
-def card_of(model: Path) -> Path:
+def card_path(model: Path) -> Path:
     """The path of a model's card."""
     return model.with_name(model.name + CARD_SUFFIX)

@@ -18,12 +18,12 @@ from tclearn.fl.data.column_warnings import missing_codes
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tclearn.fl.readers.measurements import typed_numbers, unclear
-from tclearn.fl.readers.numbers import Numbers, numbers_of, sign_shown
-from tclearn.fl.readers.rules import Sign
+from tclearn.fl.readers.measurements import describe_ambiguity, typed_numbers
+from tclearn.fl.readers.numbers import Numbers, infer_decimal_separator, parse_numbers
+from tclearn.fl.readers.rules import DecimalSeparator
 from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.readers.table import Table, is_text
-from tclearn.fl.text import csv_text, formed
+from tclearn.fl.text import csv_text, normalise_text
 from tclearn.fl.watermarking.images import Images, mark_images
 from tclearn.fl.watermarking.learnable import mark_learnably
 from tclearn.fl.watermarking.tables import mark_table
@@ -48,12 +48,12 @@ class NumericTable:
     """float64[n, d]; NaN where a cell holds no number."""
     digits: NDArray[np.int64]
     """The most decimals in each column, int64[d]."""
-    signs: tuple[Sign, ...]
+    signs: tuple[DecimalSeparator, ...]
     """The decimal separator of each column."""
 
 
 @dataclass(frozen=True, slots=True)
-class Marked:
+class MarkedFile:
     """A file with the watermark of its recipient."""
 
     content: bytes
@@ -66,7 +66,7 @@ def is_arrays(path: Path) -> bool:
     return suffix_of(path) == ARRAYS_SUFFIX
 
 
-def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
+def find_images(path: Path, arrays: Arrays) -> dict[str, Images]:
     """Return the greyscale image arrays of an `.npz` file.
 
     Raises:
@@ -82,7 +82,7 @@ def images_in(path: Path, arrays: Arrays) -> dict[str, Images]:
     return images
 
 
-def arrays_file(arrays: Arrays) -> bytes:
+def encode_arrays(arrays: Arrays) -> bytes:
     """Return an `.npz` file."""
     stream = io.BytesIO()
     np.savez_compressed(stream, allow_pickle=False, **arrays)
@@ -90,7 +90,7 @@ def arrays_file(arrays: Arrays) -> bytes:
 
 
 def read_cells(
-    path: Path, decimal: Sign | None = None, like: NumericTable | None = None
+    path: Path, decimal: DecimalSeparator | None = None, like: NumericTable | None = None
 ) -> NumericTable:
     """Read the numbers of a table with a header.
 
@@ -105,7 +105,7 @@ def read_cells(
     table = read_table(path, TableSpec("", decimal=decimal))
     if not len(table):
         raise MarkError(f"{path} has no rows below its header")
-    detect_sign = cache(partial(sign_shown, table))
+    detect_sign = cache(partial(infer_decimal_separator, table))
     columns = []
     for name in table.names:
         reference = (
@@ -123,23 +123,24 @@ def read_cells(
 def _read_column(
     table: Table,
     name: str,
-    detect_sign: Callable[[], Sign | None],
+    detect_sign: Callable[[], DecimalSeparator | None],
     like: NDArray[np.float64] | None,
-) -> tuple[NDArray[np.float64], int, Sign]:
+) -> tuple[NDArray[np.float64], int, DecimalSeparator]:
     """Return the numbers of a column, their number of decimals, and the decimal separator."""
     column = table.cells(name)
     if not is_text(column):
         return typed_numbers(column), DIGITS_MAX, "."
-    numbers = numbers_of(column, table.decimal, detect_sign)
+    numbers = parse_numbers(column, table.decimal, detect_sign)
     if numbers.unclear.any() and like is not None:
-        both: tuple[Sign, Sign] = (".", ",")
+        both: tuple[DecimalSeparator, DecimalSeparator] = (".", ",")
         numbers = min(
-            (numbers_of(column, sign, detect_sign) for sign in both),
+            (parse_numbers(column, sign, detect_sign) for sign in both),
             key=partial(_median_distance, like),
         )
     for row in np.flatnonzero(numbers.unclear)[:1].tolist():
         raise DataError(
-            f"{table.at(row, name)}: {unclear(column[row].as_py())}; set the decimal separator "
+            f"{table.at(row, name)}: {describe_ambiguity(column[row].as_py())}; set the "
+            "decimal separator "
             "with --decimal"
         )
     digits, signs = 0, set[str]()
@@ -156,13 +157,13 @@ def _median_distance(like: NDArray[np.float64], numbers: Numbers) -> float:
     return abs(float(np.nanmedian(numbers.values)) - float(np.nanmedian(like)))
 
 
-def marked_file(
+def mark_file(
     path: Path,
     key: bytes,
     destination: str,
     unmarked: Collection[str] = (),
-    decimal: Sign | None = None,
-) -> Marked:
+    decimal: DecimalSeparator | None = None,
+) -> MarkedFile:
     """Return a data file watermarked for the recipient `destination`.
 
     Args:
@@ -176,14 +177,16 @@ def marked_file(
     """
     if is_arrays(path):
         arrays = read_arrays(path)
-        by_name = images_in(path, arrays)
+        by_name = find_images(path, arrays)
         for name, images in by_name.items():
             arrays[name] = mark_images(images, key, destination)
-        return Marked(arrays_file(arrays), {name: len(images) for name, images in by_name.items()})
+        return MarkedFile(
+            encode_arrays(arrays), {name: len(images) for name, images in by_name.items()}
+        )
     if suffix_of(path) not in TEXT_SUFFIXES:
         raise MarkError(f"{path}: expected {', '.join(TEXT_SUFFIXES)} or {ARRAYS_SUFFIX}")
     cells = read_cells(path, decimal)
-    unmarked = [formed(name) for name in unmarked]
+    unmarked = [normalise_text(name) for name in unmarked]
     for name in unmarked:
         cells.table.check(name, "column")
     values = cells.values.copy()
@@ -192,7 +195,7 @@ def marked_file(
     return _write_table(cells, mark_table(values, cells.digits, key, destination), unmarked)
 
 
-def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
+def mark_file_learnably(path: Path, key: bytes, destination: str) -> MarkedFile:
     """Return an `.npz` file whose watermark is detectable in models trained on it.
 
     Raises:
@@ -202,19 +205,21 @@ def learnably_marked_file(path: Path, key: bytes, destination: str) -> Marked:
     if not is_arrays(path):
         raise MarkError(f"{path}: a learnable watermark needs images; give an .npz file")
     arrays = read_arrays(path)
-    by_name = images_in(path, arrays)
+    by_name = find_images(path, arrays)
     for name, images in by_name.items():
         labels = arrays.get(name.replace("images", "labels"))
         if labels is None or labels.size != len(images):
             raise MarkError(f"{path}: {name} has no labels; a learnable watermark needs them")
         classes = labels.reshape(-1).astype(np.int64)
         arrays[name] = mark_learnably(images, classes, key, destination)
-    return Marked(arrays_file(arrays), {name: len(images) for name, images in by_name.items()})
+    return MarkedFile(
+        encode_arrays(arrays), {name: len(images) for name, images in by_name.items()}
+    )
 
 
 def _write_table(
     cells: NumericTable, marked: NDArray[np.float64], unmarked: Collection[str]
-) -> Marked:
+) -> MarkedFile:
     """Write a table with its watermarked numbers; all other cells are unchanged."""
     table = cells.table
     changed = (marked != cells.values) & np.isfinite(marked)
@@ -233,4 +238,4 @@ def _write_table(
         has_bom = file.read(3).startswith((BOM_UTF8, BOM_UTF16_LE, BOM_UTF16_BE))
     content = csv_text(rows, table.separator).encode("utf-8-sig" if has_bom else "utf-8")
     counts = zip(table.names, changed.sum(axis=0).tolist(), strict=True)
-    return Marked(content, {name: count for name, count in counts if count})
+    return MarkedFile(content, {name: count for name, count in counts if count})

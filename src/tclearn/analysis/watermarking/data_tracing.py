@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 
 from tclearn.fl.data.arrays import read_arrays
-from tclearn.fl.readers.rules import Sign
+from tclearn.fl.readers.rules import DecimalSeparator
 from tclearn.fl.watermarking.images import trace_images
 from tclearn.fl.watermarking.learnable import trace_training
 from tclearn.fl.watermarking.signs import Match
@@ -15,7 +15,7 @@ from tclearn.fl.watermarking.tables import trace_table
 
 from .cards import load
 from .data_files import (
-    images_in,
+    find_images,
     is_arrays,
     read_cells,
 )
@@ -32,12 +32,12 @@ def trace_file(
     *,
     original: Path | None,
     size: str | None,
-    decimal: Sign | None,
+    decimal: DecimalSeparator | None,
 ) -> tuple[Match, ...]:
     """Compare a table or images with the copy of each recipient."""
     if not is_arrays(file):
         return _trace_cells(file, original, secret, destinations, decimal)
-    images = images_in(file, read_arrays(file))
+    images = find_images(file, read_arrays(file))
     if len({each.shape[1:] for each in images.values()}) > 1:
         raise MarkError(f"{file} contains images of several sizes; give one size at a time")
     return trace_images(
@@ -50,7 +50,7 @@ def trace_model(
 ) -> tuple[Match, ...]:
     """Measure how far a model has learned the watermark in each recipient's images."""
     suspect = load(model)
-    images = np.concatenate(list(images_in(file, read_arrays(file)).values()))[:PROBES_MAX]
+    images = np.concatenate(list(find_images(file, read_arrays(file)).values()))[:PROBES_MAX]
     return trace_training(suspect.spec, suspect.weights, images, secret, destinations)
 
 
@@ -59,7 +59,7 @@ def _trace_cells(
     original: Path | None,
     secret: bytes,
     destinations: Sequence[str],
-    decimal: Sign | None,
+    decimal: DecimalSeparator | None,
 ) -> tuple[Match, ...]:
     if original is None:
         raise MarkError(

@@ -5,23 +5,23 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tclearn.config.data import divided
+from tclearn.config.data import split_cohort
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
-from tclearn.fl.model import from_bytes, spec_of, to_bytes
+from tclearn.fl.model import from_bytes, read_model_spec, to_bytes
 from tclearn.fl.pipeline import preprocessing
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.watermarking.alignment import aligned
-from tclearn.fl.watermarking.fingerprint import fingerprinted, trace
+from tclearn.fl.watermarking.alignment import align_units
+from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
 from tclearn.fl.watermarking.ownership import MARKING, embed, extract
 from tclearn.fl.watermarking.signs import ALPHA, Match
 from tclearn.osutil.files import check_new, write_new
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.models import RecordedModel, recorded_model
-from tclearn.simulation.runs.recorded import unpacked, with_data
+from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
 
-from .cards import card, card_of, load, verified_card
+from .cards import card_path, load, sign_model_card, verify_card
 from .errors import MarkError
 from .keys import key_digest, read_key
 from .register import (
@@ -29,10 +29,10 @@ from .register import (
     MARKS_FOLDER,
     Registration,
     first_claim,
+    read_registrations,
     register,
-    registrations,
 )
-from .serving import as_onnx, fitted_in
+from .serving import as_onnx, fit_run_preprocessing
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ def export_model(
     run: Path, path: Path, *, member: str | None, height: int | None, onnx: bool
 ) -> Export:
     """Write the recorded model of a run and its signed card; a member's copy is marked."""
-    scenario, source = unpacked(run), recorded_model(run, height)
+    scenario, source = read_run_scenario(run), recorded_model(run, height)
     check_new(path)
     if onnx and path.suffix == ".onnx":
         raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
@@ -82,12 +82,12 @@ def export_model(
     copy_for = None if member is None else _require_member(member, source)
     if copy_for is not None:
         secret = read_key(run / MARKS_FOLDER / KEY_FILE, make=True)
-        file = to_bytes(fingerprinted(from_bytes(spec_of(file), file), secret, copy_for))
+        file = to_bytes(add_fingerprint(from_bytes(read_model_spec(file), file), secret, copy_for))
         entry = Registration(
             0, "copy", copy_for, key_digest(secret), source.height, sha256(file).hex()
         )
     files = {path: file}
-    fitted = fitted_in(scenario, run)
+    fitted = fit_run_preprocessing(scenario, run)
     if onnx:
         files[path.with_suffix(".onnx")] = as_onnx(scenario, run, file, fitted)
     described = preprocessing(fitted) if fitted else None
@@ -108,20 +108,20 @@ def embed_mark(
 ) -> Registration:
     """Train an owner's watermark into a model, and register it."""
     check_new(path)
-    scenario, source = unpacked(run), recorded_model(run)
+    scenario, source = read_run_scenario(run), recorded_model(run)
     node = _require_member(owner, source)
-    verified_card(model, source.chain)
+    verify_card(model, source.chain)
     unmarked = load(model)
     secret = read_key(key, make=True)
     pin()
-    with_files = with_data(scenario, run, None)
+    with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise MarkError(f"the data of {run} were not found, and watermarking needs them")
-    cohort = divided(with_files)
+    cohort = split_cohort(with_files)
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(unmarked.spec, unmarked.weights, samples, MARKING, secret, bits))
     signer = voting_key(scenario, node)
-    fitted = fitted_in(scenario, run)
+    fitted = fit_run_preprocessing(scenario, run)
     _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
     return register(
         run,
@@ -147,8 +147,8 @@ def find_marks(
         marked = load(original)
         if marked.spec != suspect.spec:
             raise MarkError(f"{model} and {original} have different architectures")
-        weights = aligned(marked.weights, weights)
-    entries = () if run is None else registrations(run, recorded_model(run))
+        weights = align_units(marked.weights, weights)
+    entries = () if run is None else read_registrations(run, recorded_model(run))
     rows: list[Detection] = []
     claims: list[Registration] = []
     for path in keys:
@@ -176,7 +176,7 @@ def find_marks(
 def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
     """Compare a model with every copy exported from a run, by the height of the original."""
     suspect, latest = load(model), recorded_model(run)
-    copies = [each for each in registrations(run, latest) if each.role == "copy"]
+    copies = [each for each in read_registrations(run, latest) if each.role == "copy"]
     if not copies:
         raise MarkError(
             f"no copy has been exported from {run}; use tclearn export-model RUN --for MEMBER"
@@ -188,11 +188,11 @@ def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:
     matches: dict[int, tuple[Match, ...]] = {}
     for height in sorted({height for height, _ in exported}):
         file = recorded_model(run, height).file
-        if spec_of(file) != suspect.spec:
+        if read_model_spec(file) != suspect.spec:
             raise MarkError(f"{model} and the models of {run} have different architectures")
         original = from_bytes(suspect.spec, file)
         members = [name for at, name in exported if at == height]
-        likeness = aligned(original, suspect.weights)
+        likeness = align_units(original, suspect.weights)
         matches[height] = trace(original, likeness, secret, members, len(exported))
     return matches
 
@@ -207,8 +207,8 @@ def _write(
 ) -> None:
     """Write a model, the weights first, and its card."""
     named = {path.name: file for path, file in files.items()}
-    signed_card = card(named, source, member, node, key, described)
-    write_new({**files, card_of(next(iter(files))): signed_card})
+    signed_card = sign_model_card(named, source, member, node, key, described)
+    write_new({**files, card_path(next(iter(files))): signed_card})
 
 
 def _require_member(name: str, source: RecordedModel) -> NodeId:

@@ -52,7 +52,7 @@ class Registration:
     """SHA-256 of the marked file, in hexadecimal."""
 
 
-def registrations(run: Path, source: RecordedModel) -> tuple[Registration, ...]:
+def read_registrations(run: Path, source: RecordedModel) -> tuple[Registration, ...]:
     """Read the register of a run; without a file there are none.
 
     Raises:

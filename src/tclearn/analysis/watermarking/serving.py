@@ -2,29 +2,31 @@
 
 from pathlib import Path
 
-from tclearn.config.data import divided, fitted_by
+from tclearn.config.data import fit_scenario_preprocessing, split_cohort
 from tclearn.config.models import CnnModel, ModuleModel
-from tclearn.config.plugins import own
+from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
-from tclearn.fl.data import Fitted
+from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, as_module, from_bytes, spec_of
+from tclearn.fl.model import ModelSpec, as_module, from_bytes, read_model_spec
 from tclearn.fl.onnx import to_onnx
-from tclearn.fl.pipeline import Prepared
+from tclearn.fl.pipeline import PreprocessingModel
 from tclearn.fl.training.numerics import pin
-from tclearn.simulation.coalition.learning.architecture import architecture
-from tclearn.simulation.runs.recorded import with_data
+from tclearn.simulation.coalition.learning.architecture import build_architecture
+from tclearn.simulation.runs.recorded import locate_run_data
 
 from .errors import MarkError
 
 
-def fitted_in(scenario: Scenario, run: Path) -> Fitted | None:
+def fit_run_preprocessing(scenario: Scenario, run: Path) -> FittedPreprocessing | None:
     """Return the preprocessing of a run; None if its data were not found."""
-    with_files = with_data(scenario, run, None)
-    return None if with_files is None else fitted_by(with_files)
+    with_files = locate_run_data(scenario, run, None)
+    return None if with_files is None else fit_scenario_preprocessing(with_files)
 
 
-def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -> bytes:
+def as_onnx(
+    scenario: Scenario, run: Path, file: bytes, fitted: FittedPreprocessing | None
+) -> bytes:
     """Return a model of a run as ONNX, beginning with its preprocessing if that is known.
 
     Raises:
@@ -37,11 +39,11 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -
     try:
         if fitted is None:
             return to_onnx(module, spec.input_count, {"input": "preprocessed"})
-        whole = Prepared(fitted, module)
+        whole = PreprocessingModel(fitted, module)
         return to_onnx(whole, len(whole.columns), {"input": "measured", **whole.preprocessing})
     except SpecError as error:
         if isinstance(section := scenario.model, ModuleModel) and error.__cause__:
-            code = own(f"{section.file}:{section.name}", repeatable=False)
+            code = load_plugin(f"{section.file}:{section.name}", repeatable=False)
             raise MarkError(f"{code.place_of(error.__cause__)}: {error}") from None
         raise MarkError(str(error)) from None
 
@@ -49,8 +51,8 @@ def as_onnx(scenario: Scenario, run: Path, file: bytes, fitted: Fitted | None) -
 def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
     """The architecture; that of a module depends on the shape of the data."""
     if not isinstance(scenario.model, CnnModel | ModuleModel):
-        return spec_of(file)
-    with_files = with_data(scenario, run, None)
+        return read_model_spec(file)
+    with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise MarkError(f"the data of {run} were not found, and the model depends on their format")
-    return architecture(scenario.model, divided(with_files))
+    return build_architecture(scenario.model, split_cohort(with_files))

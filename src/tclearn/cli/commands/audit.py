@@ -67,12 +67,12 @@ def audit(
     Exit status: 0 valid, 1 invalid, 2 usage or I/O, 3 incomplete.
     """
     from tclearn.ledger.audit import AuditOptions, Level, audit_run
-    from tclearn.ledger.audit.target import ledger_size, subject_of
+    from tclearn.ledger.audit.target import identify_target, ledger_size
     from tclearn.ledger.errors import LedgerError, StoreError
     from tclearn.ledger.transparency.anchor import parse_anchor
     from tclearn.ledger.transparency.policy import parse_policy
-    from tclearn.osutil.files import parsed
-    from tclearn.reports.audit_report import Place, check_report_file, write_report
+    from tclearn.osutil.files import parse_input
+    from tclearn.reports.audit_report import ReportPaths, check_report_file, write_report
     from tclearn.reports.console.audit import audit_output
     from tclearn.simulation.runs.audit_files import resume_points, write_evidence
 
@@ -83,15 +83,15 @@ def audit(
         level=Level[level.upper()],
         thread_count=threads,
         copies=tuple(replica or ()),
-        anchor=None if anchor is None else parsed(parse_anchor, anchor),
+        anchor=None if anchor is None else parse_input(parse_anchor, anchor),
         anchor_source=str(anchor),
-        policy=None if policy is None else parsed(parse_policy, policy),
+        policy=None if policy is None else parse_input(parse_policy, policy),
         resume={} if resume_from is None else resume_points(resume_from),
     )
     for path in replica or ():
         if not path.is_dir():
             raise StoreError(f"{path} is not the directory of a replica")
-    subject = subject_of(directory)
+    subject = identify_target(directory)
     if subject.alone and options.level >= Level.L4:
         raise StoreError(
             f"{directory} is a single replica; level {options.level.name} needs the directory of "
@@ -103,13 +103,13 @@ def audit(
         task = bar.add_task("auditing", total=ledger_size(subject.replicas))
         result = audit_run(directory, options, partial(bar.advance, task))
         if options.level >= Level.L4:
-            from tclearn.analysis.replay.audit import with_replay
+            from tclearn.analysis.replay.audit import add_replay_findings
 
-            result = with_replay(result, directory, options, bar.step, data)
+            result = add_replay_findings(result, directory, options, bar.step, data)
     if evidence is None and report is not None and result.evidence:
         evidence = report.with_suffix(".evidence")
     files = [] if evidence is None else write_evidence(result, evidence)
-    place = Place(subject, directory, evidence)
+    place = ReportPaths(subject, directory, evidence)
     if report is not None:
         write_report(report, result, place)
     return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
@@ -124,12 +124,12 @@ def anchor(
 
     Later, `tclearn audit RUN --anchor FILE` detects any change to the blocks they cover.
     """
-    from tclearn.osutil.files import beside
+    from tclearn.osutil.files import sibling_path
     from tclearn.reports.console.audit import anchor_output
     from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
     from tclearn.simulation.runs.audit_files import write_anchor
 
-    path = out or beside(directory, ANCHOR_SUFFIX)
+    path = out or sibling_path(directory, ANCHOR_SUFFIX)
     return anchor_output(write_anchor(directory, path, renew=out is None), path, directory)
 
 

@@ -95,7 +95,9 @@ def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[st
 
     document = open_document(name, "study" if study else None)
     if not study and document_kind(document) != "study":
-        return document.text, scenarios.resolved(scenarios.scenario_from(document, overrides))
+        return document.text, scenarios.resolve_scenario(
+            scenarios.scenario_from(document, overrides)
+        )
     from tclearn.studies.plan import plan
     from tclearn.studies.source import resolved, study_from
 

@@ -51,9 +51,9 @@ def classical(
 
     from tclearn.crypto.pki import ClassicalSuite
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.screening.people import people_of, read_cohort
+    from tclearn.simulation.screening.people import read_cohort, split_screening_cohort
 
-    people = people_of(read_cohort(cohort), seed)
+    people = split_screening_cohort(read_cohort(cohort), seed)
     with progress_bar() as bar:
         bar.step("loading torch")
         from tclearn.reports.console.classical import classical_output

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from tclearn.fl.text import formed
+from tclearn.fl.text import normalise_text
 from tclearn.formatting.parts import Facts, Output
 
 from ..bar import progress_bar
@@ -43,7 +43,7 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
     Exit status: 0 usable, 2 not usable.
     """
     from tclearn.config.data import check_data
-    from tclearn.config.data_check import check_of_file, check_of_scenario, is_data_file
+    from tclearn.config.data_check import inspect_data_file, inspect_scenario_data, is_data_file
     from tclearn.config.load import scenario_from
     from tclearn.config.source import open_document
     from tclearn.reports.data_dictionary import as_json, check_parts
@@ -51,11 +51,11 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
     with progress_bar() as bar:
         bar.step("reading the data")
         if is_data_file(data):
-            result = check_of_file(data, overrides or ())
+            result = inspect_data_file(data, overrides or ())
         else:
             document = open_document(data)
             loaded = scenario_from(document, overrides or ())
-            result = check_of_scenario(loaded)
+            result = inspect_scenario_data(loaded)
             with document.locating():
                 check_data(loaded, lambda _: result.dataset)
     return Output(check_parts(result), partial(as_json, result))
@@ -100,20 +100,20 @@ def mark(
     """Write a watermarked copy of a data file that can be traced to its recipient."""
     from tclearn.analysis.watermarking.data_files import (
         is_arrays,
-        learnably_marked_file,
-        marked_file,
+        mark_file,
+        mark_file_learnably,
     )
     from tclearn.analysis.watermarking.keys import read_key
     from tclearn.osutil.files import check_new, write_new
 
-    destination = formed(destination)
+    destination = normalise_text(destination)
     path = out or file.with_name(f"{file.stem}-{destination.replace('/', '-')}{file.suffix}")
     check_new(path)
     secret = read_key(key, make=True)
     if learnable:
-        marked = learnably_marked_file(file, secret, destination)
+        marked = mark_file_learnably(file, secret, destination)
     else:
-        marked = marked_file(file, secret, destination, keep or (), decimal)
+        marked = mark_file(file, secret, destination, keep or (), decimal)
     write_new({path: marked.content})
     counts = ", ".join(f"{count} of {name}" for name, count in marked.changed.items())
     lines = [
@@ -151,7 +151,7 @@ def trace(
     from tclearn.reports.console.marks import data_trace_output
 
     # Earlier releases derived the mark from the name as typed, so both spellings are tried.
-    destinations = list(dict.fromkeys((*map(formed, destinations), *destinations)))
+    destinations = list(dict.fromkeys((*map(normalise_text, destinations), *destinations)))
     return data_trace_output(
         trace_file(file, read_key(key), destinations, original=original, size=size, decimal=decimal)
     )
@@ -167,24 +167,24 @@ def seal(
     out: Annotated[Path | None, typer.Option(help="The file of the seal.")] = None,
 ) -> Output:
     """Sign a data file, so that its users can detect changes."""
-    from tclearn.analysis.watermarking.data_files import arrays_file, images_in
+    from tclearn.analysis.watermarking.data_files import encode_arrays, find_images
     from tclearn.analysis.watermarking.keys import read_key
     from tclearn.crypto.keys.signature import private_key
     from tclearn.fl.data.arrays import read_arrays
-    from tclearn.fl.watermarking.signatures import ALGORITHM, seal_inside
-    from tclearn.fl.watermarking.signed_files import seal_file, seal_of
+    from tclearn.fl.watermarking.signatures import ALGORITHM, embed_signature
+    from tclearn.fl.watermarking.signed_files import sign_data_file, signature_path
     from tclearn.osutil.files import write_new
 
     signer = private_key(ALGORITHM, read_key(key, make=True))
     if inside:
         path = out or file.with_name(f"{file.stem}-sealed{file.suffix}")
         arrays = read_arrays(file)
-        images = images_in(file, arrays)
-        arrays |= {name: seal_inside(each, signer) for name, each in images.items()}
-        write_new({path: arrays_file(arrays)})
+        images = find_images(file, arrays)
+        arrays |= {name: embed_signature(each, signer) for name, each in images.items()}
+        write_new({path: encode_arrays(arrays)})
     else:
-        path = out or seal_of(file)
-        write_new({path: seal_file(file, signer)})
+        path = out or signature_path(file)
+        write_new({path: sign_data_file(file, signer)})
     facts = {"seal": str(path), "signer": signer.public_key.raw.hex()}
     return Output([Facts(list(facts.items()))], facts)
 
@@ -201,12 +201,17 @@ def check_seal(
 
     Exit status: 0 unchanged, 1 changed, 2 usage or I/O.
     """
-    from tclearn.fl.watermarking.signed_files import changes, in_words, public_key, seal_of
+    from tclearn.fl.watermarking.signed_files import (
+        find_changed_rows,
+        format_rows,
+        public_key,
+        signature_path,
+    )
 
-    changed = changes(file, seal or seal_of(file), public_key(signer))
+    changed = find_changed_rows(file, seal or signature_path(file), public_key(signer))
     data = {"sound": not changed, "changed": list(changed)}
     if changed:
-        return Output([f"{file} has changed since it was sealed: {in_words(changed)}"], data, 1)
+        return Output([f"{file} has changed since it was sealed: {format_rows(changed)}"], data, 1)
     return Output([f"{file} is unchanged since it was sealed"], data)
 
 
@@ -220,14 +225,16 @@ def unseal(
 
     Exit status: 0 written, 2 they were changed or carry no seal.
     """
-    from tclearn.analysis.watermarking.data_files import arrays_file, images_in
+    from tclearn.analysis.watermarking.data_files import encode_arrays, find_images
     from tclearn.fl.data.arrays import read_arrays
-    from tclearn.fl.watermarking.signatures import unsealed
+    from tclearn.fl.watermarking.signatures import verify_and_restore
     from tclearn.fl.watermarking.signed_files import public_key
     from tclearn.osutil.files import write_new
 
     path = out or file.with_name(f"{file.stem}-original{file.suffix}")
     arrays, key = read_arrays(file), public_key(signer)
-    arrays |= {name: unsealed(each, key) for name, each in images_in(file, arrays).items()}
-    write_new({path: arrays_file(arrays)})
+    arrays |= {
+        name: verify_and_restore(each, key) for name, each in find_images(file, arrays).items()
+    }
+    write_new({path: encode_arrays(arrays)})
     return Output([f"{path}: the original images"], {"file": str(path)})

@@ -106,18 +106,25 @@ def explore(
     from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
     from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
     from tclearn.analysis.exploration.searches import Exploration
-    from tclearn.analysis.exploration.system import faulty_count, system_of
-    from tclearn.analysis.exploration.twins.configurations import Pace
+    from tclearn.analysis.exploration.system import build_system, faulty_count
+    from tclearn.analysis.exploration.twins.configurations import RoundTiming
     from tclearn.analysis.exploration.twins.lockstep import Lockstep
     from tclearn.analysis.exploration.twins.search import decision_rounds
     from tclearn.analysis.exploration.twins.space import Bounds, Space
     from tclearn.config.load import load
-    from tclearn.config.plugins import OwnCodeError
+    from tclearn.config.plugins import PluginError
     from tclearn.reports.console.explore import ExplorationView
 
     loaded = load(scenario, overrides or ())
-    system, pace = system_of(loaded), Pace(patience, loses=drop, free=free)
-    tuned = (rounds, span, last, values, mutations, pace) != (None, None, None, 2, False, Pace())
+    system, pace = build_system(loaded), RoundTiming(patience, loses=drop, free=free)
+    tuned = (rounds, span, last, values, mutations, pace) != (
+        None,
+        None,
+        None,
+        2,
+        False,
+        RoundTiming(),
+    )
     search = _select_search(search, twins=tuned, systematic=views is not None, live=termination)
     budget = Limit() if limit is None else parse_limit(limit)
     testbed = prepare_testbed(system, live=termination)
@@ -154,7 +161,7 @@ def explore(
                 )
                 run = done.search_twins if search else partial(done.search_both, testbed, liars)
                 run(lockstep, Space(system, bounds), budget, live=termination)
-        except OwnCodeError as error:
+        except PluginError as error:
             if error.case:
                 error.add_note(f"to reproduce: {view.command(error.case)}")
             raise

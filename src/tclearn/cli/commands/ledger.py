@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from tclearn.formatting.parts import Facts, Output, Verbatim, bad
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 
 from ..command import command, group
 from ..options import GenesisOption, RunArgument
@@ -138,11 +138,14 @@ def diff(
 
     Exit status: 0 equal up to the shorter one, 1 they diverge, 2 usage or I/O, 3 incomplete.
     """
-    from tclearn.analysis.replay.fork_point import common_replicas, parting
-    from tclearn.ledger.audit.target import subject_of
+    from tclearn.analysis.replay.fork_point import common_replicas, find_fork_point
+    from tclearn.ledger.audit.target import identify_target
     from tclearn.ledger.errors import StoreError
 
-    pairs = [parting(*pair) for pair in common_replicas(subject_of(first), subject_of(second))]
+    pairs = [
+        find_fork_point(*pair)
+        for pair in common_replicas(identify_target(first), identify_target(second))
+    ]
     if not pairs:
         raise StoreError(
             f"{first} and {second} have no replica name in common; give the folders of two replicas"
@@ -162,14 +165,14 @@ def prove(
 ) -> Output:
     """Write a block and the proof of its inclusion in a replica's log."""
     from tclearn.ledger.errors import StoreError
-    from tclearn.ledger.transparency.proofs import format_proof, inclusion, proof_file
+    from tclearn.ledger.transparency.proofs import format_proof, proof_file, prove_inclusion
     from tclearn.osutil.files import write_new
     from tclearn.simulation.runs.history import covering_checkpoint, entry_at, replica_directory
 
     folder = replica_directory(directory, replica)
     note = covering_checkpoint(folder, height)
     payload = entry_at(folder, height).record.payload
-    included = inclusion(folder, height, note.checkpoint.size)
+    included = prove_inclusion(folder, height, note.checkpoint.size)
     path = out or Path(f"{folder.name}-{height}.tlog-proof")
     record = path.with_suffix(".record")
     if path == record:
@@ -184,7 +187,7 @@ def prove(
         "origin": note.checkpoint.origin,
         "cosignatures": signers,
     }
-    proof_word, record_word = shell_word(str(path)), shell_word(str(record))
+    proof_word, record_word = quote_word(str(path)), quote_word(str(record))
     facts = [
         ("proof", f"{proof_word}: {len(included.proof)} hashes, {signers} cosignatures"),
         ("record", f"{record_word}: {len(payload)} bytes"),
@@ -222,11 +225,11 @@ def verify_proof(
     from tclearn.ledger.format.note_fields import CheckpointError
     from tclearn.ledger.transparency.policy import default_policy, parse_policy
     from tclearn.ledger.transparency.proofs import parse_proof
-    from tclearn.osutil.files import parsed, read_input
+    from tclearn.osutil.files import parse_input, read_input
     from tclearn.reports.console.ledger import inclusion_output
 
     trusted = read_trusted_chain(genesis)
-    chosen = default_policy(trusted) if policy is None else parsed(parse_policy, policy)
+    chosen = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
     payload, encoded = read_input(record), read_input(proof)
     try:
         return inclusion_output(check_record(payload, parse_proof(encoded), trusted, chosen))

@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 
 from ..command import command, group
 from ..options import GenesisOption, RunArgument
@@ -44,7 +44,7 @@ def export_model(
 ) -> Output:
     """Export the model of a run with a signed provenance statement (its card)."""
     from tclearn.analysis.watermarking import models
-    from tclearn.analysis.watermarking.cards import card_of
+    from tclearn.analysis.watermarking.cards import card_path
     from tclearn.reports.console.marks import input_facts
 
     path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
@@ -52,7 +52,7 @@ def export_model(
     data = {
         "model": str(path),
         "onnx": str(path.with_suffix(".onnx")) if onnx else None,
-        "card": str(card_of(path)),
+        "card": str(card_path(path)),
         "height": export.height,
         "for": member,
         "registration": export.registration,
@@ -64,11 +64,11 @@ def export_model(
         takes = "raw measurements" if export.preprocessing else "preprocessed features only"
         facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
     facts += input_facts(export.preprocessing)
-    facts.append(("card", f"{card_of(path)}: signed by {export.signer}"))
+    facts.append(("card", f"{card_path(path)}: signed by {export.signer}"))
     if export.registration is not None:
         facts += [
             ("mark", f"for {member}, entry {export.registration} of the register; if it leaks:"),
-            ("", f"tclearn watermark trace FILE --run {shell_word(str(run))}"),
+            ("", f"tclearn watermark trace FILE --run {quote_word(str(run))}"),
         ]
     return Output([Facts(facts)], data)
 
@@ -82,7 +82,7 @@ def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
 
     Exit status: 0 authentic, 1 the model was changed or the card is forged, 2 usage or I/O.
     """
-    from tclearn.analysis.watermarking.cards import verified_card
+    from tclearn.analysis.watermarking.cards import verify_card
     from tclearn.analysis.watermarking.errors import CardError
     from tclearn.ledger.chain import start
     from tclearn.ledger.evidence.reading import read_genesis_file
@@ -90,7 +90,7 @@ def check_model(model: ModelArgument, genesis: GenesisOption) -> Output:
 
     block = read_genesis_file(genesis)
     try:
-        card = verified_card(model, start(block, core_hash(block.core)))
+        card = verify_card(model, start(block, core_hash(block.core)))
     except CardError as error:
         return Output(
             [(bad("not authentic"), f": {error}")], {"sound": False, "reason": str(error)}, 1

@@ -89,29 +89,29 @@ def quorums_of(
     from tclearn.analysis.quorums.report import analyse, ask
     from tclearn.osutil.files import check_new, check_page, write_new, write_page
     from tclearn.reports.console.quorums import analysis_output, answer_output
-    from tclearn.reports.quorum_graph import picture
+    from tclearn.reports.quorum_graph import render_quorum_page
 
     if only is not None and (merge_by or html or chance or scenario):
         raise TrustError(
             "--only asks one question; omit --merge-by, --html, --chance and --scenario"
         )
-    probability = None if chance is None else inputs.probability(chance)
-    limit_us = inputs.time_limit_us(limit)
+    probability = None if chance is None else inputs.parse_probability(chance)
+    limit_us = inputs.parse_time_limit_us(limit)
     if html is not None:
         check_page(html, "--html")
     if scenario is not None:
         check_new(scenario, "--scenario")
-    graph = inputs.graph_of(source)
+    graph = inputs.load_trust_graph(source)
     if organisations is not None:
         graph = graph.with_organisations(read_organisations(organisations))
     groups = None if merge_by is None else graph.groups(inputs.attribute_named(merge_by))
     failed = graph.find(without or ())
     if only is not None:
         return answer_output(ask(graph, only, inputs.deadline(limit_us), failed), graph)
-    report = analyse(graph, inputs.deadlines(limit_us), failed, groups)
+    report = analyse(graph, inputs.share_time_limit(limit_us), failed, groups)
     written = []
     if html is not None:
-        write_page(html, picture(report), "--html")
+        write_page(html, render_quorum_page(report), "--html")
         written.append(f"The picture is in {html}.")
     if scenario is not None:
         write_new({scenario: core_scenario(report).encode()}, "--scenario")
@@ -149,11 +149,11 @@ def quorums_suggest(
 
     Exit status: 0 proposed, 1 proved impossible, 2 usage or I/O, 3 neither.
     """
-    from tclearn.analysis.quorums.inputs import deadline, members_of, time_limit_us
+    from tclearn.analysis.quorums.inputs import deadline, parse_time_limit_us, read_hospital_groups
     from tclearn.analysis.quorums.suggest import Requirements, suggest
     from tclearn.reports.console.quorums import suggestion_output
 
-    groups = members_of(source, organisations)
+    groups = read_hospital_groups(source, organisations)
     required = Requirements(survive, lying, survive_organisations, lying_organisations)
-    suggestion = suggest(groups, required, deadline(time_limit_us(limit)))
+    suggestion = suggest(groups, required, deadline(parse_time_limit_us(limit)))
     return suggestion_output(suggestion, organised=max(map(len, groups.values())) > 1)

@@ -59,27 +59,27 @@ def report(
 
     Exit status: 0 written, 2 usage or I/O.
     """
-    from tclearn.osutil.files import beside, cannot_write, check_page, write_page
-    from tclearn.reports.console.report import kind_of, page_of, report_output
+    from tclearn.osutil.files import cannot_write, check_page, sibling_path, write_page
+    from tclearn.reports.console.report import build_page, detect_result_kind, report_output
     from tclearn.reports.document import render
     from tclearn.reports.drawing import write_figures
-    from tclearn.reports.page_parts import charts_of
+    from tclearn.reports.page_parts import collect_charts
     from tclearn.simulation.runs.errors import ReportError
 
     if form is not None and figures is None:
         raise ReportError("--format requires --figures DIR")
-    kind, file = kind_of(directory), out or beside(directory, ".report.html")
+    kind, file = detect_result_kind(directory), out or sibling_path(directory, ".report.html")
     check_page(file)
     drawn: Sequence[Path] = ()
     with progress_bar() as bar:
         bar.step("reading")
-        page = page_of(directory, slot or (), bar.step)
+        page = build_page(directory, slot or (), bar.step)
         bar.step("writing the page")
         size_bytes = write_page(file, render(page))
         if figures is not None:
             bar.step("drawing figures")
             try:
-                drawn = write_figures(charts_of(page), figures, form or "svg")
+                drawn = write_figures(collect_charts(page), figures, form or "svg")
             except OSError as error:
                 raise cannot_write(Path(error.filename or figures), error, "--figures") from None
     return report_output(page, kind, file, size_bytes, drawn)
@@ -173,11 +173,11 @@ def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[s
     Raises:
         ReportError: No instance has that name.
     """
-    from tclearn.simulation.adversaries import expanded
+    from tclearn.simulation.adversaries import expand_faults
     from tclearn.simulation.engine.directory import replica_name
     from tclearn.simulation.runs.errors import ReportError
 
-    by_name = {replica_name(each): each for each in expanded(scenario).instances}
+    by_name = {replica_name(each): each for each in expand_faults(scenario).instances}
     if node is None:
         return frozenset(by_name.values())
     chosen = by_name.get(replica_name(node))

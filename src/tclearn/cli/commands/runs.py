@@ -15,7 +15,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import Output, unsure
 from tclearn.formatting.shell import command_line
-from tclearn.osutil.signals import say, stop_on_signal
+from tclearn.osutil.signals import stop_on_signal, write_stderr
 
 from ..bar import progress_bar
 from ..command import command
@@ -58,7 +58,7 @@ def run(
     from tclearn.config.source import open_document
     from tclearn.reports.console.run import counterexample, run_output
     from tclearn.simulation.runs import running
-    from tclearn.simulation.runs.summary_text import repeating, without_places
+    from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
 
     from ..quorum_check import warn_of_disjoint_quorums
 
@@ -74,9 +74,9 @@ def run(
     running.check_ready(loaded, out)
     warn_of_disjoint_quorums(loaded)
     for warning in data_warnings(loaded.data):
-        say(warning)
-    repeat = repeating(scenario, loaded, settings)
-    stored = command_line(without_places(repeat))
+        write_stderr(warning)
+    repeat = repeat_command(scenario, loaded, settings)
+    stored = command_line(strip_directories(repeat))
     with document.locating(), _round_printer(loaded, quiet=quiet) as progress:
         result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
     output = run_output(result, command_line(repeat))
@@ -90,12 +90,12 @@ def run(
 
 def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
     from tclearn.reports.console.run import run_output
-    from tclearn.simulation.runs.resuming import inputs_to_go_on
-    from tclearn.simulation.runs.running import go_on
+    from tclearn.simulation.runs.resuming import read_resume_inputs
+    from tclearn.simulation.runs.running import resume_from
 
-    inputs = inputs_to_go_on(directory, data)
+    inputs = read_resume_inputs(directory, data)
     with _round_printer(inputs.scenario, quiet=quiet) as progress:
-        result = go_on(directory, inputs, progress, stopping=_stopping)
+        result = resume_from(directory, inputs, progress, stopping=_stopping)
     output = run_output(result, result.facts.repeat or "")
     return replace(output, parts=()) if quiet else output
 

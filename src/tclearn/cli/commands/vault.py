@@ -59,18 +59,20 @@ def add(
     decimal: DecimalOption = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
-    from tclearn.fl.text import formed
+    from tclearn.fl.text import normalise_text
     from tclearn.simulation.screening.vault.owner import VaultOwner
     from tclearn.simulation.screening.vault.store import Vault
     from tclearn.simulation.screening.vault.visits import read_visits
 
     declared = (each.partition("=") for each in category or ())
-    categories = {formed(name): _names(values, "--category") for name, _, values in declared}
+    categories = {
+        normalise_text(name): _names(values, "--category") for name, _, values in declared
+    }
     owner, store = VaultOwner(key), Vault(vault)
     visits = read_visits(
         table,
         categories=categories,
-        ignore=[formed(name) for name in ignore or ()],
+        ignore=[normalise_text(name) for name in ignore or ()],
         missing=missing or (),
         decimal=decimal,
     )
@@ -93,12 +95,12 @@ def model(
 ) -> Output:
     """Researcher: encrypt the model of a run for one vault."""
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.runs.vault_model import encrypted_model
+    from tclearn.simulation.runs.vault_model import encrypt_run_model
     from tclearn.simulation.screening.vault.files import PublicKeyFile, read, to_bytes
 
     with progress_bar() as bar:
         bar.step("loading and encrypting the model")
-        encrypted = encrypted_model(run, read(PublicKeyFile, public_key))
+        encrypted = encrypt_run_model(run, read(PublicKeyFile, public_key))
     write_new({out: to_bytes(encrypted)}, parents=True)
     return _facts({"model": out, "estimates": encrypted.positive, "readable_by": _MODEL_READERS})
 
@@ -123,9 +125,9 @@ def screen(
     with progress_bar() as bar:
         advance = partial(bar.advance, bar.add_task("screening", total=store.visit_count()))
         if model.is_dir():
-            from tclearn.simulation.runs.vault_model import encrypted_model
+            from tclearn.simulation.runs.vault_model import encrypt_run_model
 
-            encrypted, readers = encrypted_model(model, store.public_key), "anybody with the run"
+            encrypted, readers = encrypt_run_model(model, store.public_key), "anybody with the run"
         else:
             encrypted, readers = read(ModelFile, model), _MODEL_READERS
         result = store.screen(encrypted, advance)
@@ -175,7 +177,7 @@ def volunteer(
     ] = None,
 ) -> Output:
     """Owner: release agreed columns for training, pseudonymised."""
-    from tclearn.fl.text import formed
+    from tclearn.fl.text import normalise_text
     from tclearn.osutil.files import write_new
     from tclearn.simulation.screening.vault import volunteering
     from tclearn.simulation.screening.vault.owner import VaultOwner
@@ -187,9 +189,11 @@ def volunteer(
     if others := {*ages, *identifying_columns} - {*agreed}:
         raise typer.BadParameter(f"{min(others)!r} is not among --columns")
     records = owner.records(Vault(vault))
-    rows = volunteering.released(records, agreed, ages, owner.pseudonym(formed(study)))
+    rows = volunteering.release_records(
+        records, agreed, ages, owner.pseudonym(normalise_text(study))
+    )
     if join is not None:
-        rows = volunteering.joined(join, rows)
+        rows = volunteering.join_cohort(join, rows)
     write_new({out: volunteering.as_csv(rows)}, parents=True)
     return _facts(
         {
@@ -223,9 +227,9 @@ def remove(
 
 
 def _names(text: str, option: str) -> list[str]:
-    from tclearn.fl.text import formed
+    from tclearn.fl.text import normalise_text
 
-    names = [formed(name) for name in text.split(",")]
+    names = [normalise_text(name) for name in text.split(",")]
     if not all(names):
         raise typer.BadParameter("expected names separated by commas", param_hint=option)
     return names

@@ -5,18 +5,18 @@ from typing import Annotated, TypeAlias
 
 from pydantic import BeforeValidator, Field
 
-from ..plugin_refs import is_own
+from ..plugin_refs import is_plugin
 from .base import Delivery, hospital_of, twin_of
 from .byzantine import (
+    EQUIVOCATION_TARGETS,
     LIARS,
-    SAID,
     Bias,
     Collude,
     Equivocate,
     Frame,
     Miscount,
     Mutate,
-    OwnLie,
+    PluginLie,
     Slices,
     Split,
     StatementKind,
@@ -25,7 +25,8 @@ from .byzantine import (
 from .consent import IgnoreConsent
 from .outages import Crash, Delay, Firewall, Partition, Silence
 from .poisoning import (
-    ALittle,
+    ALIE,
+    AdaptiveAttack,
     Attack,
     Backdoor,
     Gaussian,
@@ -35,18 +36,18 @@ from .poisoning import (
     MinMax,
     MissedClass,
     NotANumber,
-    OwnAttack,
+    PluginAttack,
     Poison,
     Scaling,
     Scanner,
     SignFlip,
-    Within,
 )
 
 __all__ = [
+    "ALIE",
+    "EQUIVOCATION_TARGETS",
     "LIARS",
-    "SAID",
-    "ALittle",
+    "AdaptiveAttack",
     "Attack",
     "Backdoor",
     "Bias",
@@ -68,9 +69,9 @@ __all__ = [
     "MissedClass",
     "Mutate",
     "NotANumber",
-    "OwnAttack",
-    "OwnLie",
     "Partition",
+    "PluginAttack",
+    "PluginLie",
     "Poison",
     "Scaling",
     "Scanner",
@@ -80,7 +81,6 @@ __all__ = [
     "Split",
     "StatementKind",
     "Twin",
-    "Within",
     "hospital_of",
     "twin_of",
 ]
@@ -89,7 +89,7 @@ __all__ = [
 def _accept_plugin(value: object) -> object:
     """Accept the path of a user's file instead of the name of an attack or a fault."""
     for key in ("attack", "kind"):
-        if isinstance(value, Mapping) and is_own(str(value.get(key, ""))):
+        if isinstance(value, Mapping) and is_plugin(str(value.get(key, ""))):
             return {**value, key: "own", "file": value[key]}
     return value
 
@@ -110,7 +110,7 @@ Fault: TypeAlias = Annotated[
     | IgnoreConsent
     | Miscount
     | Mutate
-    | OwnLie
+    | PluginLie
     | Split,
     Field(discriminator="kind"),
     BeforeValidator(_accept_plugin),

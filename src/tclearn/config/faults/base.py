@@ -10,7 +10,7 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..checks import Break, repeated, unknown_hospital
+from ..checks import Problem, find_repeats, unknown_hospital
 from ..fields import (
     Section,
 )
@@ -129,11 +129,11 @@ class BaseFault(Section):
         """Return the statement to send instead in an active round; None drops it."""
         return statement
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         """Yield the errors specific to this kind of fault, with paths relative to it."""
         yield from ()
 
-    def errors(self, run: FaultContext, earlier: Sequence["BaseFault"]) -> Iterator[Break]:
+    def errors(self, run: FaultContext, earlier: Sequence["BaseFault"]) -> Iterator[Problem]:
         """Yield every way in which the fault does not fit its scenario or the faults before it."""
         if (hospital := vars(self).get("hospital")) is not None:
             yield from unknown_hospital(("hospital",), hospital, run.hospitals)
@@ -160,7 +160,7 @@ class BaseFault(Section):
     def _rounds(self) -> tuple[int, int | None]:
         return vars(self).get("from_round") or 1, vars(self).get("until_round")
 
-    def _round_errors(self, rounds: int) -> Iterator[Break]:
+    def _round_errors(self, rounds: int) -> Iterator[Problem]:
         first, last = self._rounds()
         expected = f"expected a round of the run, at most {rounds}"
         if first > rounds:
@@ -171,16 +171,16 @@ class BaseFault(Section):
             yield ("until_round",), f"expected at least from_round, {first}, found {last}"
 
 
-def breaks_in_faults(run: FaultContext) -> Iterator[Break]:
+def problems_in_faults(run: FaultContext) -> Iterator[Problem]:
     """Check all faults of a scenario."""
     for index, fault in enumerate(run.faults):
         for path, message in fault.errors(run, run.faults[:index]):
             yield ("faults", index, *path), message
 
 
-def distinct_names(key: str, names: Sequence[str], hospitals: Collection[str]) -> Iterator[Break]:
+def distinct_names(key: str, names: Sequence[str], hospitals: Collection[str]) -> Iterator[Problem]:
     """Check that a list names known hospitals, each once."""
     for index, name in enumerate(names):
         yield from unknown_hospital((key, index), name, hospitals)
-    for index in repeated(names):
+    for index in find_repeats(names):
         yield (key, index), f"'{names[index]}' is listed twice"

@@ -21,21 +21,21 @@ from tclearn.consensus.statements import (
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..checks import Break, known_as, unknown_hospital
-from ..errors import shown, suggestion
+from ..checks import Problem, suggest_known, unknown_hospital
+from ..errors import sanitise_input, suggestion
 from ..fields import (
     FractionPpm,
     Line,
     Listed,
     Round,
-    given,
+    yaml_default,
 )
-from ..plugin_refs import checked_reference, is_own
-from ..plugins import own
+from ..plugin_refs import is_plugin, reference_validator
+from ..plugins import load_plugin
 from ..units import PPM
 from .base import BaseFault, Delivery, FaultContext, distinct_names, hospital_of
-from .equivocation import equivocated
-from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutated
+from .equivocation import equivocate_statement
+from .mutation import ANY_FIELD, MUTABLE_FIELDS, mutate_statement
 from .outages import Partition
 
 LIARS_MAX: Final = 1000
@@ -58,14 +58,16 @@ StatementKind: TypeAlias = Literal[
 """The kinds of statement that can be equivocated separately."""
 
 
-SAID: Final = ("statement", "verdict", *get_args(StatementKind))
+EQUIVOCATION_TARGETS: Final = ("statement", "verdict", *get_args(StatementKind))
 """The targets of equivocation: every statement, verdicts, or one kind."""
 
 
-What: TypeAlias = Annotated[
+EquivocationTarget: TypeAlias = Annotated[
     str,
     Field(min_length=1, max_length=64),
-    WithJsonSchema({"anyOf": [{"enum": list(SAID)}, {"type": "string", "maxLength": 64}]}),
+    WithJsonSchema(
+        {"anyOf": [{"enum": list(EQUIVOCATION_TARGETS)}, {"type": "string", "maxLength": 64}]}
+    ),
 ]
 """One of those, or a phase of a custom protocol."""
 
@@ -98,7 +100,7 @@ class Equivocate(BaseFault):
     hospital: NodeId
     """The faulty hospital."""
 
-    what: What = "statement"
+    what: EquivocationTarget = "statement"
     """The contradictory messages: `verdict`, every other `statement`, or one kind or phase such as
     `vote`."""
 
@@ -111,13 +113,16 @@ class Equivocate(BaseFault):
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
         kinds = (kind_of(statement), "" if isinstance(statement, Verdict) else "statement")
         if delivery.second_half and self.what in kinds:
-            return equivocated(delivery.original, delivery.values)
+            return equivocate_statement(delivery.original, delivery.values)
         return statement
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
-        if self.what not in SAID and not is_own(run.protocol):
-            advice = suggestion(self.what, SAID)
-            expected = f"expected one of {', '.join(SAID)}, found '{shown(self.what)}'"
+    def check(self, run: FaultContext) -> Iterator[Problem]:
+        if self.what not in EQUIVOCATION_TARGETS and not is_plugin(run.protocol):
+            advice = suggestion(self.what, EQUIVOCATION_TARGETS)
+            expected = (
+                f"expected one of {', '.join(EQUIVOCATION_TARGETS)}, found "
+                f"'{sanitise_input(self.what)}'"
+            )
             yield ("what",), expected + advice
 
 
@@ -154,7 +159,7 @@ class Slices(BaseFault):
             return replace(statement, quorum_set=quorum_set_digest(claimed))
         return statement
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         yield from distinct_names("validators", self.validators, run.hospitals)
         yield from distinct_names("to", self.to, run.hospitals)
         if self.threshold > (entries := max(1, len(self.validators))):
@@ -192,7 +197,7 @@ class Collude(BaseFault):
     def subjects(self) -> tuple[NodeId, ...]:
         return self.hospitals
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         return distinct_names("hospitals", self.hospitals, run.hospitals)
 
 
@@ -218,7 +223,7 @@ class Frame(BaseFault):
     until_round: Round | None = None
     """The last round of the fault; by default the last of the run."""
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         yield from unknown_hospital(("victim",), self.victim, run.hospitals)
         if self.victim == self.hospital:
             yield ("victim",), "expected a hospital other than the attacker"
@@ -259,7 +264,7 @@ class Mutate(BaseFault):
     field: Line = ANY_FIELD
     """The changed field, such as `value` or `ballot`; by default a random one."""
 
-    probability_ppm: FractionPpm = Field(default=given("10 %"), alias="probability")
+    probability_ppm: FractionPpm = Field(default=yaml_default("10 %"), alias="probability")
     """The fraction of its messages that change, drawn for each receiver."""
 
     from_round: Round = 1
@@ -278,19 +283,19 @@ class Mutate(BaseFault):
         choice, drawn = divmod(stream_seed(delivery.seed, *labels), PPM)
         if drawn >= self.probability_ppm:
             return statement
-        return mutated(statement, self.field, delivery.values, choice)
+        return mutate_statement(statement, self.field, delivery.values, choice)
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         if self.field not in MUTABLE_FIELDS:
-            advice = known_as(self.field, MUTABLE_FIELDS)
-            yield ("field",), f"no message has a field '{shown(self.field)}'; {advice}"
+            advice = suggest_known(self.field, MUTABLE_FIELDS)
+            yield ("field",), f"no message has a field '{sanitise_input(self.field)}'; {advice}"
 
 
 LIARS: Final = ("Adversary", "lie")
-"""The names looked up in the file of an `OwnLie`; a class is a stateful adversary."""
+"""The names looked up in the file of an `PluginLie`; a class is a stateful adversary."""
 
 
-class OwnLie(BaseFault):
+class PluginLie(BaseFault):
     """A user's code rewrites the messages of a hospital."""
 
     byzantine = True
@@ -302,7 +307,7 @@ class OwnLie(BaseFault):
     hospital: NodeId
     """The faulty hospital."""
 
-    file: Annotated[str, AfterValidator(checked_reference)]
+    file: Annotated[str, AfterValidator(reference_validator)]
     """The Python file, with a function `lie` or a class `Adversary`."""
 
     from_round: Round = 1
@@ -312,7 +317,7 @@ class OwnLie(BaseFault):
     """The last round of the fault; by default the last of the run."""
 
     def rewrite(self, statement: Statement, delivery: Delivery) -> Statement | None:
-        lie = own(self.file, "lie")
+        lie = load_plugin(self.file, "lie")
         sent: Statement | None = lie(statement, delivery.receiver, delivery.values)
         if sent is not None and type(sent) is not type(statement):
             lie.refuse(f"a {type(statement).__name__} or None", f"{sent!r:.60}")
@@ -332,7 +337,7 @@ class Split(BaseFault):
     hospitals: _Hospitals | None = None
     """The twinned hospitals, instead of `faulty`; they need not be a splitting set."""
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         yield from distinct_names("hospitals", self.hospitals or (), run.hospitals)
         if self.hospitals is not None and self.faulty is not None:
             yield (

@@ -33,17 +33,17 @@ from tclearn.crypto.digest import Digest, digest
 _KEPT_MAX: Final = 64
 """The most cached rewritten statements; each is needed once for every receiver."""
 
-Exchange = Mapping[Digest, Digest]
+ValueSwap = Mapping[Digest, Digest]
 """The replacement of each value; other values are unchanged."""
 
 
 @lru_cache(_KEPT_MAX)
-def equivocated(statement: Statement, values: tuple[Digest, ...]) -> Statement:
+def equivocate_statement(statement: Statement, values: tuple[Digest, ...]) -> Statement:
     """The statement that the second half of the peers receives; one object for all of them."""
-    return exchanged(statement, exchange_of(values))
+    return swap_values(statement, make_value_swap(values))
 
 
-def exchange_of(values: Sequence[Digest]) -> Exchange:
+def make_value_swap(values: Sequence[Digest]) -> ValueSwap:
     """Swap the first two values of a slot, and map every further one to the first."""
     if len(values) < 2:
         return {}
@@ -51,7 +51,7 @@ def exchange_of(values: Sequence[Digest]) -> Exchange:
     return {first: second, second: first} | dict.fromkeys(others, first)
 
 
-def exchanged(statement: Statement, exchange: Exchange) -> Statement:
+def swap_values(statement: Statement, exchange: ValueSwap) -> Statement:
     """The same statement about the exchanged values; a verdict is inverted."""
 
     def other(value: Digest) -> Digest:
@@ -91,11 +91,11 @@ def _sorted(values: Sequence[Digest], other: Callable[[Digest], Digest]) -> tupl
     return tuple(sorted({other(value) for value in values}))
 
 
-def _swap_ballot(ballot: Ballot, exchange: Exchange) -> Ballot:
+def _swap_ballot(ballot: Ballot, exchange: ValueSwap) -> Ballot:
     return Ballot(ballot.counter, exchange.get(ballot.value, ballot.value))
 
 
-def _swap_prepare(statement: Prepare, exchange: Exchange) -> Prepare:
+def _swap_prepare(statement: Prepare, exchange: ValueSwap) -> Prepare:
     prepared, prime = (
         None if ballot is None else _swap_ballot(ballot, exchange)
         for ballot in (statement.prepared, statement.prepared_prime)

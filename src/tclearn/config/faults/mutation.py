@@ -20,7 +20,9 @@ MUTABLE_FIELDS: Final = {ANY_FIELD, *(f.name for kind in KINDS for f in fields(k
 """The fields that a mutation may change."""
 
 
-def mutated(statement: Statement, field: str, values: Sequence[Digest], choice: int) -> Statement:
+def mutate_statement(
+    statement: Statement, field: str, values: Sequence[Digest], choice: int
+) -> Statement:
     """Apply one of the small changes of a field; `values` are those of the slot."""
     choices = list(_choices(statement, field, values))
     if not choices:

@@ -8,14 +8,14 @@ from pydantic import Field
 
 from tclearn.crypto.keys.identity import NodeId
 
-from ..checks import Break, unknown_hospital
+from ..checks import Problem, unknown_hospital
 from ..fields import (
     DurationUs,
     HealUs,
     Listed,
     PositiveDurationUs,
     Round,
-    given,
+    yaml_default,
 )
 from .base import BaseFault, FaultContext, distinct_names
 
@@ -43,10 +43,10 @@ class Partition(BaseFault):
     ]
     """Disjoint groups of instances; an instance in none of them still reaches all."""
 
-    start_us: DurationUs = Field(default=given("0 s"), alias="start")
+    start_us: DurationUs = Field(default=yaml_default("0 s"), alias="start")
     """The time at which the partition begins."""
 
-    heal_us: HealUs = Field(default=given("never"), alias="heal")
+    heal_us: HealUs = Field(default=yaml_default("never"), alias="heal")
     """The time at which it heals; required unless rounds are given."""
 
     from_round: Round | None = None
@@ -66,7 +66,7 @@ class Partition(BaseFault):
     def settled_us(self) -> int:
         return max(self.start_us, self.heal_us or 0)
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         timed = self.heal_us is not None or self.start_us > 0
         if self.from_round is None:
             if self.until_round is not None:
@@ -114,7 +114,7 @@ class Firewall(BaseFault):
     def loses_messages(self) -> bool:
         return self.drop
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         yield from distinct_names("senders", self.senders, run.instances)
         yield from distinct_names("receivers", self.receivers, run.instances)
         if len({*self.senders, *self.receivers}) == 1:
@@ -154,7 +154,7 @@ class Crash(BaseFault):
     at_us: DurationUs = Field(alias="at")
     """The time of the crash."""
 
-    recover_us: HealUs = Field(default=given("never"), alias="recover")
+    recover_us: HealUs = Field(default=yaml_default("never"), alias="recover")
     """The time of the restart, counted from the start of the run."""
 
     @property
@@ -165,7 +165,7 @@ class Crash(BaseFault):
     def settled_us(self) -> int:
         return max(self.at_us, self.recover_us or 0)
 
-    def check(self, run: FaultContext) -> Iterator[Break]:
+    def check(self, run: FaultContext) -> Iterator[Problem]:
         if self.recover_us is not None and self.recover_us <= self.at_us:
             yield ("recover",), "expected a time after 'at', or never"
 

@@ -13,9 +13,9 @@ from ..fields import (
     FractionPpm,
     Line,
     Round,
-    given,
+    yaml_default,
 )
-from ..plugin_refs import checked_reference
+from ..plugin_refs import reference_validator
 from .base import BaseFault, Condition
 
 
@@ -68,7 +68,7 @@ class LabelFlip(Poison):
     attack: Literal["label-flip"]
     """The hospital trains on flipped labels."""
 
-    fraction_ppm: FractionPpm = Field(default=given("100 %"), alias="fraction")
+    fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
     """The fraction of its training labels that are flipped."""
 
 
@@ -78,7 +78,7 @@ class MissedClass(Poison):
     attack: Literal["missed-class"]
     """The hospital relabels one class as another, such as ill as healthy."""
 
-    fraction_ppm: FractionPpm = Field(default=given("100 %"), alias="fraction")
+    fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
     """The fraction of that class whose labels change."""
 
     missed: Line
@@ -94,7 +94,7 @@ class Backdoor(Poison):
     attack: Literal["backdoor"]
     """The hospital also trains on copies of patients with a trigger and a false label."""
 
-    fraction_ppm: FractionPpm = Field(default=given("50 %"), alias="fraction")
+    fraction_ppm: FractionPpm = Field(default=yaml_default("50 %"), alias="fraction")
     """The fraction of its patients of other classes that it copies."""
 
     trigger: Annotated[Mapping[str, float], Field(min_length=1, max_length=1000)]
@@ -163,7 +163,7 @@ class Mimic(Poison):
     """The hospital submits a copy of the first honest hospital's update."""
 
 
-class ALittle(Poison):
+class ALIE(Poison):
     """Colluders shift the mean within the variance of the honest updates."""
 
     requires = (*Poison.requires, ("attack", "fedavg"))
@@ -197,7 +197,7 @@ class MinMax(Poison):
     the largest distance between two honest updates."""
 
 
-class Within(Poison):
+class AdaptiveAttack(Poison):
     """Adaptive colluders who know the validation rules."""
 
     attack: Literal["within"]
@@ -205,13 +205,13 @@ class Within(Poison):
     just passes ``admission`` or, without that, the check on G."""
 
 
-class OwnAttack(Poison):
+class PluginAttack(Poison):
     """An attack from a user's file."""
 
     attack: Literal["own"]
     """Your own function attacks; `attack: mine.py` is the short form."""
 
-    file: Annotated[str, AfterValidator(checked_reference)]
+    file: Annotated[str, AfterValidator(reference_validator)]
     """The Python file, with a function `poison_data`, `poison_update` or `collude`."""
 
 
@@ -225,10 +225,10 @@ Attack: TypeAlias = Annotated[
     | Gaussian
     | NotANumber
     | Mimic
-    | ALittle
+    | ALIE
     | InnerProduct
     | MinMax
-    | Within
-    | OwnAttack,
+    | AdaptiveAttack
+    | PluginAttack,
     Field(discriminator="attack"),
 ]

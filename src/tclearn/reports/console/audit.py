@@ -7,27 +7,34 @@ from typing import Any
 
 from tclearn.formatting.humanize import plural, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good, unsure
-from tclearn.formatting.shell import command_line, shell_word
+from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.attribution import charges
+from tclearn.ledger.audit.attribution import list_proven_faults
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.transparency.anchor import Anchor
 
-from ..audit_report import Place, checked, convicted, coverage, found, ignored_files
+from ..audit_report import (
+    ReportPaths,
+    coverage,
+    describe_checks,
+    group_findings,
+    ignored_files,
+    list_convictions,
+)
 
 
 def audit_output(
-    report: AuditReport, place: Place, evidence: Sequence[str] = (), page: Path | None = None
+    report: AuditReport, place: ReportPaths, evidence: Sequence[str] = (), page: Path | None = None
 ) -> Output:
     """Show an audit, with the evidence files and the report that were written."""
-    written = [] if page is None else [f"report {shell_word(str(page))}"]
+    written = [] if page is None else [f"report {quote_word(str(page))}"]
     data = _as_json(report, place) | {"evidence": list(evidence)}
     return Output([*_parts(report, place), *written], data, report.exit_status)
 
 
-def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
+def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
     return {
         "verdict": report.judgement.value,
         "level": report.level.value,
@@ -47,7 +54,7 @@ def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
         "missing": list(report.missing),
         "culprits": [
             asdict(each) | {"check": place.check(each)}
-            for each in charges(report.findings, report.recorded)
+            for each in list_proven_faults(report.findings, report.recorded)
         ],
         "checked": asdict(report.counters),
         "consent": None if report.consent is None else asdict(report.consent),
@@ -57,15 +64,15 @@ def _as_json(report: AuditReport, place: Place) -> dict[str, Any]:
     }
 
 
-def _parts(report: AuditReport, place: Place) -> Iterator[Part]:
+def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     head, *rows = coverage(report)
     yield Table(head, [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows])
     yield ""
-    yield from checked(report)
-    for sentence in found(report, place):
+    yield from describe_checks(report)
+    for sentence in group_findings(report, place):
         yield bad("finding"), f" {sentence}"
     yield from ignored_files(report)
-    if charged := tuple(convicted(report, place)):
+    if charged := tuple(list_convictions(report, place)):
         yield from ("", "proven faulty:")
     for sentence, command in charged:
         yield from (f"  - {sentence}", f"    {command}")
@@ -92,7 +99,7 @@ def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:
         for each in anchor.replicas
     ]
     facts = [
-        ("anchor", f"{shell_word(str(path))}: keep it out of reach of the run's operator"),
+        ("anchor", f"{quote_word(str(path))}: keep it out of reach of the run's operator"),
         ("chain", anchor.chain_id.hex()),
         ("later", command_line(["tclearn", "audit", str(run), "--anchor", str(path)])),
     ]

@@ -5,7 +5,7 @@ from dataclasses import asdict
 from typing import Any
 
 from tclearn.crypto.digest import sha256
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import seconds, short_digest
 from tclearn.formatting.parts import Output, Table
 from tclearn.ledger.data_commitments import RecordedBlock
@@ -27,10 +27,10 @@ def members_output(state: ChainState) -> Output:
             "since": _joined_at(state, node),
             "key_sha256": sha256(state.members.nodes[node].raw).hex(),
         }
-        for node in sorted(state.members.nodes, key=natural)
+        for node in sorted(state.members.nodes, key=natural_sort_key)
     ]
     ever = {node for each in state.memberships for node in each.nodes}
-    former = sorted(ever - state.members.nodes.keys(), key=natural)
+    former = sorted(ever - state.members.nodes.keys(), key=natural_sort_key)
     rows = [
         (each["hospital"], each["status"], str(each["since"]), short_digest(each["key_sha256"]))
         for each in members
@@ -60,7 +60,7 @@ def _joined_at(state: ChainState, node: NodeId) -> int:
 
 def data_output(state: ChainState) -> Output:
     """Show the data that the members may train on in the next round, and G."""
-    nodes, holdings = sorted(state.members.nodes, key=natural), state.holdings
+    nodes, holdings = sorted(state.members.nodes, key=natural_sort_key), state.holdings
     counts = {node: state.consented.get(node, 0) for node in nodes}
     data = _point(state) | {"rows": counts, "blocks": None, "global_blocks": None}
     if holdings is None:

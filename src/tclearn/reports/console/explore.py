@@ -5,13 +5,13 @@ from dataclasses import asdict, dataclass
 from decimal import Decimal
 from typing import Any
 
-from tclearn.analysis.exploration.findings import CaseTrace, Found
+from tclearn.analysis.exploration.findings import CaseTrace, Counterexample
 from tclearn.analysis.exploration.schedules import witness
 from tclearn.analysis.exploration.schedules.execution import Testbed
 from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
 from tclearn.analysis.exploration.searches import Exploration
 from tclearn.analysis.exploration.twins.case import Case, parse_case
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import CaseCount
 from tclearn.analysis.exploration.twins.space import Bounds, Space
@@ -31,7 +31,7 @@ class ExplorationView:
 
     scenario: Scenario
     testbed: Testbed
-    pace: Pace
+    pace: RoundTiming
     termination: bool
     """Whether a run without a decision is a violation."""
     source: str
@@ -105,7 +105,7 @@ class ExplorationView:
             words.append("--drop")
         if self.pace.free:
             words.append("--free")
-        if self.pace.patience != Pace().patience:
+        if self.pace.patience != RoundTiming().patience:
             words += ["--patience", str(self.pace.patience)]
         if self.termination:
             words.append("--termination")
@@ -113,7 +113,7 @@ class ExplorationView:
             words += ["--set", override]
         return command_line([*words, "--allow-code"] if code_is_allowed() else words)
 
-    def _violation(self, violation: Found[Case | Schedule]) -> Output:
+    def _violation(self, violation: Counterexample[Case | Schedule]) -> Output:
         played, repeat = self._trace(violation.case), self.command(violation.case)
         data = _as_json(self.scenario, violation.violation) | {
             "case": str(violation.case),

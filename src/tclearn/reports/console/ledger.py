@@ -5,11 +5,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.fl.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Table, Text, bad, good
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.inclusion import ProvenRecord
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.format.block import Block, core_value
@@ -28,10 +28,10 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.runs.history import Entry, ModelAt, Rated, entries
+from tclearn.simulation.runs.history import Entry, ModelAt, RatedModel, entries
 from tclearn.simulation.runs.norm_proofs import rule_words
 
-from .recalls import evidence_words
+from .recalls import describe_evidence
 
 _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
 
@@ -150,7 +150,7 @@ def _plain(value: Any) -> Any:
 
 def _block(entry: Entry, run: Path) -> Iterator[Part]:
     core, seal = entry.block.core, entry.block.seal
-    where = f"{shell_word(str(entry.record.file))} at byte {entry.record.offset}"
+    where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
     facts = (
         ("height", str(core.height)),
         ("type", core.type.value),
@@ -189,7 +189,7 @@ def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
 
 
 def _by_name(signed: VoteSeal | VerdictSeal) -> Any:
-    return natural(signed.node)
+    return natural_sort_key(signed.node)
 
 
 def _vote(vote: VoteSeal) -> str:
@@ -200,7 +200,7 @@ def _vote(vote: VoteSeal) -> str:
 def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
     body = block.core.body
     if isinstance(body, Genesis):
-        yield "nodes", ", ".join(sorted(body.nodes, key=natural))
+        yield "nodes", ", ".join(sorted(body.nodes, key=natural_sort_key))
         yield "rule", f"{body.protocol}, {body.rule}, {body.round_count} rounds"
         yield "keys", body.keys
         yield "model", body.model.tensors.hex()
@@ -221,7 +221,7 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
         yield from _notice_facts(body)
     if block.seal.exhibit is not None:
         path = BlobStore(run / BLOBS_FOLDER).path(block.seal.exhibit)
-        yield "exhibit", shell_word(str(path))
+        yield "exhibit", quote_word(str(path))
 
 
 def _data_facts(body: ModelCandidate) -> Iterator[tuple[str, str]]:
@@ -239,7 +239,7 @@ def _notice_facts(body: Candidate) -> Iterator[tuple[str, str]]:
             yield "about", f"{summary(body)}: {body.reason}"
         case RollBackNotice():
             yield "about", f"{summary(body)}: {body.reason}"
-            yield "evidence", evidence_words(body.recall)
+            yield "evidence", describe_evidence(body.recall)
         case EvidenceNotice() | OpinionNotice() | QualityNotice():
             yield "about", summary(body)
         case _:
@@ -250,12 +250,12 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
     """Show the model that was current at some time, and the members then."""
     store = BlobStore(run / BLOBS_FOLDER)
     path = store.path(model_at.model.model.file)
-    members = sorted(model_at.state.members.nodes, key=natural)
+    members = sorted(model_at.state.members.nodes, key=natural_sort_key)
     withdrawn = model_at.withdrawn_at
     facts = [
         ("height", f"{model_at.state.height}, at {seconds(model_at.state.time_us)}"),
         ("model", model_at.model.model.tensors.hex()),
-        ("file", shell_word(str(path)) + (" (encrypted)" if store.encrypted else "")),
+        ("file", quote_word(str(path)) + (" (encrypted)" if store.encrypted else "")),
         (
             "accepted",
             f"at height {model_at.model.height}" if model_at.model.height else "in the genesis",
@@ -278,7 +278,7 @@ def model_output(model_at: ModelAt, run: Path) -> Output:
     return Output([Facts(facts)], data)
 
 
-def ratings_output(models: Iterable[Rated]) -> Output:
+def ratings_output(models: Iterable[RatedModel]) -> Output:
     """Show the rated models, best first."""
     ranked = sorted(models, key=lambda each: (-each.median, each.height))
     rows = [

@@ -4,14 +4,14 @@ from collections.abc import Mapping
 from dataclasses import asdict
 from typing import Any
 
-from tclearn.crypto.keys.identity import natural
-from tclearn.fl.watermarking.signs import Match, named
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.fl.watermarking.signs import Match, significant_matches
 from tclearn.formatting.parts import Output, Table
 
 
 def data_trace_output(matches: tuple[Match, ...]) -> Output:
     """Show whose copy leaked data came from."""
-    names = named(matches)
+    names = significant_matches(matches)
     verdict = (
         f"leaked from the copy for: {', '.join(names)}" if names else "no recipient identified"
     )
@@ -20,7 +20,7 @@ def data_trace_output(matches: tuple[Match, ...]) -> Output:
 
 def training_trace_output(matches: tuple[Match, ...]) -> Output:
     """Show whose watermarked images a model has learned."""
-    if names := named(matches):
+    if names := significant_matches(matches):
         verdict = f"the model has learned the watermark in the images for {', '.join(names)}"
     else:
         verdict = "no watermark detected; this does not show that the images were not used"
@@ -29,7 +29,10 @@ def training_trace_output(matches: tuple[Match, ...]) -> Output:
 
 def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
     """Show whose copy a leaked model came from."""
-    names = sorted({name for each in by_height.values() for name in named(each)}, key=natural)
+    names = sorted(
+        {name for each in by_height.values() for name in significant_matches(each)},
+        key=natural_sort_key,
+    )
     matches = [(height, each) for height, some in by_height.items() for each in some]
     rows = [(each.name, str(height), *_scores(each)) for height, each in matches]
     table = Table(("copy for", "model of height", "z-score", "p-value"), rows)
@@ -41,7 +44,7 @@ def model_trace_output(by_height: Mapping[int, tuple[Match, ...]]) -> Output:
 
 
 def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
-    names = named(matches)
+    names = significant_matches(matches)
     rows = [(each.name, *_scores(each)) for each in matches]
     table = Table(("copy for", "z-score", "p-value"), rows)
     data = {key: names, "copies": list(map(asdict, matches))}

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.formatting.parts import Output, Part, bad, bold, good, unsure
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 
 from ..principles import Principle
 
@@ -28,7 +28,7 @@ def principles_output(principles: Sequence[Principle], run: Path) -> Output:
 
 
 def _command(principle: Principle, directory: Path) -> str:
-    return principle.shown_by.replace("RUN", shell_word(str(directory)))
+    return principle.shown_by.replace("RUN", quote_word(str(directory)))
 
 
 def _as_json(principle: Principle, directory: Path) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from tclearn.analysis.quorums.graph import TrustGraph
 from tclearn.analysis.quorums.probabilities import failure_probabilities, probability_sentence
 from tclearn.analysis.quorums.report import QuorumAnalysis, QuorumAnswer
 from tclearn.analysis.quorums.suggest import QuorumDesign, Suggestion
-from tclearn.analysis.quorums.words import answer_json, answered, sentences
+from tclearn.analysis.quorums.words import answer_json, describe_analysis, describe_answer
 from tclearn.analysis.quorums.words import as_json as report_json
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.consensus.quorums.analysis import missing_solvers
@@ -39,7 +39,7 @@ def analysis_output(
 ) -> Output:
     """Show an analysis; with a failure probability per node, also that of a halt or a split."""
     chances = () if probability is None else failure_probabilities(report, probability)
-    lines = [*"\n".join(sentences(report)).split("\n"), *map(probability_sentence, chances)]
+    lines = [*"\n".join(describe_analysis(report)).split("\n"), *map(probability_sentence, chances)]
     if not report.complete:
         lines += [f"A solver would help: {advice}." for advice in missing_solvers()]
     more = {"chances": list(map(asdict, chances))} if chances else {}
@@ -50,7 +50,7 @@ def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
     """Show the answer to a single question."""
     status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
     remarks = graph.remarks()
-    lines = [*answered(answer, graph.names()).split("\n"), *remarks]
+    lines = [*describe_answer(answer, graph.names()).split("\n"), *remarks]
     return Output(lines, answer_json(answer) | {"remarks": remarks}, status)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict
 from typing import Any, Final
 
-from tclearn.formatting.humanize import first_of, percent, plural, seconds
+from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds
 from tclearn.formatting.parts import Facts, Output, Part, bold
 from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, RecallGround
 from tclearn.simulation.runs.recalls import Rollback
@@ -30,7 +30,7 @@ def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
     return Output(parts[1:] or ["this ledger contains no recalls"], data)
 
 
-def evidence_words(evidence: RecallEvidence | None) -> str:
+def describe_evidence(evidence: RecallEvidence | None) -> str:
     """The measured evidence, and whether others can reproduce it."""
     if evidence is None:
         return "none recorded"
@@ -47,12 +47,12 @@ def _facts(rollback: Rollback) -> Iterator[tuple[str, str]]:
     notice = rollback.notice
     yield "requested by", notice.author
     yield "reason", notice.reason or "-"
-    yield "evidence", evidence_words(notice.recall)
+    yield "evidence", describe_evidence(notice.recall)
     for basis, nodes in rollback.votes.items():
         yield _VOTES.get(basis, basis), ", ".join(nodes)
     if not rollback.withdrawn:
         return
-    heights = first_of([str(each.height) for each in rollback.withdrawn], _HEIGHTS_MAX)
+    heights = abbreviate_names([str(each.height) for each in rollback.withdrawn], _HEIGHTS_MAX)
     yield "withdrawn", f"the models at {heights}; {plural(rollback.rounds_lost, 'round')} lost"
     records = (f"{node} ({count})" for node, count in rollback.records.items())
     yield "trained on", f"the records of {', '.join(records)}"

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from tclearn.analysis.replay import Replay, ReplicaPair
-from tclearn.analysis.replay.timeline import Moment, Timeline
+from tclearn.analysis.replay.timeline import Timeline, TimelineEvent
 from tclearn.analysis.replay.traces import TraceComparison
 from tclearn.formatting.humanize import percent, short_digest
 from tclearn.formatting.parts import Output, Part, Span, Table, Text, bad, bold, dim, good, unsure
 from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import WHOLE
-from tclearn.simulation.engine.trace import Word
+from tclearn.simulation.engine.trace import TraceField
 
 SHOWN_COUNT_MAX = 20
 """Differences printed for people; ``--json`` has all."""
@@ -137,12 +137,14 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
     yield ""
 
 
-def _in_order(timeline: Timeline) -> list[Moment]:
+def _in_order(timeline: Timeline) -> list[TimelineEvent]:
     """Order by slot for several hospitals, and by time for one."""
     return sorted(timeline.moments, key=lambda moment: moment.slot)
 
 
-def _limit_lines(moments: list[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+def _limit_lines(
+    moments: list[TimelineEvent], parted: int | None, *, single: bool
+) -> Iterator[Text]:
     hidden = len(moments) - HEAD_COUNT - TAIL_COUNT
     yield from _lines(moments if hidden <= 0 else moments[:HEAD_COUNT], parted, single=single)
     if hidden > 0:
@@ -150,12 +152,12 @@ def _limit_lines(moments: list[Moment], parted: int | None, *, single: bool) -> 
         yield from _lines(moments[-TAIL_COUNT:], parted, single=single)
 
 
-def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> Iterator[Text]:
+def _lines(moments: Iterable[TimelineEvent], parted: int | None, *, single: bool) -> Iterator[Text]:
     for moment in moments:
         who = "" if single else f"{moment.at:<14}"
         time = f"{moment.time_us / 1_000_000:11.6f} s"
         line = Span(
-            f"  {time}  {who}{_VERBS.get(moment.kind, moment.kind):<14}  {said(moment)}",
+            f"  {time}  {who}{_VERBS.get(moment.kind, moment.kind):<14}  {describe_event(moment)}",
             "neutral" if moment.kind in ("arrives", "sends", "stops timer", "sets timer") else None,
             bold=moment.kind in ("judges", "decides", "appends"),
         )
@@ -163,7 +165,7 @@ def _lines(moments: Iterable[Moment], parted: int | None, *, single: bool) -> It
         yield (line, bad("  (not what the trace recorded)")) if differs else line
 
 
-def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bool) -> str:
+def _summary(slot: int, moments: list[TimelineEvent], timeline: Timeline, *, single: bool) -> str:
     """Summarise a slot in one line: verdicts, decisions, blocks and message counts."""
     start, end = (f"{each.time_us / 1_000_000:.3f}" for each in (moments[0], moments[-1]))
     counts: dict[str, int] = {}
@@ -176,7 +178,7 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
             for m in moments
             if m.kind == "judges"
         ]
-        parts += [f"appends {said(m)}" for m in moments if m.kind == "appends"]
+        parts += [f"appends {describe_event(m)}" for m in moments if m.kind == "appends"]
         parts += [
             f"{counts[kind]} times {kind}" for kind in ("refuses", "accuses") if kind in counts
         ]
@@ -191,7 +193,7 @@ def _summary(slot: int, moments: list[Moment], timeline: Timeline, *, single: bo
     return f"slot {slot:>3}  {start} to {end} s  {'; '.join(parts)}"
 
 
-def said(moment: Moment) -> str:
+def describe_event(moment: TimelineEvent) -> str:
     """The details of an event, without its kind."""
     words = moment.words
     match moment.kind:
@@ -224,12 +226,12 @@ def said(moment: Moment) -> str:
             return ", ".join(f"{name} {value}" for name, value in words.items())
 
 
-def _of_slot(moment: Moment) -> str:
+def _of_slot(moment: TimelineEvent) -> str:
     slot = moment.words.get("slot")
     return "" if slot == moment.slot else f" (slot {slot})"
 
 
-def _describe_statement(words: Mapping[str, Word], *, brief: bool = False) -> str:
+def _describe_statement(words: Mapping[str, TraceField], *, brief: bool = False) -> str:
     """The content of a statement without author, kind and slot; the brief form omits its value."""
     parts = []
     if "accept" in words:
@@ -242,5 +244,5 @@ def _describe_statement(words: Mapping[str, Word], *, brief: bool = False) -> st
     return ", ".join(parts)
 
 
-def _seconds(value: Word) -> str:
+def _seconds(value: TraceField) -> str:
     return f"{int(value or 0) / 1_000_000:g} s"

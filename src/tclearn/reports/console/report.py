@@ -6,7 +6,7 @@ from typing import Any
 
 from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Output
-from tclearn.formatting.shell import shell_word
+from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
@@ -32,11 +32,11 @@ def report_output(
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
         lines.append(f"the messages of {omitted} are omitted; include one with --slot N")
-    lines += [f"figure      {shell_word(str(path))}" for path in figures]
-    return Output([*lines, f"report      {shell_word(str(file))}, {size(size_bytes)}"], data)
+    lines += [f"figure      {quote_word(str(path))}" for path in figures]
+    return Output([*lines, f"report      {quote_word(str(file))}, {size(size_bytes)}"], data)
 
 
-def kind_of(directory: Path) -> str:
+def detect_result_kind(directory: Path) -> str:
     """Whether a directory is a run or a study.
 
     Raises:
@@ -53,10 +53,10 @@ def kind_of(directory: Path) -> str:
     )
 
 
-def page_of(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
+def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
     """Build the page of a run or a study; `slots` must be in its animation."""
     # pandas takes a second to load, so it is imported only when there is something to read.
-    if kind_of(directory) == "run":
+    if detect_result_kind(directory) == "run":
         from tclearn.simulation.runs.results import load_run
 
         from ..run_report import run_page

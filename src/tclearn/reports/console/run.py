@@ -20,14 +20,14 @@ from tclearn.formatting.parts import (
     good,
     unsure,
 )
-from tclearn.formatting.shell import command_line, shell_word
-from tclearn.osutil.signals import say
+from tclearn.formatting.shell import command_line, quote_word
+from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.norm_proofs import proven_words
 from tclearn.simulation.runs.records import years_table
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.summary_text import measured
+from tclearn.simulation.runs.summary_text import measurement_rows
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow
@@ -103,15 +103,15 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
     for node in facts.quarantined_honest or ():
         yield f"{node} was quarantined although it is honest"
     lines = [
-        *measured(facts),
+        *measurement_rows(facts),
         ("chain head", facts.chain_head or ""),
         ("trace", facts.trace_digest or ""),
-        ("run", shell_word(str(result.path))),
+        ("run", quote_word(str(result.path))),
         ("repeat", repeat),
         ("audit", command_line(["tclearn", "audit", str(result.path)])),
     ]
     if result.anchor is not None:
-        lines.append(("anchor", f"{shell_word(str(result.anchor))}: keep it elsewhere"))
+        lines.append(("anchor", f"{quote_word(str(result.anchor))}: keep it elsewhere"))
     yield Facts(lines)
 
 
@@ -123,11 +123,11 @@ def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
             continue
         from tclearn.simulation.consensus_only.minimise import minimise
         from tclearn.simulation.consensus_only.properties import Property
-        from tclearn.simulation.consensus_only.trial import trial_of
+        from tclearn.simulation.consensus_only.trial import build_trial
 
-        say(f"looking for the shortest trace that violates {invariant.value}")
+        write_stderr(f"looking for the shortest trace that violates {invariant.value}")
         try:
-            minimal = minimise(trial_of(scenario), Property[invariant.name])
+            minimal = minimise(build_trial(scenario), Property[invariant.name])
         except SimulationError:
             continue
         yield ""

@@ -4,30 +4,31 @@ from dataclasses import asdict
 
 import numpy as np
 
-from tclearn.config.data import cohort_seed, division_of, drawn_data
+from tclearn.config.data import cohort_seed, divide_dataset, draw_data
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Dataset
-from tclearn.fl.data.summary import summary
+from tclearn.fl.data.summary import summarise_set
 from tclearn.formatting.parts import Output
 
-from ..data_dictionary import about, aligned, counts, figures
+from ..data_dictionary import align_grid, counts, describe_dataset, figures
 
 
 def split_output(scenario: Scenario, dataset: Dataset) -> Output:
     """Show the sets that a run of the scenario works with."""
     seed = cohort_seed(scenario)
     if scenario.data.redraw:
-        dataset = drawn_data(scenario.data, seed)
-    division = division_of(scenario, dataset, seed)
+        dataset = draw_data(scenario.data, seed)
+    division = divide_dataset(scenario, dataset, seed)
     rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
-    sets = {key: summary(dataset, each) for key, each in rows.items() if len(each)}
+    sets = {key: summarise_set(dataset, each) for key, each in rows.items() if len(each)}
     for hospital, (train, local) in zip(scenario.hospitals, division.hospitals, strict=True):
-        sets[f"{hospital}, trains on"] = summary(dataset, train)
-        sets[f"{hospital}, L"] = summary(dataset, local)
-    table = aligned(counts(dataset, "set", sets))
+        sets[f"{hospital}, trains on"] = summarise_set(dataset, train)
+        sets[f"{hospital}, L"] = summarise_set(dataset, local)
+    table = align_grid(counts(dataset, "set", sets))
     data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
     return Output(
-        [about(dataset), "", table, "", _remarks(scenario, dataset)], figures(dataset) | data
+        [describe_dataset(dataset), "", table, "", _remarks(scenario, dataset)],
+        figures(dataset) | data,
     )
 
 

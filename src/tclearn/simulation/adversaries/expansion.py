@@ -14,7 +14,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSets, is_quorum_slice
 from tclearn.crypto.keys.identity import NodeId
 
-from .splitting import Splitting, convinced, divided_by, minimum_splitting
+from .splitting import Splitting, convinced_members, find_splitting_by, minimum_splitting
 
 _TELLS_SLICES = "scp"
 """The protocol whose statements announce their sender's quorum set."""
@@ -50,7 +50,7 @@ def plan_split(quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool) -
     splitting = minimum_splitting(quorum_sets, deletion=deletion)
     if splitting is None:
         return SplitPlan(None, (), (), "these quorum sets have no splitting set")
-    return carried_out(splitting, quorum_sets, faulty, deletion=deletion)
+    return plan_splitting(splitting, quorum_sets, faulty, deletion=deletion)
 
 
 def plan_split_by(
@@ -61,22 +61,22 @@ def plan_split_by(
     Raises:
         SimulationError: It takes too long to find out whether they can.
     """
-    splitting = divided_by(frozenset(liars), quorum_sets, deletion=deletion)
+    splitting = find_splitting_by(frozenset(liars), quorum_sets, deletion=deletion)
     if splitting is not None:
-        return carried_out(splitting, quorum_sets, None, deletion=deletion)
+        return plan_splitting(splitting, quorum_sets, None, deletion=deletion)
     rest = sorted(set(quorum_sets) - set(liars))
     if len(rest) < 2:
         return SplitPlan(
             None, tuple(liars), (), "fewer than two honest hospitals remain to be split"
         )
     vain = Splitting(frozenset(liars), (frozenset(rest[::2]), frozenset(rest[1::2])))
-    faults = carried_out(vain, quorum_sets, None, deletion=False).faults
+    faults = plan_splitting(vain, quorum_sets, None, deletion=False).faults
     return SplitPlan(
         None, tuple(liars), faults, "these Byzantine hospitals cannot split the others"
     )
 
 
-def carried_out(
+def plan_splitting(
     splitting: Splitting, quorum_sets: QuorumSets, faulty: int | None, *, deletion: bool
 ) -> SplitPlan:
     """Like `plan_split`, for a given splitting set."""
@@ -124,7 +124,7 @@ def _false_quorum_sets(quorum_sets: QuorumSets, splitting: Splitting) -> list[Sl
     """
     liars = splitting.liars
     convinced_sides = [
-        convinced(side, liars, quorum_sets, deletion=True) for side in splitting.sides
+        convinced_members(side, liars, quorum_sets, deletion=True) for side in splitting.sides
     ]
     return [
         Slices(
@@ -138,7 +138,7 @@ def _false_quorum_sets(quorum_sets: QuorumSets, splitting: Splitting) -> list[Sl
     ]
 
 
-def expanded(scenario: Scenario) -> Scenario:
+def expand_faults(scenario: Scenario) -> Scenario:
     """Replace a split and partitions of rounds by what they are made of; the rest stays as it is.
 
     Raises:

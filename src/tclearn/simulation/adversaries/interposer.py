@@ -118,7 +118,7 @@ def _bias(own: Sequence[Fault]) -> bool | None:
     return next((fault.verdict == "accept" for fault in own if isinstance(fault, Bias)), None)
 
 
-def interposer_of(
+def build_interposer(
     faults: Sequence[Fault], instance: str, instances: Sequence[str], seed: int
 ) -> Interposer | None:
     """Return the interposer of an instance, if it needs one. A twin has its hospital's faults."""

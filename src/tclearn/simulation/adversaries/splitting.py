@@ -59,7 +59,7 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
         return splitting
     if len(quorum_sets) <= SEARCH_MAX:
         return search(quorum_sets, deletion=deletion)
-    splitting = analysed(quorum_sets)
+    splitting = analyse_splitting(quorum_sets)
     # A set that splits without deletion also splits with it; the smallest is then the same.
     if (
         splitting is None
@@ -75,7 +75,7 @@ def minimum_splitting(quorum_sets: QuorumSets, *, deletion: bool) -> Splitting |
     )
 
 
-def analysed(quorum_sets: QuorumSets) -> Splitting | None:
+def analyse_splitting(quorum_sets: QuorumSets) -> Splitting | None:
     """Ask the quorum analysis for a smallest splitting set, under deletion.
 
     It uses the built-in search with a limit on steps, never a solver or a time limit, so the answer
@@ -199,7 +199,7 @@ def _splittings_by_size(
             yield splittings
 
 
-def divided_by(
+def find_splitting_by(
     liars: frozenset[NodeId], quorum_sets: QuorumSets, *, deletion: bool
 ) -> Splitting | None:
     """Find two sides that the given Byzantine hospitals can split; None if there are none.
@@ -251,10 +251,10 @@ def splits(
     deletion: bool,
 ) -> bool:
     """Whether each side, together with the liars, contains a quorum of one of its members."""
-    return bool(convinced(side, liars, quorum_sets, deletion=deletion))
+    return bool(convinced_members(side, liars, quorum_sets, deletion=deletion))
 
 
-def convinced(
+def convinced_members(
     side: Collection[NodeId],
     liars: Collection[NodeId],
     quorum_sets: QuorumSets,

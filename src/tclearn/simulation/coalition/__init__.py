@@ -7,7 +7,7 @@
     hospital     the payload: opens slots, handles messages, validates, appends blocks
     aggregation  sums of updates in plaintext, masked or encrypted
     governance   membership changes, rollbacks, opinions, peer review
-    state        `Slot` (one slot), `Incarnation` (until a crash), `Shared` (the whole run)
+    state        `Slot` (one slot), `Incarnation` (until a crash), `SharedContext` (the whole run)
     learning     training, norm proofs, privacy noise, validation
     wire         messages, signatures, ciphertexts, blocks
 """

@@ -13,7 +13,7 @@ from tclearn.config.rng import stream_seed
 from tclearn.consensus.statements import Verdict
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import core_hash
-from tclearn.ledger.seal_verification import authority, sealed_statements
+from tclearn.ledger.seal_verification import build_seal_context, sealed_statements
 
 from ..engine.host import Host
 from ..engine.network import Links
@@ -33,14 +33,14 @@ def is_over(segment: RunSegment, hosts: Hosts, awaited: Set[str]) -> bool:
     return bool(states) and all(each.height == segment.until and not each.ended for each in states)
 
 
-def links_after(links: Links, barrier: Barrier | None) -> Links:
+def reseed_links(links: Links, barrier: Barrier | None) -> Links:
     """The network after a barrier: the same links, with new random streams."""
     if barrier is None:
         return links
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
 
 
-def judge_again(
+def replay_to_monitors(
     hosts: Hosts, checker: InvariantChecker, recorder: Recorder, rounds: RoundNumbers
 ) -> None:
     """Pass the ledgers of a resumed run to its monitors, block by block.
@@ -58,7 +58,7 @@ def judge_again(
         for instance, node, block in read:
             value, state = core_hash(block.core), states[instance]
             rounds.opened(state.height + 1, state.round_count + 1)
-            for signed in sealed_statements(block, value, authority(state, node)):
+            for signed in sealed_statements(block, value, build_seal_context(state, node)):
                 checker.said(signed.node, signed.statement)
                 if signed.node == instance and isinstance(signed.statement, Verdict):
                     recorder.said(instance, signed.statement, block.core.time_us)

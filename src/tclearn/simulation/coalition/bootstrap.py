@@ -4,20 +4,20 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from tclearn.config.data import cohort_seed, divided, timeline_of
+from tclearn.config.data import cohort_seed, load_timeline, split_cohort
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.load import check_code, scenario_digest
 from tclearn.config.notices import Opinion
-from tclearn.config.plugin_refs import is_own
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.certificate import OWN
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.crypto.digest import Digest, digest
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.crypto.keys.possession import prove_possession
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
 from tclearn.fl.attack import Target
@@ -40,17 +40,17 @@ from tclearn.ledger.format.versions.v5 import RELEASE_MARK
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
 from .costs import CostProfile, load_profile
-from .keys import first_secrets_of, later_keys_of, sum_keys_of, voting_key, witness_key
+from .keys import derive_first_secrets, derive_later_keys, derive_sum_keys, voting_key, witness_key
 from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
 from .learning.local_data import LocalData
 from .learning.norms import Norm
 from .learning.plan import TrainingPlan
-from .learning.planning import first_model_of, training_plan
-from .learning.poisoning import Poisoning, poisonings_of, reported_targets
+from .learning.planning import make_first_model, make_training_plan
+from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
 from .learning.round_numbers import RoundNumbers
-from .learning.salts import drawn_secrets
+from .learning.salts import draw_secrets
 from .learning.trainer import Trainer
 from .wire.joint_key import SumKeys
 
@@ -69,7 +69,7 @@ class Coalition:
     """Their checkpoint keys."""
     quorum_sets: Mapping[NodeId, QuorumSet]
     """The quorum set of each founder."""
-    trust: Trust
+    trust: CompiledQuorumSets
     """The same, compiled."""
     quorum_set_digests: Mapping[NodeId, Digest]
     """The digest of each, as statements contain it."""
@@ -109,7 +109,7 @@ class Coalition:
         return core_hash(self.genesis.core)
 
 
-def found(
+def bootstrap(
     scenario: Scenario,
     made_by: Provenance | None = None,
     secrets: Mapping[NodeId, SaltSecrets] | None = None,
@@ -128,11 +128,11 @@ def found(
     pin()
     costs = load_profile(scenario.costs)
     cohort, data = _load_data(scenario, secrets)
-    plan = training_plan(scenario, cohort)
-    poisonings = poisonings_of(scenario.faults, cohort)
+    plan = make_training_plan(scenario, cohort)
+    poisonings = plan_poisonings(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
-    first_model = first_model_of(scenario.seed, replace(plan, global_set=first_set))
-    nodes = tuple(sorted(scenario.hospitals, key=natural))
+    first_model = make_first_model(scenario.seed, replace(plan, global_set=first_set))
+    nodes = tuple(sorted(scenario.hospitals, key=natural_sort_key))
     keys = {node: voting_key(scenario, node) for node in nodes}
     witness_keys = {node: witness_key(scenario, node) for node in nodes}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
@@ -151,10 +151,10 @@ def found(
     return Coalition(
         nodes=nodes,
         keys=keys,
-        later_keys=later_keys_of(scenario),
+        later_keys=derive_later_keys(scenario),
         witness_keys=witness_keys,
         quorum_sets=quorum_sets,
-        trust=Trust(quorum_sets),
+        trust=CompiledQuorumSets(quorum_sets),
         quorum_set_digests={node: quorum_set_digest(each) for node, each in quorum_sets.items()},
         cohort=cohort,
         plan=plan,
@@ -162,8 +162,8 @@ def found(
         genesis=genesis,
         costs=costs,
         poisonings=poisonings,
-        first_secrets=first_secrets_of(scenario, by, nodes),
-        sum_keys=sum_keys_of(scenario, by, nodes, quorum_sets, norm),
+        first_secrets=derive_first_secrets(scenario, by, nodes),
+        sum_keys=derive_sum_keys(scenario, by, nodes, quorum_sets, norm),
         data=data,
         reported=tuple(reported_targets(scenario.recall, cohort)),
         answers=_read_answer_files(scenario),
@@ -174,11 +174,11 @@ def _load_data(
     scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None
 ) -> tuple[Cohort, CommittedData | None]:
     if not scenario.keeps_blocks:
-        return divided(scenario), None
+        return split_cohort(scenario), None
     seed = cohort_seed(scenario)
-    timeline = timeline_of(scenario, seed)
+    timeline = load_timeline(scenario, seed)
     if scenario.data.random_salts and secrets is None:
-        secrets = drawn_secrets(scenario.hospitals)
+        secrets = draw_secrets(scenario.hospitals)
     data = CommittedData(timeline, scenario.hospitals, seed, secrets)
     return timeline.cohort_at(scenario.rounds), data
 
@@ -234,7 +234,7 @@ def _make_genesis(
             for node, key in sorted(keys.items())
         ),
         quorum_sets=quorum_sets,
-        protocol=OWN if is_own(scenario.protocol.name) else scenario.protocol.name,
+        protocol=OWN if is_plugin(scenario.protocol.name) else scenario.protocol.name,
         rule=scenario.protocol.rule,
         round_count=scenario.rounds,
         quarantine_after=scenario.protocol.quarantine_after,
@@ -285,7 +285,7 @@ def files_key(scenario: Scenario, coalition: Coalition) -> Digest:
     return digest("tclearn/files-key/v1", [scenario.seed, coalition.chain_id])
 
 
-def batch_training_of(
+def make_batch_training(
     scenario: Scenario, coalition: Coalition, rounds: RoundNumbers | None = None
 ) -> BatchTraining:
     """The trainings of a run, of twins as well; any split is expanded."""

@@ -14,7 +14,7 @@ from ..engine.network import Traffic
 from ..engine.payload import Work
 from ..engine.trace import TraceWriter
 from .bootstrap import Coalition
-from .evaluation import on_test
+from .evaluation import evaluate_on_test
 from .hospital.hospital import Hospital
 from .learning.privacy import budget_findings, privacy_loss
 from .monitor.run_monitor import RunMonitor
@@ -23,7 +23,7 @@ from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 
 
 @dataclass(frozen=True, slots=True)
-class End:
+class StopReason:
     """The reason why a run stopped."""
 
     ending: Ending
@@ -39,7 +39,7 @@ def conclude(
     meter: TrafficMeter,
     trace: TraceWriter,
     awaited: Set[str],
-    end: End,
+    end: StopReason,
 ) -> Outcome:
     """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
     recorder = monitor.recorder
@@ -87,7 +87,7 @@ def conclude(
         reason,
         end.signal,
         model,
-        on_test(scenario, coalition, model, author_count),
+        evaluate_on_test(scenario, coalition, model, author_count),
         loss,
         tuple(monitor.checker.defences.rows),
     )
@@ -105,7 +105,9 @@ def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) ->
     return sent
 
 
-def _collect_findings(monitor: RunMonitor, end: End, reason: str) -> Mapping[Invariant, Finding]:
+def _collect_findings(
+    monitor: RunMonitor, end: StopReason, reason: str
+) -> Mapping[Invariant, Finding]:
     """The status of all invariants, including secrecy if updates were hidden."""
     why = f"{reason};" if reason else "when the run stopped,"
     running = end.ending is not Ending.FINISHED

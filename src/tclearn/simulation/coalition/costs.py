@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 
 from tclearn.config.document import read_file
-from tclearn.config.errors import ScenarioError, shown
+from tclearn.config.errors import ScenarioError, sanitise_input
 from tclearn.config.yaml_loader import read_yaml
 
 PROFILES = Path(__file__).parents[2] / "library" / "costs"
@@ -115,7 +115,7 @@ def _read_profile(content: object, path: Path) -> CostProfile:
     names = [field.name for field in fields(CostProfile)]
     if not isinstance(content, dict):
         raise ScenarioError(f"costs: expected {', '.join(names)} in {path}")
-    unknown = [shown(str(key)) for key in content if key not in names]
+    unknown = [sanitise_input(str(key)) for key in content if key not in names]
     missing = [name for name in names if name not in content]
     if unknown or not set(missing) <= _LATER:
         fault = (
@@ -130,6 +130,6 @@ def _read_profile(content: object, path: Path) -> CostProfile:
         if type(value) is not int or not 0 <= value <= NANOSECONDS_MAX:
             raise ScenarioError(
                 f"costs: expected {name} in {path} to be 0 to {NANOSECONDS_MAX} (nanoseconds), "
-                f"found {shown(repr(value))}"
+                f"found {sanitise_input(repr(value))}"
             )
     return CostProfile(**content)

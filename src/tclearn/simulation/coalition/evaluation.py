@@ -10,9 +10,9 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.attack import Target, marked
-from tclearn.fl.baselines import baselines
-from tclearn.fl.certified_robustness import certified, reach
+from tclearn.fl.attack import Target, apply_trigger
+from tclearn.fl.baselines import score_baselines
+from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
 from tclearn.fl.validate import Score, evaluate
@@ -21,7 +21,7 @@ from .bootstrap import Coalition
 
 
 @dataclass(frozen=True, slots=True)
-class OnTest:
+class HeldOutScores:
     """Scores on T, in millionths."""
 
     coalition: int
@@ -38,9 +38,9 @@ class OnTest:
     (`local`, their mean), and on pooled data (`pooled`)."""
 
 
-def on_test(
+def evaluate_on_test(
     scenario: Scenario, coalition: Coalition, file: bytes, updates: int = 0
-) -> OnTest | None:
+) -> HeldOutScores | None:
     """Evaluate the last model, an aggregate of `updates` updates, on T; None without T."""
     plan, test_set = coalition.plan, coalition.cohort.test_set
     if not len(test_set):
@@ -51,7 +51,7 @@ def on_test(
         return evaluate(plan.model, weights, samples, "return" if plans else "accuracy")
 
     names, labels = coalition.cohort.class_names, test_set.labels
-    return OnTest(
+    return HeldOutScores(
         score_on_test(coalition, weights),
         {
             names[label]: share(
@@ -89,7 +89,9 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
         return {}
     bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
     return {
-        faulty: certified(plan.model, weights, test_set, reach(bound, updates, faulty))
+        faulty: certified_share(
+            plan.model, weights, test_set, attack_radius(bound, updates, faulty)
+        )
         for faulty in range(1, (updates - 1) // 3 + 1)
     }
 
@@ -103,18 +105,18 @@ def _triggers(coalition: Coalition) -> Iterator[Target]:
 
 def _relabel_triggered(samples: Samples, target: Target) -> Samples:
     """The samples that a backdoor targets, with the attacker's class."""
-    triggered = marked(samples, target)
+    triggered = apply_trigger(samples, target)
     return Samples(triggered.features, np.full(len(triggered), target.label, dtype=np.int64))
 
 
-def without_coalition(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
+def train_baselines(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
     """Train without a coalition, as long as a hospital trains in one."""
     plan, turns = coalition.plan, scenario.rounds
     if scenario.training.scheme == "sequential":
         turns = -(-turns // len(scenario.hospitals))
     start = from_bytes(plan.model, coalition.first_model.file)
     score = reported_score(plan.thresholds.score)
-    return baselines(plan.model, start, coalition.cohort, plan.training, turns, score)
+    return score_baselines(plan.model, start, coalition.cohort, plan.training, turns, score)
 
 
 _KNOWN: Final[dict[str, Mapping[str, int]]] = {}
@@ -127,9 +129,9 @@ def _train_baselines_cached(scenario: Scenario, coalition: Coalition) -> Mapping
     key = " ".join(each.model_dump_json() for each in parts)
     key += f" {scenario.seed} {scenario.rounds} {scenario.hospitals} {scenario.validation.score}"
     if scenario.withdraw:  # the key would not cover the content of its lists
-        return without_coalition(scenario, coalition)
+        return train_baselines(scenario, coalition)
     if key not in _KNOWN:
         if len(_KNOWN) >= _KNOWN_MAX:
             _KNOWN.clear()
-        _KNOWN[key] = without_coalition(scenario, coalition)
+        _KNOWN[key] = train_baselines(scenario, coalition)
     return _KNOWN[key]

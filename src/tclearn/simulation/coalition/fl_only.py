@@ -27,13 +27,13 @@ from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteSeal
-from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.state import ChainState
 
-from ..adversaries.interposer import Interposer, interposer_of
+from ..adversaries.interposer import Interposer, build_interposer
 from ..engine.findings import Ending, Invariant, Status
-from .bootstrap import Coalition, batch_training_of, make_trainer
-from .evaluation import on_test
+from .bootstrap import Coalition, make_batch_training, make_trainer
+from .evaluation import evaluate_on_test
 from .hospital.validation import REFUSALS_MAX, judge_end
 from .learning.candidates import admit_updates, average_updates, model_candidate
 from .learning.plan import RoundRules
@@ -45,14 +45,14 @@ from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .outcome import Outcome
 from .state.evidence_pool import EvidencePool
-from .wire.block_builder import absent_core, accepted_core, end_of, rejected_core
+from .wire.block_builder import absent_core, accepted_core, make_end_candidate, rejected_core
 from .wire.messages import Draft
 
 UNSIGNED: Final = b""
 """The stand-in for every signature."""
 
 
-def why_not(scenario: Scenario) -> str | None:
+def unsupported_reason(scenario: Scenario) -> str | None:
     """Return the part of a scenario that needs more than learning; None if there is none."""
     protocol = scenario.protocol
     if protocol.name == "authority" or protocol.rule == "quorum-sets":
@@ -88,14 +88,14 @@ class _Run:
         self.state: ChainState = chain.start(genesis, core_hash(genesis.core))
         self.model = coalition.first_model.file
         self._rounds = RoundNumbers()
-        batch = batch_training_of(scenario, coalition, self._rounds)
+        batch = make_batch_training(scenario, coalition, self._rounds)
         self._trainers = {
             node: make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals
         }
         self._validators = {node: Validator(each.data) for node, each in self._trainers.items()}
         self._liars: dict[NodeId, Interposer] = {}
         for node in scenario.hospitals:
-            liar = interposer_of(scenario.faults, node, scenario.instances, scenario.seed)
+            liar = build_interposer(scenario.faults, node, scenario.instances, scenario.seed)
             if liar is not None:
                 self._liars[node] = liar
         self._pools = {
@@ -141,7 +141,7 @@ class _Run:
                 node: pool.judge(slot, name, draft, state) for node, pool in self._pools.items()
             }
         if state.round_count >= state.genesis.round_count:
-            end = end_of(state)
+            end = make_end_candidate(state)
             judged = judge_end(slot, candidate_digest(end), end, state)
             return end, dict.fromkeys(self._validators, judged)
         return self._play_round(slot, leader)
@@ -253,7 +253,7 @@ def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[
 
 
 def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
-    """Run only the learning of a scenario for which `why_not` returns None."""
+    """Run only the learning of a scenario for which `unsupported_reason` returns None."""
     run = _Run(scenario, coalition)
     run.play()
     rounds = tuple(row for _, row in sorted(run.recorder.rounds.items()))
@@ -287,7 +287,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         reason="",
         stopped_by=None,
         model=run.model,
-        on_test=on_test(scenario, coalition, run.model),
+        on_test=evaluate_on_test(scenario, coalition, run.model),
         privacy_loss=loss,
     )
 
@@ -297,4 +297,4 @@ def _refusals(
 ) -> Iterator[tuple[str, int]]:
     """A score for each author whose update is refused."""
     left_out = [entry for entry in entries if entry not in chosen]
-    return ((refusal_of(entry.author), 1) for entry in left_out[:REFUSALS_MAX])
+    return ((refusal_score_name(entry.author), 1) for entry in left_out[:REFUSALS_MAX])

@@ -11,7 +11,7 @@ from tclearn.config.errors import MisfitError
 from tclearn.config.load import scenario_digest
 from tclearn.config.notices import Replace, Rotate
 from tclearn.config.provenance import Provenance
-from tclearn.config.recalls import robbed_hospitals
+from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest, digest
@@ -26,10 +26,10 @@ from tclearn.ledger.format.genesis import (
 )
 
 from .learning.norms import Norm
-from .wire.joint_key import ATTEMPTS_MAX, SumKeys, flooding_of, make_sum_keys, packing_of
+from .wire.joint_key import ATTEMPTS_MAX, SumKeys, compute_flooding_bits, make_sum_keys, packing_of
 
 
-def first_secrets_of(
+def derive_first_secrets(
     scenario: Scenario, made_by: Provenance, nodes: tuple[NodeId, ...]
 ) -> Mapping[NodeId, Digest]:
     """Each hospital's secret for all later keys; no two runs have the same."""
@@ -39,7 +39,7 @@ def first_secrets_of(
     return {node: digest("tclearn/first-secret/v1", [scenario.seed, run, node]) for node in nodes}
 
 
-def sum_keys_of(
+def derive_sum_keys(
     scenario: Scenario,
     made_by: Provenance,
     nodes: tuple[NodeId, ...],
@@ -58,19 +58,19 @@ def sum_keys_of(
         holders = (NodeId(section.holder or nodes[0]),)
         return make_sum_keys(scenario.seed, run, nodes, holders, 1, quorum, packing)
     try:
-        check_flooding(flooding_of(norm.rule, scenario.rounds * ATTEMPTS_MAX))
+        check_flooding(compute_flooding_bits(norm.rule, scenario.rounds * ATTEMPTS_MAX))
     except HomomorphicError as error:
         raise MisfitError(("protection", "aggregation"), str(error)) from None
     needed = section.openers or quorum
     return make_sum_keys(scenario.seed, run, nodes, nodes, needed, quorum, packing)
 
 
-def later_keys_of(scenario: Scenario) -> Mapping[NodeId, tuple[PrivateKey, ...]]:
+def derive_later_keys(scenario: Scenario) -> Mapping[NodeId, tuple[PrivateKey, ...]]:
     """The voting keys that hospitals rotate to, in the order of their use."""
     changes = Counter(
         each.hospital for each in scenario.notices if isinstance(each, Rotate | Replace)
     )
-    changes.update(robbed_hospitals(scenario.faults))
+    changes.update(hospitals_with_stolen_keys(scenario.faults))
     return {
         node: tuple(voting_key(scenario, node, number + 1) for number in range(count))
         for node, count in changes.items()

@@ -12,7 +12,7 @@ from tclearn.ledger.wire import Purpose
 from ..engine.findings import Ending, Finding, Invariant, Status
 from ..engine.network import Traffic
 from ..engine.payload import Work
-from .evaluation import OnTest
+from .evaluation import HeldOutScores
 from .learning.privacy import PrivacyLoss
 from .learning.update_log import UpdateRow
 
@@ -167,7 +167,7 @@ class Outcome:
     """The signal that interrupted it."""
     model: bytes
     """The model accepted last."""
-    on_test: OnTest | None = None
+    on_test: HeldOutScores | None = None
     """The scores of the last accepted model on T; None without T."""
     privacy_loss: PrivacyLoss | None = None
     """An upper bound on the privacy loss; None if updates are not noised."""

@@ -9,15 +9,15 @@ from typing import Protocol
 from tclearn.config.errors import MisfitError
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Input, Node, Output
-from tclearn.consensus.protocols.scp import forget_slots
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp import clear_slot_caches
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.stores import Blobs
 
-from ..adversaries import expanded
-from ..engine.adversary_plugin import OwnAdversary
+from ..adversaries import expand_faults
+from ..engine.adversary_plugin import AdversaryPlugin
 from ..engine.clock import Scheduler
 from ..engine.context import RunContext
 from ..engine.directory import RunStore
@@ -25,14 +25,14 @@ from ..engine.findings import Ending
 from ..engine.host import Host
 from ..engine.instances import InstanceConfig
 from ..engine.network import open_network
-from ..engine.nodes import judging_node
-from ..engine.plan import RunPlan, plan_of
+from ..engine.nodes import build_judging_node
+from ..engine.plan import RunPlan, plan_run
 from ..engine.resume_point import Barrier
 from ..engine.simpy_clock import SimpyClock
-from ..engine.trace import TraceWriter, Word
-from .barriers import is_over, judge_again, links_after
-from .bootstrap import Coalition, batch_training_of, files_key
-from .collect_results import End, conclude
+from ..engine.trace import TraceField, TraceWriter
+from .barriers import is_over, replay_to_monitors, reseed_links
+from .bootstrap import Coalition, files_key, make_batch_training
+from .collect_results import StopReason, conclude
 from .hospital.hospital import Hospital
 from .learning.plan import TrainingPlan
 from .learning.round_numbers import RoundNumbers
@@ -40,11 +40,11 @@ from .monitor.checker import InvariantChecker
 from .monitor.lost_rounds import Outages
 from .monitor.recorder import Recorder
 from .monitor.run_monitor import Progress, RunMonitor
-from .monitor.secrecy import secrecy_of
+from .monitor.secrecy import make_secrecy_checker
 from .monitor.stall import StallDetector
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import Outcome
-from .state.shared import RunSegment, Shared
+from .state.shared import RunSegment, SharedContext
 from .wire.verifier import Verifier
 
 Stopped = Callable[[], int | None]
@@ -59,7 +59,9 @@ class Follower(Protocol):
     ) -> None:
         """A node has processed an input; its outputs are carried out after this call."""
 
-    def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+    def traced(
+        self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]
+    ) -> None:
         """A line was added to the trace."""
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
@@ -84,7 +86,7 @@ def simulate(
     """
     if scenario.seals_files:
         directory.encrypt(files_key(scenario, coalition))
-    run = _Simulation(expanded(scenario), coalition, directory, progress, follower, barrier)
+    run = _Simulation(expand_faults(scenario), coalition, directory, progress, follower, barrier)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
     with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
@@ -112,7 +114,7 @@ class _Simulation:
         self._verifier = Verifier(coalition.chain_id)
         self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
         self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
-        network = open_network(self._clock, links_after(plan.links, barrier))
+        network = open_network(self._clock, reseed_links(plan.links, barrier))
         self._meter = TrafficMeter(
             network, self._rounds.of, self._overhear, sealed=scenario.seals_messages
         )
@@ -137,7 +139,7 @@ class _Simulation:
             progress=progress,
             directory=self._directory,
             segment=self._segment,
-            secrecy=secrecy_of(scenario, coalition, self._directory.models),
+            secrecy=make_secrecy_checker(scenario, coalition, self._directory.models),
         )
 
     def _overhear(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
@@ -157,11 +159,11 @@ class _Simulation:
             patience_us=scenario.protocol.catch_up_us,
             loses_messages=self._plan.loses_messages,
         )
-        shared = Shared(
+        shared = SharedContext(
             scenario=scenario,
             coalition=coalition,
             directory=self._directory,
-            batch=batch_training_of(scenario, coalition, self._rounds),
+            batch=make_batch_training(scenario, coalition, self._rounds),
             rounds=self._rounds,
             verifier=self._verifier,
             observer=self._monitor,
@@ -183,8 +185,8 @@ class _Simulation:
         if own is not None or name not in members.nodes or members.since != 1:
             # The node of a non-member gets no input, so any quorum set serves.
             declared = members.quorum_sets.get(name, next(iter(members.quorum_sets.values())))
-            trust = Trust({**members.quorum_sets, name: own or declared})
-        node = judging_node(self._scenario.protocol, name, trust)
+            trust = CompiledQuorumSets({**members.quorum_sets, name: own or declared})
+        node = build_judging_node(self._scenario.protocol, name, trust)
         if self._follower is None:
             return node
         return _FollowedNode(node, config.instance, self._clock, self._follower)
@@ -193,12 +195,14 @@ class _Simulation:
         """Schedule the start of the user's adversary, if there is one, and then of the hosts."""
         if self._plan.adversary is not None:
             trust, seed = self._coalition.trust, self._scenario.seed
-            adversary = OwnAdversary(*self._plan.adversary, trust, seed, self._clock, self._held)
+            adversary = AdversaryPlugin(*self._plan.adversary, trust, seed, self._clock, self._held)
             for host, _ in self._hosts:
                 adversary.join(host)
             self._clock.call(0, adversary.start)
         if resumed:
-            judge_again(self._hosts, self._monitor.checker, self._monitor.recorder, self._rounds)
+            replay_to_monitors(
+                self._hosts, self._monitor.checker, self._monitor.recorder, self._rounds
+            )
         for host, _ in self._hosts:
             host.begin_again() if resumed else host.join()
 
@@ -207,7 +211,7 @@ class _Simulation:
         if held:
             self._monitor.corrupted(hospital)
 
-    def play(self, trace: TraceWriter, stopped: Stopped) -> End:
+    def play(self, trace: TraceWriter, stopped: Stopped) -> StopReason:
         """Run from barrier to barrier until the run ends."""
         end = _run(self._clock, self._monitor, self._scenario, stopped)
         while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
@@ -215,7 +219,7 @@ class _Simulation:
             end = _run(self._clock, self._monitor, self._scenario, stopped)
         waits = self._plan.loses_messages or any(host.waits for host, _ in self._hosts)
         if end.ending is Ending.STALLED and not waits:
-            return End(Ending.FINISHED)  # every retransmission has arrived
+            return StopReason(Ending.FINISHED)  # every retransmission has arrived
         return end
 
     def _pass_barrier(self, trace: TraceWriter) -> None:
@@ -224,16 +228,16 @@ class _Simulation:
             host.halt()
         self._clock.forget()
         self._verifier.forget()
-        forget_slots()
+        clear_slot_caches()
         barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
         self._directory.keep_barrier(barrier)
-        self._meter.switch_to(open_network(self._clock, links_after(self._plan.links, barrier)))
+        self._meter.switch_to(open_network(self._clock, reseed_links(self._plan.links, barrier)))
         self._segment.advance()
         self._monitor.begin_again(self._awaited)
         for host, _ in self._hosts:
             host.begin_again()
 
-    def outcome(self, trace: TraceWriter, end: End) -> Outcome:
+    def outcome(self, trace: TraceWriter, end: StopReason) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""
         hospitals = []
         for host, hospital in self._hosts:
@@ -249,7 +253,7 @@ class _Simulation:
 
 
 def _make_run_plan(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
-    plan = plan_of(
+    plan = plan_run(
         scenario.hospitals,
         scenario.instances,
         coalition.quorum_sets,
@@ -284,7 +288,9 @@ class _FollowedNode:
         return outputs
 
 
-def _run(clock: SimpyClock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped) -> End:
+def _run(
+    clock: SimpyClock, monitor: RunMonitor, scenario: Scenario, stopped: Stopped
+) -> StopReason:
     """Run events until none is new, the time is up, or a signal arrives.
 
     Once the correct hospitals are done, the others get one proposal timeout: messages in flight
@@ -305,10 +311,10 @@ def _run(clock: SimpyClock, monitor: RunMonitor, scenario: Scenario, stopped: St
 
     clock.play(interrupted)
     if signal is not None:
-        return End(Ending.INTERRUPTED, signal)
+        return StopReason(Ending.INTERRUPTED, signal)
     if stalled:
-        return End(Ending.STALLED)
-    return End(Ending.FINISHED if clock.quiet or done else Ending.TIME_LIMIT)
+        return StopReason(Ending.STALLED)
+    return StopReason(Ending.FINISHED if clock.quiet or done else Ending.TIME_LIMIT)
 
 
 def _loss_on_g(plan: TrainingPlan, blobs: Blobs, candidate: ModelCandidate) -> float | None:

@@ -73,7 +73,9 @@ def _rank(statement: Statement) -> tuple[int, ...]:
             return ()
 
 
-def check(certificate: Certificate, protocol: str, node: NodeId, quorum_sets: QuorumSets) -> None:
+def check_trial_certificate(
+    certificate: Certificate, protocol: str, node: NodeId, quorum_sets: QuorumSets
+) -> None:
     """Check that a certificate decides its value for a node.
 
     Raises:

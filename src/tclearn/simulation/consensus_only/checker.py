@@ -217,7 +217,7 @@ class Checker:
         self._violations.setdefault(which, Finding(Status.VIOLATED, reason, time_us))
 
 
-def by_hospital(by_instance: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
+def group_by_hospital(by_instance: Mapping[str, list[Statement]]) -> dict[NodeId, list[Statement]]:
     """Merge the statements of an instance and its twin, which sign under one name."""
     joined: dict[NodeId, list[Statement]] = {}
     for instance in sorted(by_instance):

@@ -30,12 +30,12 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.network import uniform
-from ..engine.network.delays import draw, drawn_singly, sampled
+from ..engine.network.delays import draw, is_batch_independent, load_latency
 from ..engine.network.partitions import Disturbances
 from .checker import Checker
 from .outcome import Decision, SlotLatency, TrialOutcome
 from .trial import Trial
-from .values import accepts, proposal_of, reason_of, values_of
+from .values import accepts, derive_proposal, derive_slot_values, reason_of
 from .wire import statement_bytes
 
 _SLOT = 1
@@ -99,7 +99,7 @@ def _build_flat_coalition(
     return FlatCoalition(names, quorum_set.threshold, blocking, validators, names.index(authority))
 
 
-def serves(trial: Trial) -> bool:
+def supports_fast_path(trial: Trial) -> bool:
     """Whether the fast path supports this kind of trial."""
     plain = (
         trial.protocol in _VOTES
@@ -108,12 +108,12 @@ def serves(trial: Trial) -> bool:
         and not trial.faults
         and not trial.network.loss_ppm
         and len(trial.quorum_sets) > 1
-        and uniform.serves(trial.network, Disturbances())
+        and uniform.supports_uniform(trial.network, Disturbances())
     )
     return plain and _find_flat_coalition(trial) is not None
 
 
-def play(trial: Trial) -> TrialOutcome | None:
+def run_fast_path(trial: Trial) -> TrialOutcome | None:
     """Compute a supported trial; None if it needs the event engine after all."""
     coalition = _find_flat_coalition(trial)
     if coalition is None:
@@ -177,12 +177,12 @@ class _Run:
 
     def tell(self) -> _Justified:
         """Bare mode: the value is justified at all hospitals at once."""
-        return _Justified(values_of(_SLOT).accepted, np.zeros(self._count, np.int64))
+        return _Justified(derive_slot_values(_SLOT).accepted, np.zeros(self._count, np.int64))
 
     def judge(self) -> _Justified | None:
         """Judged mode: the leader's proposal, then each hospital's verdict."""
         trial, coalition = self._trial, self.flat_coalition
-        proposal = proposal_of(_SLOT, 0)
+        proposal = derive_proposal(_SLOT, 0)
         heard = self._broadcast_alone(_LEADER, 0, self._sizes(proposal))
         self._validated = stated = heard + trial.waits.validate_us
         self._over_by(trial.waits.proposal_us)
@@ -249,18 +249,18 @@ class _Run:
     def _draw(self) -> Times:
         """The delays of each hospital's messages, in the order of sending: int64[n, messages]."""
         trial, receivers = self._trial, self._count - 1
-        block = uniform.block_of(receivers)
-        latency = sampled(trial.network.latency)
+        block = uniform.block_size(receivers)
+        latency = load_latency(trial.network.latency)
         blocks = [-(-receivers * broadcasts // block) for broadcasts in self._count_broadcasts()]
         drawn = np.zeros((self._count, block * max(blocks)))
         for number, name in enumerate(self.flat_coalition.names):
             if not blocks[number]:
                 continue
-            rng, end = uniform.lane_stream(trial.seed, name), block * blocks[number]
-            step = end if drawn_singly(latency) else block
+            rng, end = uniform.sender_rng(trial.seed, name), block * blocks[number]
+            step = end if is_batch_independent(latency) else block
             for start in range(0, end, step):
                 drawn[number, start : start + step] = draw(latency, rng, step)
-        return uniform.whole_us(drawn)
+        return uniform.round_to_us(drawn)
 
     def _count_broadcasts(self) -> Sequence[int]:
         """The number of broadcasts of each hospital."""

@@ -15,7 +15,7 @@ from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.findings import Status
-from ..engine.trace import Word
+from ..engine.trace import TraceField
 from .properties import Property
 from .run import TrialOutcome, run_trial
 from .shrinking import ddmin, shrink
@@ -27,7 +27,7 @@ TRACE_LINES_MAX: Final = 100_000
 
 
 @dataclass(frozen=True, slots=True)
-class Minimal:
+class MinimalTrial:
     """The smallest trial found, with its trace."""
 
     trial: Trial
@@ -40,7 +40,7 @@ class Minimal:
     """Trials that were run to find it."""
 
 
-def minimise(trial: Trial, which: Property) -> Minimal:
+def minimise(trial: Trial, which: Property) -> MinimalTrial:
     """Shrink a trial for as long as it violates a property.
 
     Raises:
@@ -53,14 +53,14 @@ def minimise(trial: Trial, which: Property) -> Minimal:
     faults = ddmin(trial.faults, lambda subset: runs.violates(replace(trial, faults=subset)))
     small = shrink(replace(trial, faults=faults), _smaller_trials, runs.violates)
     trace, outcome = trace_lines(small)
-    return Minimal(small, outcome, trace, command(small), runs.count)
+    return MinimalTrial(small, outcome, trace, command(small), runs.count)
 
 
 def trace_lines(trial: Trial) -> tuple[tuple[str, ...], TrialOutcome]:
     """Run a trial, and return its events as lines."""
     lines: list[str] = []
 
-    def write(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+    def write(time_us: int, event: str, instance: str, words: Mapping[str, TraceField]) -> None:
         if len(lines) < TRACE_LINES_MAX:
             details = " ".join(f"{name} {word}" for name, word in words.items())
             lines.append(f"{time_us:>12} us  {instance:24} {event:11} {details}")

@@ -4,15 +4,15 @@ from collections.abc import Callable
 from functools import lru_cache
 
 from tclearn.consensus.messages import Agreement, Justified, Node, Output
-from tclearn.consensus.protocols.authority import trusting_only
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.authority import authority_quorum_sets
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
-from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.node_config import Me
-from ..engine.nodes import unjudged
+from ..engine.nodes import as_bare_node
 from ..engine.protocols import protocol_kind
 from .trial import Trial
 
@@ -21,11 +21,11 @@ _KEPT = 4
 
 
 @lru_cache(maxsize=_KEPT)
-def _compile(quorum_sets: tuple[tuple[NodeId, QuorumSet], ...]) -> Trust:
-    return Trust(dict(quorum_sets))
+def _compile(quorum_sets: tuple[tuple[NodeId, QuorumSet], ...]) -> CompiledQuorumSets:
+    return CompiledQuorumSets(dict(quorum_sets))
 
 
-def trust_of(quorum_sets: QuorumSets) -> Trust:
+def compile_trial_trust(quorum_sets: QuorumSets) -> CompiledQuorumSets:
     """The compiled quorum sets, shared by all nodes and by the replications of a cell."""
     return _compile(tuple(sorted(quorum_sets.items(), key=lambda item: item[0])))
 
@@ -34,7 +34,7 @@ def counted_sets(trial: Trial) -> QuorumSets:
     """The quorum sets by which decisions count: all trust the authority, if there is one."""
     if trial.protocol != "authority":
         return trial.quorum_sets
-    return trusting_only(authority_of(trial), trial.hospitals)
+    return authority_quorum_sets(authority_of(trial), trial.hospitals)
 
 
 def authority_of(trial: Trial) -> NodeId:
@@ -42,9 +42,9 @@ def authority_of(trial: Trial) -> NodeId:
     return trial.authority or trial.hospitals[0]
 
 
-def node_of(
+def build_trial_node(
     trial: Trial,
-    declared: Trust,
+    declared: CompiledQuorumSets,
     node: NodeId,
     own: QuorumSet | None,
     justified: Callable[[int, Digest], None],
@@ -54,25 +54,25 @@ def node_of(
     It runs with the quorum set `own`, if given, instead of its declared one. `justified` is called
     with slot and value when the verdicts justify a value.
     """
-    trust = declared if own is None else trust_of({**trial.quorum_sets, node: own})
+    trust = declared if own is None else compile_trial_trust({**trial.quorum_sets, node: own})
     waits = trial.waits
     wait_us = waits.view_us if trial.protocol == "pbft" else waits.ballot_us
-    counted = trust_of(counted_sets(trial)) if trial.protocol == "authority" else trust
+    counted = compile_trial_trust(counted_sets(trial)) if trial.protocol == "authority" else trust
     me = Me(node, counted, wait_us, authority_of(trial), waits.view_cap_us)
     inside = protocol_kind(trial.protocol).make(me, trial.arguments)
     if trial.mode == "bare":
-        return unjudged(inside)
+        return as_bare_node(inside)
     timeouts = Timeouts(waits.proposal_us, waits.verdict_us)
     return _WatchedNode(node, trust, timeouts, inside, justified)
 
 
-class _WatchedNode(JudgingNode):
+class _WatchedNode(ValidatingNode):
     """A node that reports each value that it finds justified."""
 
     def __init__(
         self,
         node: NodeId,
-        trust: Trust,
+        trust: CompiledQuorumSets,
         timeouts: Timeouts,
         agreement: Agreement,
         report: Callable[[int, Digest], None],

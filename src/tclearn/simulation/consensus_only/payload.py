@@ -18,9 +18,16 @@ from tclearn.consensus.leaders import leader_of
 from tclearn.consensus.messages import Justified, Propose, Receive, Validated
 from tclearn.consensus.proofs.certificate import deciding_kinds
 from tclearn.consensus.quorums.sets import QuorumSets
-from tclearn.consensus.statements import Judging, Proposal, Statement, ViewChange, kind_of, sort_of
+from tclearn.consensus.statements import (
+    Judging,
+    Proposal,
+    Statement,
+    ViewChange,
+    kind_of,
+    replacement_key,
+)
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.identity_cache import cache_by_identity
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.clock import Clock
@@ -32,24 +39,24 @@ from ..engine.payload import (
     Finished,
     MemoryPayload,
     Message,
-    Opening,
-    Passed,
+    NestedMessage,
     Refused,
+    SlotOpened,
     Synced,
     SyncRequest,
     Wait,
     Work,
 )
 from ..engine.plan import RunPlan
-from ..engine.trace import Word
-from .certificates import Evidence, check
+from ..engine.trace import TraceField
+from .certificates import Evidence, check_trial_certificate
 from .checker import Checker
-from .nodes import counted_sets, trust_of
+from .nodes import compile_trial_trust, counted_sets
 from .outcome import Decision
 from .relays import Relays
 from .trial import Trial
-from .values import LeaderViews, SlotValues, accepts, proposal_of, reason_of, values_of
-from .wire import CHAIN_ID, Certificate, Missed, Parcel, Signed, catalogue_of
+from .values import LeaderViews, SlotValues, accepts, derive_proposal, derive_slot_values, reason_of
+from .wire import CHAIN_ID, Certificate, Signed, StatementEnvelope, SyncResponse, shared_catalogue
 
 SHOWN_MAX: Final = 32
 """Certificates in one answer."""
@@ -75,15 +82,15 @@ class TrialContext:
         """Whether certificates are kept for hosts that may fall behind."""
         self.sets: QuorumSets = counted_sets(trial)
         """The quorum sets by which decisions count."""
-        self.trust = trust_of(trial.quorum_sets)
+        self.trust = compile_trial_trust(trial.quorum_sets)
         """The declared quorum sets, compiled."""
-        self.entry = catalogue_of(self.trust, trial.signature_bytes).entry
+        self.entry = shared_catalogue(self.trust, trial.signature_bytes).entry
         """Gives the input and the size of a signed statement."""
         self.relays: dict[int, Relays] = defaultdict(Relays)
         """The numbered verdicts and proposals, by slot."""
         self._notable = {Proposal, *deciding_kinds(trial.protocol)}
         self._skips = not traced and plan.adversary is None
-        self._entries = once_per_object(_SUPPORTS_MAX)(partial(_entries, self.entry))
+        self._entries = cache_by_identity(_SUPPORTS_MAX)(partial(_entries, self.entry))
         self._clock = clock
         self._nodes = trial.hospitals
         self._values: dict[int, SlotValues] = {}
@@ -105,10 +112,12 @@ class TrialContext:
         """The values of a slot."""
         values = self._values.get(slot)
         if values is None:
-            values = self._values[slot] = values_of(slot)
+            values = self._values[slot] = derive_slot_values(slot)
         return values
 
-    def parcel(self, signed: Signed, supporting: Sequence[Signed], *, waiting: bool) -> Parcel:
+    def parcel(
+        self, signed: Signed, supporting: Sequence[Signed], *, waiting: bool
+    ) -> StatementEnvelope:
         """The message that carries a statement and those that support it."""
         event, size = self.entry(signed)
         slot = event.statement.slot
@@ -118,9 +127,9 @@ class TrialContext:
             events, size = (*before, event), size_before + size
         notable = self.helps and (bool(supporting) or type(event.statement) in self._notable)
         if not self._skips or not isinstance(event.statement, Judging):
-            return Parcel(slot, events, size, waiting, notable)
+            return StatementEnvelope(slot, events, size, waiting, notable)
         bits = self.relays[slot].bits(events)
-        return Parcel(slot, events, size, waiting, notable, bits, reduce(or_, bits, 0))
+        return StatementEnvelope(slot, events, size, waiting, notable, bits, reduce(or_, bits, 0))
 
 
 def _entries(
@@ -150,7 +159,7 @@ class TrialPayload(MemoryPayload):
 
     # Slots
 
-    def open(self) -> Opening | Finished:
+    def open(self) -> SlotOpened | Finished:
         """Open the slot after the last one decided."""
         shared, slot = self._shared, len(self.decisions) + 1
         if slot > shared.trial.slots:
@@ -164,7 +173,7 @@ class TrialPayload(MemoryPayload):
         leader, absent = shared.leader(slot), shared.values(slot).absent
         inputs = tuple(self._first_inputs(leader))
         again = shared.plan.repeats(last=slot == shared.trial.slots)
-        return Opening(slot, leader, absent, previous, effects=inputs, repeats=again)
+        return SlotOpened(slot, leader, absent, previous, effects=inputs, repeats=again)
 
     def due(self, key: str, slot: int | None) -> Effects:
         """In bare mode, justify the second value of the slot."""
@@ -190,7 +199,7 @@ class TrialPayload(MemoryPayload):
             return justified, Wait(shared.trial.waits.proposal_us, _SECOND_VALUE, slot)
         if leader != self._node:
             return ()
-        proposal = proposal_of(slot, int(self._instance != leader))
+        proposal = derive_proposal(slot, int(self._instance != leader))
         return (Propose(slot, proposal.candidate, proposal.accepted, proposal.rejected),)
 
     def _justified(self, face: int) -> Justified:
@@ -203,7 +212,7 @@ class TrialPayload(MemoryPayload):
 
     def record(self, statement: Statement) -> None:
         """Keep a statement of the node."""
-        kind, shared = sort_of(statement), self._shared
+        kind, shared = replacement_key(statement), self._shared
         self._own_statements.pop(kind, None)  # the order is that of signing
         self._own_statements[kind] = statement
         event, _ = shared.entry((self._node, statement))
@@ -215,12 +224,16 @@ class TrialPayload(MemoryPayload):
         """The newest statement of each kind that this node signed in the open slot."""
         return tuple(self._own_statements.values())
 
-    def wrap(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Parcel:
+    def wrap(
+        self, statement: Statement, supporting: Sequence[Signed], *, again: bool
+    ) -> StatementEnvelope:
         """The message that carries a statement."""
         waiting = again or isinstance(statement, ViewChange)
         return self._shared.parcel((self._node, statement), supporting, waiting=waiting)
 
-    def lie(self, statement: Statement, supporting: Sequence[Signed], *, again: bool) -> Parcel:
+    def lie(
+        self, statement: Statement, supporting: Sequence[Signed], *, again: bool
+    ) -> StatementEnvelope:
         """The message that carries a lie."""
         self._shared.checker.lied(self._instance, statement)
         return self.wrap(statement, supporting, again=again)
@@ -233,8 +246,8 @@ class TrialPayload(MemoryPayload):
 
     def handle(self, sender: str, message: Message) -> Effects:
         """Pass statements to the node, or adopt missed decisions."""
-        if type(message) is not Parcel:
-            return self._adopt(sender, message) if isinstance(message, Missed) else ()
+        if type(message) is not StatementEnvelope:
+            return self._adopt(sender, message) if isinstance(message, SyncResponse) else ()
         events = message.events
         # A host that adopted the last slots also gets their messages, whose bits mean others.
         if (
@@ -265,9 +278,9 @@ class TrialPayload(MemoryPayload):
                     self._proposed[event.sender, event.statement] = None
         self._heard.clear()
 
-    def describe(self, message: Message) -> Mapping[str, Word]:
+    def describe(self, message: Message) -> Mapping[str, TraceField]:
         """The fields of the trace line for a delivery."""
-        if isinstance(message, Parcel):
+        if isinstance(message, StatementEnvelope):
             kinds = ", ".join(f"{each.sender} {kind_of(each.statement)}" for each in message.events)
             return {"kind": kinds, "slot": message.slot}
         return {"kind": type(message).__name__.lower()}
@@ -283,7 +296,7 @@ class TrialPayload(MemoryPayload):
 
     # State sync
 
-    def serve(self, request: SyncRequest) -> tuple[Cost, Missed | None]:
+    def serve(self, request: SyncRequest) -> tuple[Cost, SyncResponse | None]:
         """Answer with certificates, and with this node's statements of the open slot."""
         self._extract_evidence()
         certificates = tuple(self._certificates(request.open_slot)) if request.everything else ()
@@ -296,7 +309,7 @@ class TrialPayload(MemoryPayload):
             for certificate in certificates
             for each in certificate.statements
         )
-        return NO_COST, Missed(
+        return NO_COST, SyncResponse(
             reached, certificates, parcels, size + sum(p.size_bytes for p in parcels)
         )
 
@@ -312,7 +325,7 @@ class TrialPayload(MemoryPayload):
         statements = evidence.certificate(slot, value, self._node, self._shared.sets)
         return None if statements is None else Certificate(slot, value, statements)
 
-    def _adopt(self, sender: str, missed: Missed) -> Sequence[Effect]:
+    def _adopt(self, sender: str, missed: SyncResponse) -> Sequence[Effect]:
         """Adopt the decisions whose certificates satisfy this hospital's own quorum set."""
         before = len(self.decisions)
         effects: list[Effect] = []
@@ -320,13 +333,15 @@ class TrialPayload(MemoryPayload):
             if certificate.slot != len(self.decisions) + 1:
                 continue
             try:
-                check(certificate, self._shared.trial.protocol, self._node, self._shared.sets)
+                check_trial_certificate(
+                    certificate, self._shared.trial.protocol, self._node, self._shared.sets
+                )
             except CertificateError as error:
                 effects.append(Refused(NodeId(hospital_of(sender)), str(error)))
                 break
             self._take_over(certificate)
         answered = Synced(missed.reached, moved=len(self.decisions) > before)
-        return (*effects, answered, *map(Passed, missed.said))
+        return (*effects, answered, *map(NestedMessage, missed.said))
 
     def _take_over(self, certificate: Certificate) -> None:
         slot, value, shared = certificate.slot, certificate.value, self._shared

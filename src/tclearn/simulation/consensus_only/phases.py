@@ -9,7 +9,7 @@ from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.protocols import protocol_kind
-from ..engine.trace import Word
+from ..engine.trace import TraceField
 from .run import run_events
 from .trial import Trial
 
@@ -18,7 +18,7 @@ _TIME_US: Final = 60_000_000
 """The simulated time for which the phases are observed."""
 
 
-def phases_of(trial: Trial) -> tuple[str, ...]:
+def discover_phases(trial: Trial) -> tuple[str, ...]:
     """The phases of a trial's protocol.
 
     For a user's protocol they are observed in two trials of four hospitals: one without faults, and
@@ -32,7 +32,7 @@ def phases_of(trial: Trial) -> tuple[str, ...]:
         return declared
     heard: dict[str, None] = {}
 
-    def hear(_: int, event: str, __: str, words: Mapping[str, Word]) -> None:
+    def hear(_: int, event: str, __: str, words: Mapping[str, TraceField]) -> None:
         if event == "send":
             heard[str(words["kind"])] = None
 

@@ -1,7 +1,7 @@
 """The properties of agreement, shared by trials and by every search of the exploration.
 
 `checker.Checker` follows a trial event by event. A search returns to earlier states, so it checks
-states instead, with `violation_of` and `invalid_decision`.
+states instead, with `find_violation` and `find_invalid_decision`.
 """
 
 from collections.abc import Container, Sequence, Set
@@ -39,7 +39,7 @@ class Violation:
     """One sentence."""
 
 
-class Observed(Protocol):
+class ObservedState(Protocol):
     """The part of an instance's state that is checked."""
 
     @property
@@ -59,7 +59,9 @@ class Observed(Protocol):
         """A sentence on the rule that it broke by itself, if it broke one."""
 
 
-def violation_of(honest: Sequence[Observed], twins: Sequence[Observed] = ()) -> Violation | None:
+def find_violation(
+    honest: Sequence[ObservedState], twins: Sequence[ObservedState] = ()
+) -> Violation | None:
     """The first violation of agreement or consistency.
 
     Twins run the protocol too, so their nodes must neither fail nor accuse an honest hospital.
@@ -81,7 +83,9 @@ def violation_of(honest: Sequence[Observed], twins: Sequence[Observed] = ()) -> 
     return None
 
 
-def invalid_decision(honest: Sequence[Observed], justified: Container[Digest]) -> Violation | None:
+def find_invalid_decision(
+    honest: Sequence[ObservedState], justified: Container[Digest]
+) -> Violation | None:
     """The first violation of validity, given the values justified at any honest instance."""
     for each in honest:
         if each.decided is not None and each.decided not in justified:

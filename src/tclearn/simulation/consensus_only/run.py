@@ -11,25 +11,25 @@ from functools import partial
 from tclearn.config.faults import hospital_of
 from tclearn.consensus.errors import CertificateError
 from tclearn.consensus.proofs.forensics import ForkFinding, convict, fork_culprits
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries.fault_model import awaited_instances
-from ..engine.adversary_plugin import OwnAdversary
+from ..engine.adversary_plugin import AdversaryPlugin
 from ..engine.calendar_clock import CalendarClock
 from ..engine.clock import Clock
 from ..engine.context import RunContext
 from ..engine.findings import NOBODY
 from ..engine.host import Host
 from ..engine.network import Network, open_network
-from ..engine.plan import RunPlan, plan_of
+from ..engine.plan import RunPlan, plan_run
 from ..engine.protocols import protocol_kind
-from ..engine.trace import Hear
+from ..engine.trace import TraceListener
 from .certificates import statements_for
-from .checker import Checker, Fork, by_hospital
-from .fast_path import play, serves
-from .nodes import counted_sets, node_of, trust_of
+from .checker import Checker, Fork, group_by_hospital
+from .fast_path import run_fast_path, supports_fast_path
+from .nodes import build_trial_node, compile_trial_trust, counted_sets
 from .outcome import Decision, SlotLatency, TrialOutcome
 from .payload import TrialContext, TrialPayload
 from .trial import Trial
@@ -37,17 +37,17 @@ from .trial import Trial
 __all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial", "without_collector"]
 
 
-def run_trial(trial: Trial, hear: Hear | None = None) -> TrialOutcome:
+def run_trial(trial: Trial, hear: TraceListener | None = None) -> TrialOutcome:
     """Run a trial with expanded faults; `hear` receives its trace.
 
     An untraced trial takes the fast path if that supports it. The outcome is the same either way.
     """
-    outcome = play(trial) if hear is None and serves(trial) else None
+    outcome = run_fast_path(trial) if hear is None and supports_fast_path(trial) else None
     return run_events(trial, hear) if outcome is None else outcome
 
 
 def run_events(
-    trial: Trial, hear: Hear | None = None, *, clock: Clock | None = None
+    trial: Trial, hear: TraceListener | None = None, *, clock: Clock | None = None
 ) -> TrialOutcome:
     """Run a trial event by event, on a calendar queue unless another new `clock` is passed."""
     with without_collector():
@@ -66,14 +66,14 @@ def without_collector() -> Iterator[None]:
             gc.enable()
 
 
-def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
+def _run(trial: Trial, hear: TraceListener | None, clock: Clock) -> TrialOutcome:
     quiet = [False]
 
     def time_up() -> None:
         quiet[0] = clock.quiet
         clock.stop()
 
-    plan = plan_of(
+    plan = plan_run(
         trial.hospitals,
         trial.instances,
         counted_sets(trial),
@@ -82,7 +82,7 @@ def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
         trial.seed,
         uniform=trial.uniform,
     )
-    trust = trust_of(trial.quorum_sets)
+    trust = compile_trial_trust(trial.quorum_sets)
     alone = frozenset(
         each for each in plan.honest if trust.convinces(NodeId(each), trust.bits[NodeId(each)])
     )
@@ -121,8 +121,8 @@ def _run(trial: Trial, hear: Hear | None, clock: Clock) -> TrialOutcome:
 
 
 def _start_adversary(
-    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: Trust
-) -> OwnAdversary | None:
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, trust: CompiledQuorumSets
+) -> AdversaryPlugin | None:
     """The user's adversary, which starts before all hosts; None if there is none."""
     if plan.adversary is None:
         return None
@@ -136,13 +136,13 @@ def _start_adversary(
         correct = frozenset(each for each in plan.correct if hospital_of(each) not in held)
         checker.wait_for(awaited_instances(correct, counted_sets(trial)), correct)
 
-    adversary = OwnAdversary(*plan.adversary, trust, trial.seed, clock, changed)
+    adversary = AdversaryPlugin(*plan.adversary, trust, trial.seed, clock, changed)
     clock.call(0, adversary.start)
     return adversary
 
 
 def _start_hosts(
-    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: Hear | None
+    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: TraceListener | None
 ) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
     """Make every host; each starts at time 0."""
     network = open_network(clock, plan.links)
@@ -160,7 +160,10 @@ def _start_hosts(
         on_justified = partial(checker.justified, config.instance)
         node = NodeId(hospital_of(config.instance))
         host = Host(
-            config, context, payload, partial(node_of, trial, shared.trust, node, own, on_justified)
+            config,
+            context,
+            payload,
+            partial(build_trial_node, trial, shared.trust, node, own, on_justified),
         )
         host.join()
         hosts.append((host, payload))
@@ -186,7 +189,7 @@ def _find_culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> 
     """The hospitals that contradicted themselves; the checker has found the honest ones."""
     culprits, rule = set(checker.inconsistent), protocol_kind(trial.protocol).contradicts
     for slot in sorted(checker.said_by) if lying else ():
-        by_node = by_hospital(checker.said_by[slot])
+        by_node = group_by_hospital(checker.said_by[slot])
         signed = [(node, each) for node in sorted(lying) for each in by_node.get(node, ())]
         culprits.update(convict(signed, rule))
     return frozenset(culprits)
@@ -194,7 +197,7 @@ def _find_culprits(trial: Trial, checker: Checker, lying: frozenset[NodeId]) -> 
 
 def _analyse_fork(trial: Trial, checker: Checker, fork: Fork) -> ForkFinding | None:
     """The hospitals that two certificates of one slot convict, given all its statements."""
-    by_node = by_hospital(checker.said_by.get(fork.slot, {}))
+    by_node = group_by_hospital(checker.said_by.get(fork.slot, {}))
     transcript = [
         (node, each) for node, statements in sorted(by_node.items()) for each in statements
     ]

@@ -11,13 +11,13 @@ from pydantic import TypeAdapter
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Fault
 from tclearn.config.network import NetworkSection
-from tclearn.config.plugin_refs import is_own
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.sections import QuorumSetSection
 from tclearn.consensus.errors import QuorumSetError
 from tclearn.consensus.quorums.sets import QuorumSet, check_sane
 from tclearn.crypto.keys.identity import NodeId
 
-from .trial import PROTOCOLS, Trial, Verdicts, Waits
+from .trial import PROTOCOLS, Trial, TrialTimeouts, Verdicts
 
 _FAULTS: TypeAdapter[tuple[Fault, ...]] = TypeAdapter(tuple[Fault, ...])
 
@@ -62,7 +62,7 @@ def from_text(text: str) -> Trial:
         trial = _read(document)
     except (ValueError, TypeError, KeyError, QuorumSetError) as error:
         raise ScenarioError(f"expected a trial, found {text[:60]!r}: {error}") from None
-    is_protocol = trial.protocol in PROTOCOLS or is_own(trial.protocol)
+    is_protocol = trial.protocol in PROTOCOLS or is_plugin(trial.protocol)
     if not is_protocol or trial.mode not in ("bare", "judged"):
         raise ScenarioError(f"expected a protocol of {', '.join(PROTOCOLS)} and a mode")
     return trial
@@ -86,7 +86,7 @@ def _read(document: Mapping[str, Any]) -> Trial:
         **plain,
         network=NetworkSection.model_validate(document.get("network", {})),
         faults=_FAULTS.validate_python(document.get("faults", ())),
-        waits=Waits(**document.get("waits", {})),
+        waits=TrialTimeouts(**document.get("waits", {})),
         verdicts=Verdicts(**document.get("verdicts", {})),
     )
 

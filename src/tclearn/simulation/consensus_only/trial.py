@@ -20,9 +20,9 @@ from tclearn.config.sections import BuiltIn, Protocol
 from tclearn.config.units import PPM
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.algorithm import Algorithm
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
-from ..adversaries import expanded
+from ..adversaries import expand_faults
 
 PROTOCOLS: Final[tuple[BuiltIn, ...]] = get_args(BuiltIn)
 """Every protocol that is built in."""
@@ -34,7 +34,7 @@ _KEPT_MAX = 64
 
 
 @dataclass(frozen=True, slots=True)
-class Waits:
+class TrialTimeouts:
     """The timeouts of nodes and hosts, in simulated microseconds."""
 
     proposal_us: int = 5_000_000
@@ -78,7 +78,7 @@ class Trial:
     """The number of consecutive decisions."""
     time_limit_us: int = 3_600_000_000
     """T: the simulated time after which an unfinished run is undecided."""
-    waits: Waits = field(default_factory=Waits)
+    waits: TrialTimeouts = field(default_factory=TrialTimeouts)
     mode: Literal["bare", "judged"] = "bare"
     """Whether values are justified at once, or by verdicts on a candidate."""
     verdicts: Verdicts = field(default_factory=Verdicts)
@@ -115,10 +115,10 @@ class Trial:
 
 @lru_cache(_KEPT_MAX)
 def _in_order(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
-    return tuple(sorted(nodes, key=natural))
+    return tuple(sorted(nodes, key=natural_sort_key))
 
 
-def trial_of(scenario: Scenario) -> Trial:
+def build_trial(scenario: Scenario) -> Trial:
     """The part of a scenario that agreement alone needs; verdicts are random.
 
     Raises:
@@ -130,7 +130,7 @@ def trial_of(scenario: Scenario) -> Trial:
             "scenario in full"
         )
     check_code(scenario)
-    scenario = expanded(scenario)
+    scenario = expand_faults(scenario)
     section = scenario.protocol
     wait_us = section.round_timeout_us
     return Trial(
@@ -141,7 +141,7 @@ def trial_of(scenario: Scenario) -> Trial:
         scenario.seed,
         scenario.rounds,
         scenario.time_limit_us,
-        Waits(
+        TrialTimeouts(
             section.proposal_timeout_us,
             section.vote_timeout_us,
             view_us=wait_us,

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
-from tclearn.config.faults import Equivocate, Frame, OwnLie, Partition, Poison, Twin, hospital_of
+from tclearn.config.faults import Equivocate, Frame, Partition, PluginLie, Poison, Twin, hospital_of
 from tclearn.config.rng import stream_seed
 from tclearn.config.units import PPM
 from tclearn.consensus.leaders import leader_of
@@ -41,7 +41,7 @@ class SlotValues:
 
 
 @lru_cache(_KEPT_MAX)
-def values_of(slot: int, face: int = 0) -> SlotValues:
+def derive_slot_values(slot: int, face: int = 0) -> SlotValues:
     """The values of a slot, or those of a second candidate that its leader proposes."""
     names = ("accepted", "rejected")
     accepted, rejected = (digest(_LABEL, [slot, face, name]) for name in names)
@@ -49,9 +49,9 @@ def values_of(slot: int, face: int = 0) -> SlotValues:
 
 
 @lru_cache(_KEPT_MAX)
-def proposal_of(slot: int, face: int) -> Proposal:
+def derive_proposal(slot: int, face: int) -> Proposal:
     """A leader's proposal; an equivocating leader's second face proposes another candidate."""
-    values = values_of(slot, face)
+    values = derive_slot_values(slot, face)
     candidate = digest(_LABEL, [slot, face, "candidate"])
     return Proposal(slot, candidate, values.accepted, values.rejected)
 
@@ -65,7 +65,7 @@ class LeaderViews:
         self._equivocations = tuple(
             f
             for f in trial.faults
-            if isinstance(f, OwnLie) or (isinstance(f, Equivocate) and f.what == "statement")
+            if isinstance(f, PluginLie) or (isinstance(f, Equivocate) and f.what == "statement")
         )
         partition = next((f for f in trial.faults if isinstance(f, Partition)), None)
         groups = partition.groups if partition is not None else ()

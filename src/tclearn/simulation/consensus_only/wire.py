@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from tclearn.consensus.messages import Receive
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Statement, signing_fields
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.digest import digest as digest_of
@@ -22,7 +22,7 @@ _KEPT_MAX = 10_000
 
 
 @dataclass(slots=True)
-class Parcel:
+class StatementEnvelope:
     """A statement in flight, with the statements of others that support it."""
 
     slot: int
@@ -52,14 +52,14 @@ class Certificate:
 
 
 @dataclass(frozen=True, slots=True)
-class Missed:
+class SyncResponse:
     """The answer to a `SyncRequest`."""
 
     reached: int
     """The open slot of the answering host."""
     certificates: tuple[Certificate, ...]
     """The certificates of consecutive slots."""
-    said: tuple[Parcel, ...]
+    said: tuple[StatementEnvelope, ...]
     """The proposals and the answering host's own statements in its open slot."""
     size_bytes: int
     """Bytes on the wire."""
@@ -87,7 +87,7 @@ class Catalogue:
     Equal statements become one object, which tallies and the checker recognise by its identity.
     """
 
-    def __init__(self, trust: Trust, signature_bytes: int) -> None:
+    def __init__(self, trust: CompiledQuorumSets, signature_bytes: int) -> None:
         self._trust = trust
         self._signature_bytes = signature_bytes
         self._statements: dict[Statement, Statement] = {}
@@ -116,6 +116,6 @@ class Catalogue:
 
 
 @lru_cache(maxsize=2)
-def catalogue_of(trust: Trust, signature_bytes: int) -> Catalogue:
+def shared_catalogue(trust: CompiledQuorumSets, signature_bytes: int) -> Catalogue:
     """The catalogue that the replications of one coalition share."""
     return Catalogue(trust, signature_bytes)

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from random import Random
 
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -24,7 +24,7 @@ class CoalitionView:
     """All hospitals, in the order in which they lead."""
     named: tuple[NodeId, ...]
     """The hospitals that the scenario names; the adversary may corrupt these or others."""
-    trust: Trust
+    trust: CompiledQuorumSets
     """The quorum sets."""
     chance: Random
     """The adversary's only source of randomness, so that replays repeat it."""

@@ -14,14 +14,14 @@ from collections.abc import Callable, Iterable, Sequence
 from random import Random
 from typing import Any, Final, Never, Protocol
 
-from tclearn.config.faults import LIARS, Fault, OwnLie, hospital_of
-from tclearn.config.plugins import STEP_SECONDS_MAX, Own, own
+from tclearn.config.faults import LIARS, Fault, PluginLie, hospital_of
+from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin, load_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.consensus.messages import Input, Receive
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.statement import check_recordable
 
@@ -50,7 +50,7 @@ class Corruptible(Protocol):
 
     instance: str
 
-    def hold(self, by: "OwnAdversary | None") -> int:
+    def hold(self, by: "AdversaryPlugin | None") -> int:
         """Let an adversary control the instance, or none; return the first affected slot."""
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
@@ -61,25 +61,27 @@ Changed = Callable[[NodeId, int, bool], None]
 """Called with a hospital, the first affected slot, and whether the hospital is corrupted."""
 
 
-def adversary_in(faults: Sequence[Fault]) -> tuple[Own, tuple[OwnLie, ...]] | None:
+def find_adversary(faults: Sequence[Fault]) -> tuple[Plugin, tuple[PluginLie, ...]] | None:
     """The user's stateful adversary and the faults that name it; None if there is none.
 
     Raises:
         OwnCodeError: A file may not run, cannot be run, or has neither an adversary nor a lie.
     """
-    plugins = ((own(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, OwnLie))
+    plugins = (
+        (load_plugin(fault.file, *LIARS), fault) for fault in faults if isinstance(fault, PluginLie)
+    )
     stateful = [(each, fault) for each, fault in plugins if isinstance(each.made, type)]
     return (stateful[0][0], tuple(fault for _, fault in stateful)) if stateful else None
 
 
-class OwnAdversary:
+class AdversaryPlugin:
     """Reports events to a user's adversary, and carries out its moves."""
 
     def __init__(
         self,
-        adversary: Own,
+        adversary: Plugin,
         named: Sequence[NodeId],
-        trust: Trust,
+        trust: CompiledQuorumSets,
         seed: int,
         clock: Scheduler,
         changed: Changed,
@@ -95,7 +97,7 @@ class OwnAdversary:
         self._hosts: dict[NodeId, list[Corruptible]] = {}
         self._events: deque[Event] = deque()
         self._busy = False
-        hospitals = tuple(sorted(trust.nodes, key=natural))
+        hospitals = tuple(sorted(trust.nodes, key=natural_sort_key))
         rng = Random(stream_seed(seed, "own-adversary"))  # noqa: S311 (must be reproducible)
         coalition = CoalitionView(hospitals, tuple(named), trust, rng)
         self._own = adversary.calling(

@@ -9,11 +9,11 @@ from tclearn.consensus.statements import Statement, kind_of
 from tclearn.crypto.keys.identity import NodeId
 
 from ..adversaries import Interposer
-from .adversary_plugin import OwnAdversary
+from .adversary_plugin import AdversaryPlugin
 from .context import RunContext
 from .payload import NO_COST, Message, Payload
 from .processor import Processor
-from .trace import Word
+from .trace import TraceField
 
 Supporting = Sequence[tuple[NodeId, Statement]]
 """Statements of other nodes that the receivers process first."""
@@ -50,7 +50,7 @@ class Broadcaster:
         self._processor = processor
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
-        self.holder: OwnAdversary | None = None
+        self.holder: AdversaryPlugin | None = None
         """The adversary that sends instead of the node, if it has corrupted the hospital."""
 
     def forget(self) -> None:
@@ -130,7 +130,7 @@ class Broadcaster:
 
     def _trace_send(self, statement: Statement, message: Message) -> None:
         if self._context.hear is not None:
-            words: dict[str, Word] = {
+            words: dict[str, TraceField] = {
                 "kind": kind_of(statement),
                 "by": hospital_of(self._instance),
                 "slot": statement.slot,

@@ -7,7 +7,7 @@ from tclearn.crypto.digest import Digest
 
 from .clock import Scheduler
 from .network import Network
-from .trace import Hear
+from .trace import TraceListener
 
 Externalized = Callable[[str, int, Digest], None]
 """Called for every decision of a node with instance, slot and value."""
@@ -23,7 +23,7 @@ class RunContext:
     """Carries messages."""
     externalized: Externalized
     """Reports decisions to the checker, which never influences a host."""
-    hear: Hear | None
+    hear: TraceListener | None
     """Receives the trace; None if the run is not traced."""
     patience_us: int
     """The wait of a lagging host before each request for missed decisions."""

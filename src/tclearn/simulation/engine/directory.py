@@ -17,12 +17,12 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import Evidence, encode_evidence
-from tclearn.ledger.storage.blobs import BlobStore, seal_store
+from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 from tclearn.osutil.directories import REMEDY, ResultDirectory
 
-from .resume_point import Barrier, forget_barriers, go_back, keep_barrier, remove_ledger
+from .resume_point import Barrier, forget_barriers, keep_barrier, remove_ledger, restore_barrier
 
 SCENARIO_FILE = "scenario.yaml"
 """The resolved scenario, every default spelled out."""
@@ -134,7 +134,7 @@ class RunDirectory(ResultDirectory):
 
     def encrypt(self, key: bytes) -> None:
         """Encrypt all models and proofs with this key."""
-        seal_store(self.blobs, key)
+        encrypt_store(self.blobs, key)
 
     def store(self, instance: str) -> DiskLedger:
         """The storage of an instance in its folder."""
@@ -166,7 +166,7 @@ class RunDirectory(ResultDirectory):
         Raises:
             StoreError: When there is none, or it cannot be done.
         """
-        return go_back(self.path, self.path / LEDGER_FOLDER)
+        return restore_barrier(self.path, self.path / LEDGER_FOLDER)
 
     def forget(self, instance: str) -> None:
         """Remove the folder of an instance that never joined."""

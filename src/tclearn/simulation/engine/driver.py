@@ -23,15 +23,15 @@ from tclearn.consensus.statements import kind_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from .adversary_plugin import OwnAdversary
+from .adversary_plugin import AdversaryPlugin
 from .broadcaster import Broadcaster
 from .context import RunContext
 from .instances import InstanceConfig
-from .payload import Effects, Opening, Payload
+from .payload import Effects, Payload, SlotOpened
 from .processor import Processor
 from .synchroniser import REPEAT
 from .timers import Timers
-from .trace import Word, short, words_of
+from .trace import TraceField, short, statement_fields
 
 
 class NodeDriver:
@@ -83,7 +83,7 @@ class NodeDriver:
         self._processor = processor
         self._broadcaster = broadcaster
         self._resume = resume
-        self._holder: OwnAdversary | None = None
+        self._holder: AdversaryPlugin | None = None
         self.renew()
 
     def renew(self) -> None:
@@ -95,7 +95,7 @@ class NodeDriver:
         """Whether the node has seen no slot yet."""
         self.hold(self._holder)
 
-    def hold(self, by: "OwnAdversary | None") -> None:
+    def hold(self, by: "AdversaryPlugin | None") -> None:
         """Let an adversary see the node's inputs and send instead of it; None releases it."""
         self._holder = self._broadcaster.holder = by
         step = self._node.step
@@ -110,7 +110,7 @@ class NodeDriver:
 
         self.step = heard
 
-    def begin(self, opening: Opening) -> None:
+    def begin(self, opening: SlotOpened) -> None:
         """Open a slot, and give the node the statements that it signed there before a crash."""
         self._leader = opening.leader
         self.feed(
@@ -138,7 +138,7 @@ class NodeDriver:
                     self._payload.record(statement)
                     if self._context.hear is not None:
                         kind, slot = kind_of(statement), statement.slot
-                        self.note(kind, slot=slot, **words_of(statement))
+                        self.note(kind, slot=slot, **statement_fields(statement))
                 case Broadcast(statement=statement, supporting=supporting):
                     self._broadcaster.say(statement, supporting)
                 case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
@@ -155,7 +155,7 @@ class NodeDriver:
                 case Reject(sender=sender, reason=reason):
                     self.note("refuse", **{"from": sender, "reason": reason})
 
-    def note(self, event: str, **words: Word) -> None:
+    def note(self, event: str, **words: TraceField) -> None:
         """Write a line of the trace, if the run is traced."""
         if self._context.hear is not None:
             self._context.hear(self._context.clock.now_us, event, self._config.instance, words)

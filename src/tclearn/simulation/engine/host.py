@@ -13,7 +13,7 @@ from tclearn.consensus.messages import Node, Receive, TimerExpired
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId
 
-from .adversary_plugin import OwnAdversary
+from .adversary_plugin import AdversaryPlugin
 from .broadcaster import Broadcaster
 from .context import RunContext
 from .driver import NodeDriver
@@ -23,11 +23,11 @@ from .payload import (
     Effects,
     Finished,
     Message,
-    Opening,
-    Passed,
+    NestedMessage,
     Payload,
     Post,
     Refused,
+    SlotOpened,
     Synced,
     SyncRequest,
     Wait,
@@ -110,7 +110,7 @@ class Host:
         driver.slot, driver.open, driver.decided = slot, not decided, None
         self.timers.restore(due, slot)
 
-    def hold(self, by: OwnAdversary | None) -> int:
+    def hold(self, by: AdversaryPlugin | None) -> int:
         """Let an adversary control the host, or none; return the first slot that this affects."""
         self._driver.hold(by)
         return self._driver.slot + (not self._driver.open)
@@ -186,7 +186,7 @@ class Host:
         self._broadcaster.forget()
         opening = self.payload.open()
         driver.slot = opening.slot
-        driver.open = isinstance(opening, Opening)
+        driver.open = isinstance(opening, SlotOpened)
         if isinstance(opening, Finished):
             # A node that has seen nothing of the last slot cannot help in it.
             driver.slot -= opening.helps and not driver.fresh
@@ -248,7 +248,7 @@ class Host:
                     self.processor.at(delay_us, self._on_due, key, slot)
                 case Synced(slot=slot, moved=moved):
                     self._on_synced(slot, moved=moved)
-                case Passed(message=message):
+                case NestedMessage(message=message):
                     self._take("", message)
                 case Refused(node=node, reason=reason):
                     self._driver.note("refuse", **{"from": node, "reason": reason})

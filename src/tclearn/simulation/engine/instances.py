@@ -6,9 +6,9 @@ from functools import cached_property, lru_cache
 
 from tclearn.config.faults import Crash, Fault, hospital_of
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 
-from ..adversaries import Interposer, interposer_of
+from ..adversaries import Interposer, build_interposer
 
 
 @dataclass(frozen=True)
@@ -55,16 +55,16 @@ class InstanceConfig:
                 yield recover_us, True
 
 
-def configs_of(
+def configure_instances(
     faults: Sequence[Fault], instances: Iterable[str], seed: int
 ) -> tuple[InstanceConfig, ...]:
     """Configure every instance from expanded faults; a twin crashes with its hospital."""
-    ordered = tuple(sorted(instances, key=natural))
+    ordered = tuple(sorted(instances, key=natural_sort_key))
     of = {instance: hospital_of(instance) for instance in ordered}
     interposers: dict[str, Interposer] = {}
     faulty = {hospital for fault in faults for hospital in fault.subjects}
     for instance in (each for each in ordered if of[each] in faulty):
-        interposer = interposer_of(faults, instance, ordered, seed)
+        interposer = build_interposer(faults, instance, ordered, seed)
         if interposer is not None:
             interposers[instance] = interposer
     claiming = {liar: each for liar, each in interposers.items() if each.slices is not None}

@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
-from tclearn.consensus.quorums.bitsets import Trust
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 WAIT_US_MAX = 1_800_000_000
 """The cap on a doubling timeout: half an hour."""
@@ -16,7 +16,7 @@ class Me:
     """A hospital's name, quorum sets and timeouts, as its protocol receives them."""
 
     name: NodeId
-    trust: Trust
+    trust: CompiledQuorumSets
     wait_us: int
     """The first timeout, in microseconds: `protocol.round_timeout`."""
     authority: NodeId | None = None
@@ -27,7 +27,7 @@ class Me:
     @cached_property
     def hospitals(self) -> tuple[NodeId, ...]:
         """All hospitals, this one included, in the order in which they lead."""
-        return tuple(sorted(self.trust.nodes, key=natural))
+        return tuple(sorted(self.trust.nodes, key=natural_sort_key))
 
     def convinced(self, by: Iterable[NodeId]) -> bool:
         """Whether these hospitals contain a quorum of this one, such as more than two thirds."""

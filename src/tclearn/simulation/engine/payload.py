@@ -17,7 +17,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.wire import Checks, Disclosure, Purpose, WireMessage
 
-from .trace import Word
+from .trace import TraceField
 
 
 @unique
@@ -80,7 +80,7 @@ class SyncRequest(WireMessage):
 
 
 @dataclass(frozen=True, slots=True)
-class Opening:
+class SlotOpened:
     """A slot opens."""
 
     slot: int
@@ -157,7 +157,7 @@ class Synced:
 
 
 @dataclass(frozen=True, slots=True)
-class Passed:
+class NestedMessage:
     """Handle a message that arrived inside another one."""
 
     message: Message
@@ -173,7 +173,7 @@ class Refused:
     """One sentence."""
 
 
-Effect = Input | Post | Compute | Wait | Synced | Passed | Refused
+Effect = Input | Post | Compute | Wait | Synced | NestedMessage | Refused
 """An action of a host for its payload. An input goes to the node."""
 
 Effects = Sequence[Effect]
@@ -193,10 +193,10 @@ class Payload(Protocol):
     def stop(self) -> None:
         """Forget everything that is not on the disk."""
 
-    def open(self) -> Opening | Finished:
+    def open(self) -> SlotOpened | Finished:
         """Open the slot after the last one that was decided."""
 
-    def describe(self, message: Any) -> Mapping[str, Word] | None:
+    def describe(self, message: Any) -> Mapping[str, TraceField] | None:
         """The fields of the trace line for a delivery; None if it is not traced."""
 
     def effort(self, message: Any) -> Cost:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from tclearn.config.faults import Fault
 from tclearn.config.network import NetworkSection
-from tclearn.config.plugins import Own
+from tclearn.config.plugins import Plugin
 from tclearn.consensus.quorums.sets import QuorumSets
 from tclearn.crypto.keys.identity import NodeId
 
@@ -21,9 +21,9 @@ from ..adversaries.fault_model import (
     lying_hospitals,
     may_lose,
 )
-from .adversary_plugin import adversary_in
-from .instances import InstanceConfig, configs_of
-from .network import Links, links_of
+from .adversary_plugin import find_adversary
+from .instances import InstanceConfig, configure_instances
+from .network import Links, resolve_links
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,7 @@ class RunPlan:
     """Correct instances that can decide without the faulty ones; the run ends when they have."""
     loses_messages: bool
     """Whether messages can be lost, so that hosts retransmit."""
-    adversary: tuple[Own, tuple[NodeId, ...]] | None
+    adversary: tuple[Plugin, tuple[NodeId, ...]] | None
     """A user's stateful adversary, and the hospitals that the scenario names for it. The sets above
     do not reflect its corruptions."""
     settled_us: int
@@ -61,7 +61,7 @@ class RunPlan:
         return self.loses_messages or (last and bool(self.lying or self.adversary))
 
 
-def plan_of(
+def plan_run(
     hospitals: Sequence[str],
     instances: Sequence[str],
     quorum_sets: QuorumSets,
@@ -73,18 +73,18 @@ def plan_of(
 ) -> RunPlan:
     """Resolve a run from expanded faults, and read the files that the network names.
 
-    `quorum_sets` are those by which decisions count. For `uniform`, see `links_of`.
+    `quorum_sets` are those by which decisions count. For `uniform`, see `resolve_links`.
 
     Raises:
         OwnCodeError: A user's adversary cannot be run.
     """
-    adversary = adversary_in(faults)
+    adversary = find_adversary(faults)
     plugin, adversary_faults = (None, ()) if adversary is None else adversary
     faults = [fault for fault in faults if fault not in adversary_faults]
     correct = correct_instances(faults, instances)
     return RunPlan(
-        configs=configs_of(faults, instances, seed),
-        links=links_of(network, hospitals, seed, faults, uniform=uniform),
+        configs=configure_instances(faults, instances, seed),
+        links=resolve_links(network, hospitals, seed, faults, uniform=uniform),
         lying=lying_hospitals(faults),
         faulty=faulty_hospitals(faults),
         honest=honest_instances(faults, instances),

@@ -15,7 +15,7 @@ from .node_config import Me
 _SHARED: Final = frozenset({str, bytes, Message, Growing, Me})
 
 
-class OwnStates:
+class PluginSnapshots:
     """Takes snapshots of objects of one class."""
 
     def __init__(self) -> None:

@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final, Never
 
-from tclearn.config.plugins import STEP_SECONDS_MAX, Own
+from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin
 from tclearn.consensus.messages import (
     Accuse,
     AgreementInput,
@@ -47,7 +47,7 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.statement import check_recordable
 
 from .node_config import Me
-from .plugin_snapshot import OwnStates
+from .plugin_snapshot import PluginSnapshots
 
 _TIMER: Final = "own/"
 """The prefix for a user's timer whose name judging or the host also uses."""
@@ -63,7 +63,7 @@ _ADVICE: Final = (
 _PROOF_RULE: Final = f"a quorum of '{DECIDES}' in one round shows a decision to others"
 
 
-def rule_of(protocol: Own) -> Rule:
+def build_contradiction_rule(protocol: Plugin) -> Rule:
     """The rule for contradictions: the conventions for all protocols, and the protocol's own."""
     own_rule = getattr(protocol.made, "contradicts", None)
     if own_rule is None:
@@ -83,11 +83,11 @@ def rule_of(protocol: Own) -> Rule:
     return contradicts
 
 
-class OwnAgreement:
+class ProtocolPlugin:
     """Runs a user's protocol, and enforces the conventions that ledger and audit rely on."""
 
     def __init__(
-        self, protocol: Own, states: OwnStates, me: Me, arguments: Mapping[str, Any]
+        self, protocol: Plugin, states: PluginSnapshots, me: Me, arguments: Mapping[str, Any]
     ) -> None:
         """Instantiate `protocol` with `me` and `arguments`.
 
@@ -98,7 +98,7 @@ class OwnAgreement:
         """
         self._file = protocol
         self._me = me
-        self._rule = rule_of(protocol)
+        self._rule = build_contradiction_rule(protocol)
         self._protocol = protocol.calling(
             lambda: protocol.made(me, **arguments), "during construction", STEP_SECONDS_MAX
         )

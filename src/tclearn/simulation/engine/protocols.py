@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, Literal
 
-from tclearn.config.plugins import own
+from tclearn.config.plugins import load_plugin
 from tclearn.consensus.messages import Restorable
 from tclearn.consensus.proofs.forensics import Rule, contradiction
 from tclearn.consensus.protocols.authority import AuthorityNode
@@ -18,8 +18,8 @@ from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
 
 from .node_config import Me
-from .plugin_snapshot import OwnStates
-from .protocol_plugin import OwnAgreement, rule_of
+from .plugin_snapshot import PluginSnapshots
+from .protocol_plugin import ProtocolPlugin, build_contradiction_rule
 
 Turns = Literal["order", "lots"]
 """The choice of leaders: in rotation, or pseudorandomly."""
@@ -66,7 +66,10 @@ def protocol_kind(name: str) -> ProtocolKind:
     """
     if name in BUILT_IN:
         return BUILT_IN[name]
-    protocol = own(name, "Protocol")
+    protocol = load_plugin(name, "Protocol")
     return ProtocolKind(
-        partial(OwnAgreement, protocol, OwnStates()), "order", (), rule_of(protocol)
+        partial(ProtocolPlugin, protocol, PluginSnapshots()),
+        "order",
+        (),
+        build_contradiction_rule(protocol),
     )

@@ -67,7 +67,7 @@ def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
         raise StoreError(f"cannot keep the barrier in {run}: {error.strerror}") from None
 
 
-def go_back(run: Path, ledgers: Path) -> Barrier:
+def restore_barrier(run: Path, ledgers: Path) -> Barrier:
     """Restore the ledgers to their state at the last barrier.
 
     Raises:

@@ -20,8 +20,8 @@ from tclearn.ledger.errors import StoreError
 DIGEST_CHARACTERS = 16
 """Characters of a digest that a trace line shows."""
 
-Word = str | int | bool | None
-Hear = Callable[[int, str, str, Mapping[str, Word]], None]
+TraceField = str | int | bool | None
+TraceListener = Callable[[int, str, str, Mapping[str, TraceField]], None]
 """Called for each trace line with time, event, instance and the other fields."""
 
 
@@ -29,7 +29,7 @@ class TraceWriter:
     """Writes trace lines to a file; use as a context manager."""
 
     def __init__(
-        self, path: Path | None, hear: Hear | None = None, kept_bytes: int | None = None
+        self, path: Path | None, hear: TraceListener | None = None, kept_bytes: int | None = None
     ) -> None:
         """Start a trace, or continue one after its first `kept_bytes`.
 
@@ -53,7 +53,7 @@ class TraceWriter:
         except OSError as error:
             raise StoreError(f"cannot write the trace {path}: {error.strerror}") from None
 
-    def add(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+    def add(self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]) -> None:
         """Write one event that happened at ``instance``.
 
         Raises:
@@ -120,31 +120,31 @@ class TraceWriter:
         self.close()
 
 
-def json_line(time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> bytes:
+def json_line(time_us: int, event: str, instance: str, words: Mapping[str, TraceField]) -> bytes:
     """The line that `json.dumps` writes for an event, joined from pieces that recur."""
     where, what = _pairs("event", "at", event, instance), _pairs(*words, *words.values())
     return b'{"time_us": %d%b%b}\n' % (time_us, where, what)
 
 
 @lru_cache(maxsize=4096, typed=True)
-def _pairs(*words: Word) -> bytes:
+def _pairs(*words: TraceField) -> bytes:
     """The members of an object, from all its keys and then all its values."""
     half = len(words) // 2
     return b"".join(map(_pair, words[:half], words[half:]))
 
 
 @lru_cache(maxsize=4096, typed=True)
-def _pair(key: Word, word: Word) -> bytes:
+def _pair(key: TraceField, word: TraceField) -> bytes:
     return f", {json.dumps(key)}: {json.dumps(word)}".encode()
 
 
-def words_of(statement: Statement) -> dict[str, Word]:
+def statement_fields(statement: Statement) -> dict[str, TraceField]:
     """The fields of a statement in a trace line, with shortened digests."""
     match statement:
         case Proposal():
             return {"candidate": short(statement.candidate)}
         case Verdict():
-            words: dict[str, Word] = {"accept": statement.accept, "reason": statement.reason}
+            words: dict[str, TraceField] = {"accept": statement.accept, "reason": statement.reason}
             return words | dict(statement.scores)
         case Vote():
             return {"value": short(statement.value)}

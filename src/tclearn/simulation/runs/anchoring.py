@@ -11,7 +11,7 @@ from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.audit.cosigned import read_notes
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
@@ -31,7 +31,7 @@ ANCHORS_MAX: Final = 1000
 """The most anchors of one name, each of an earlier run in the same place."""
 
 
-def keep_anchor(run: Path, facts: Summary) -> Path | None:
+def write_run_anchor(run: Path, facts: Summary) -> Path | None:
     """Write the anchor of a run that has just ended; None where there cannot be one.
 
     It is next to the run; for runs in ``runs``, it is in the sibling folder ``anchors``.
@@ -67,7 +67,7 @@ def _candidate_paths(run: Path) -> Iterator[Path]:
         yield folder / f"{place.name}.{number}{ANCHOR_SUFFIX}"
 
 
-def anchor_of(run: Path) -> Anchor:
+def build_anchor(run: Path) -> Anchor:
     """The anchor of a run: the newest checkpoints of its replicas.
 
     Raises:
@@ -76,7 +76,7 @@ def anchor_of(run: Path) -> Anchor:
     replicas = tuple(_anchor_replicas(run, _head_at, _newest))
     if not replicas:
         raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
-    return Anchor(_head_at(reference_of(run).directory, 0), replicas)
+    return Anchor(_head_at(choose_reference(run).directory, 0), replicas)
 
 
 def _head_at(directory: Path, height: int) -> Digest:

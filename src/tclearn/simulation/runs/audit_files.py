@@ -18,7 +18,7 @@ from tclearn.ledger.transparency.anchor import (
 )
 from tclearn.osutil.files import cannot_write, check_new, read_input, write_new
 
-from .anchoring import anchor_of
+from .anchoring import build_anchor
 
 
 def resume_points(path: Path) -> Mapping[str, Resume]:
@@ -73,7 +73,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     if report.judgement is Judgement.INVALID:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
         raise StoreError(f"{run} is invalid and cannot be anchored: {report.findings[0]}{other}")
-    anchor = anchor_of(run)
+    anchor = build_anchor(run)
     if earlier is None:
         write_new({path: format_anchor(anchor)})
     else:

@@ -10,13 +10,13 @@ from tclearn.config.units import parse_duration
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.state import ChainState
 
-from .walk import Broken, walk
+from .walk import BrokenBlock, walk
 
 _COUNTED: Final = re.compile(r"(?:(height|round|year)[ =-]*)?(\d{1,18})", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
-class When:
+class ChainPosition:
     """The last record at which a measure of the chain is at most some number."""
 
     unit: str
@@ -24,7 +24,7 @@ class When:
     number: int
 
     @classmethod
-    def parse(cls, text: str) -> "When":
+    def parse(cls, text: str) -> "ChainPosition":
         """Read `7`, `2.5 s`, `round 30` or `year 3`; raise a `StoreError` for anything else."""
         if match := _COUNTED.fullmatch(text.strip()):
             return cls((match[1] or "height").lower(), int(match[2]))
@@ -68,9 +68,9 @@ def state_at(replica: Path, text: str) -> ChainState:
     Raises:
         StoreError: The point cannot be read, or the replica is damaged or ends before it.
     """
-    when, state = When.parse(text), None
+    when, state = ChainPosition.parse(text), None
     for step in walk(replica):
-        if isinstance(step, Broken):
+        if isinstance(step, BrokenBlock):
             raise StoreError(f"{replica}: {step.violation}; see tclearn audit")
         if state is not None and not when.includes(step.after):
             return state

@@ -15,24 +15,26 @@ import pandas as pd
 from pandas.api.types import is_bool_dtype, is_numeric_dtype
 from ruamel.yaml import YAML
 
-from tclearn.config.checks import known_as
+from tclearn.config.checks import suggest_known
 from tclearn.config.data import fractions_of
-from tclearn.config.data_check import DataCheck, check_of_table
+from tclearn.config.data_check import DataCheck, inspect_table
 from tclearn.config.data_section import DataSection
 from tclearn.config.errors import ScenarioError
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.dates import looks_like_date
-from tclearn.fl.readers.header import name_in
+from tclearn.fl.readers.header import clean_column_name
 from tclearn.fl.readers.measurements import are_measurements
-from tclearn.fl.readers.missing_values import is_usual
-from tclearn.fl.text import formed, spreadsheet_cell
+from tclearn.fl.readers.missing_values import is_missing_marker
+from tclearn.fl.text import normalise_text, spreadsheet_cell
 from tclearn.ledger.errors import StoreError
 
 _PADDED_CODE: Final = re.compile(r"0\d+")
 """A code such as a postcode; measurements have no leading zeros."""
 
 
-def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) -> tuple[str, ...]:
+def write_frame(
+    frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]
+) -> tuple[str, ...]:
     """Write a data frame, and return the settings by which a scenario learns from it.
 
     Args:
@@ -44,7 +46,7 @@ def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) ->
         ScenarioError: There is no such column, or one holds dates.
         StoreError: The file cannot be written.
     """
-    frame = with_names(frame, roles)
+    frame = normalise_column_names(frame, roles)
     flags = {name: "Int8" for name in frame.columns if is_bool_dtype(frame[name])}
     try:
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -54,7 +56,7 @@ def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) ->
     features = [name for name in frame.columns if name not in map(_name, roles.values())]
     texts = {name: _distinct(frame[name]) for name in features if _is_text(frame[name])}
     numbers = {name: words for name, words in texts.items() if _are_numbers(name, words)}
-    gaps = {name: sorted(filter(is_usual, words)) for name, words in numbers.items()}
+    gaps = {name: sorted(filter(is_missing_marker, words)) for name, words in numbers.items()}
     where = {name: words for name, words in gaps.items() if words}
     words = [name for name in features if not is_numeric_dtype(frame[name]) and name not in numbers]
     section = {
@@ -71,7 +73,7 @@ def written(frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]) ->
     return (f"data={json.dumps(section, ensure_ascii=False)}", *hospitals)
 
 
-def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
+def check_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
     """Describe a data frame, and say how to learn from it.
 
     Raises:
@@ -82,7 +84,7 @@ def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
 
     from tclearn.fl.readers.parquet import typed_table
 
-    original, frame = frame, with_names(frame, roles).reset_index(drop=True)
+    original, frame = frame, normalise_column_names(frame, roles).reset_index(drop=True)
     typed = pd.DataFrame({name: _for_arrow(frame[name]) for name in frame.columns})
     table = typed_table(Path("frame"), arrow.Table.from_pandas(typed))
     role_columns = {role: _name(name) for role, name in roles.items()}
@@ -91,7 +93,7 @@ def check_of_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
         site=role_columns.get("site"),
         patient=role_columns.get("patient"),
     )
-    check, spec = check_of_table(table, "frame", declared, fractions_of(DataSection()), "")
+    check, spec = inspect_table(table, "frame", declared, fractions_of(DataSection()), "")
     call = _format_call(original, spec, check.first_scenario) if check.first_scenario else ""
     return replace(check, first_scenario=call, first_step="To learn from it:")
 
@@ -119,7 +121,7 @@ def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
 
 
 def _for_arrow(column: "pd.Series[Any]") -> "pd.Series[Any]":
-    """Turn Python objects and intervals into the text that `written` stores."""
+    """Turn Python objects and intervals into the text that `write_frame` stores."""
     if isinstance(column.dtype, pd.SparseDtype):
         column = column.astype(column.dtype.subtype)
     if isinstance(column.dtype, pd.CategoricalDtype):
@@ -140,10 +142,10 @@ def _for_spreadsheets(frame: pd.DataFrame) -> pd.DataFrame:
 
 
 def _name(column: object) -> str:
-    return "" if column is None else name_in(str(column))
+    return "" if column is None else clean_column_name(str(column))
 
 
-def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataFrame:
+def normalise_column_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataFrame:
     """Return a frame whose columns have one name each, as text; a role may be that of its index.
 
     Raises:
@@ -160,7 +162,8 @@ def with_names(frame: pd.DataFrame, roles: Mapping[str, str | None]) -> pd.DataF
     for role, name in roles.items():
         if name is not None and _name(name) not in frame.columns:
             raise ScenarioError(
-                f"the frame has no column '{name}' ({role}); {known_as(name, list(frame.columns))}"
+                f"the frame has no column '{name}' ({role}); "
+                f"{suggest_known(name, list(frame.columns))}"
             )
     return frame
 
@@ -179,7 +182,7 @@ def _is_text(column: "pd.Series[Any]") -> bool:
 
 
 def _distinct(column: "pd.Series[Any]") -> list[str]:
-    return [formed(str(value)) for value in column.dropna().unique()]
+    return [normalise_text(str(value)) for value in column.dropna().unique()]
 
 
 def _are_numbers(name: str, words: list[str]) -> bool:
@@ -188,7 +191,7 @@ def _are_numbers(name: str, words: list[str]) -> bool:
     Raises:
         ScenarioError: It holds dates.
     """
-    present = [word for word in words if not is_usual(word)]
+    present = [word for word in words if not is_missing_marker(word)]
     if 2 * sum(map(looks_like_date, present)) > len(present):
         raise _dates_error(name)
     return are_measurements(present) and not any(map(_PADDED_CODE.fullmatch, present))

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DosingYardsticks:
+class DosingBaselines:
     """Mean returns on T, in millionths. A group is the patients with the same best fixed dose."""
 
     usual: int
@@ -28,14 +28,14 @@ class DosingYardsticks:
     """Its best possible return."""
 
 
-def dosing_yardsticks(cohort: "Cohort", learned: Mapping[str, int]) -> DosingYardsticks:
+def measure_dosing_baselines(cohort: "Cohort", learned: Mapping[str, int]) -> DosingBaselines:
     """Measure the baselines, given the return of each group under the learned policy."""
     from tclearn.fl.planning.baselines import best_returns, usual_returns
 
     patients, group = cohort.test_set, min(learned, key=learned.__getitem__)
     usual, best = (1e6 * each(patients.features) for each in (usual_returns, best_returns))
     rows = patients.labels == cohort.class_names.index(group)
-    return DosingYardsticks(
+    return DosingBaselines(
         usual=int(usual.mean()),
         best=int(best.mean()),
         worst_group=group,
@@ -45,7 +45,7 @@ def dosing_yardsticks(cohort: "Cohort", learned: Mapping[str, int]) -> DosingYar
     )
 
 
-def dosing_rows(baselines: DosingYardsticks) -> Iterator[tuple[str, str]]:
+def dosing_rows(baselines: DosingBaselines) -> Iterator[tuple[str, str]]:
     """The lines of a run's summary, each under its name."""
     yield "yardsticks", _format_baselines(baselines.usual, baselines.best)
     learned = f"group {baselines.worst_group}: {percent(baselines.worst_learned)}"

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import pandas as pd
 
-from tclearn.fl.text import unescaped_cell
+from tclearn.fl.text import unescape_cell
 
 from .errors import ReportError
 from .tables import Kind
@@ -67,7 +67,7 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
 def _parse_column(values: Sequence[str], kind: Kind) -> "pd.Series[Any]":
     match kind:
         case "text":
-            return pd.Series([unescaped_cell(each) for each in values], dtype=object)
+            return pd.Series([unescape_cell(each) for each in values], dtype=object)
         case "truth":
             return pd.Series([_TRUTH[each] for each in values], dtype=bool)
         case "number":

@@ -6,9 +6,9 @@ from pathlib import Path
 from statistics import mean, median
 
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.audit.cosigned import read_notes
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
@@ -24,10 +24,10 @@ from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.frames import StoredRecord
 from tclearn.ledger.storage.segments import read_records
-from tclearn.osutil.signals import say
+from tclearn.osutil.signals import write_stderr
 
-from .chain_position import When
-from .walk import Broken, walk
+from .chain_position import ChainPosition
+from .walk import BrokenBlock, walk
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,10 +49,10 @@ def replica_directory(run: Path, replica: str | None) -> Path:
         StoreError: When there is none of that name.
     """
     if replica is None:
-        reference = reference_of(run)
+        reference = choose_reference(run)
         if reference.others:
             advice = f"showing {reference.directory.name}; see tclearn audit"
-            say(f"{', '.join(reference.others)} begin with another genesis; {advice}")
+            write_stderr(f"{', '.join(reference.others)} begin with another genesis; {advice}")
         return reference.directory
     directories = {each.name: each for each in replica_directories(run)}
     if replica not in directories:
@@ -122,11 +122,11 @@ def model_at(directory: Path, when: str) -> ModelAt:
     Raises:
         StoreError: The replica cannot be read, or ends earlier.
     """
-    position = When.parse(when)
+    position = ChainPosition.parse(when)
     then, last = None, None
     authors: dict[int, tuple[NodeId, ...]] = {}
     for step in walk(directory):
-        if isinstance(step, Broken):
+        if isinstance(step, BrokenBlock):
             raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
         core, last = step.block.core, step.after
         if position.includes(last):
@@ -137,7 +137,7 @@ def model_at(directory: Path, when: str) -> ModelAt:
             back_to = core.body.height
             lost = {node for at, by in authors.items() if at > back_to for node in by}
             if then is not None and last is not then and then.models[-1].height > back_to:
-                affected = tuple(sorted(lost, key=natural))
+                affected = tuple(sorted(lost, key=natural_sort_key))
                 return ModelAt(then.models[-1], then, core.height, affected)
             authors = {at: by for at, by in authors.items() if at <= back_to}
     if last is None or then is None:
@@ -147,7 +147,7 @@ def model_at(directory: Path, when: str) -> ModelAt:
 
 
 @dataclass(frozen=True, slots=True)
-class Rated:
+class RatedModel:
     """A model with the opinions of it."""
 
     height: int
@@ -168,12 +168,12 @@ class Rated:
         return round(median(self.ratings.values()))
 
 
-def rated_models(directory: Path) -> Iterator[Rated]:
+def rated_models(directory: Path) -> Iterator[RatedModel]:
     """Yield each model of a replica of which there are opinions."""
     models: dict[Digest, tuple[int, int | None]] = {}
     ratings: dict[Digest, dict[str, int]] = {}
     for step in walk(directory):
-        if isinstance(step, Broken):
+        if isinstance(step, BrokenBlock):
             raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
         core = step.block.core
         if step.before is None:
@@ -185,4 +185,4 @@ def rated_models(directory: Path) -> Iterator[Rated]:
                 ratings.setdefault(named, {})[expert] = rating
             case _:
                 pass
-    return (Rated(*models[name], by_expert) for name, by_expert in ratings.items())
+    return (RatedModel(*models[name], by_expert) for name, by_expert in ratings.items())

@@ -25,10 +25,10 @@ from tclearn.ledger.format.versions import CURRENT
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
 
-from ..coalition.bootstrap import Coalition, found
+from ..coalition.bootstrap import Coalition, bootstrap
 from ..coalition.learning.judge import Judge
 from ..engine.directory import SCENARIO_FILE
-from .recorded import unpacked, with_data
+from .recorded import locate_run_data, read_run_scenario
 
 SCENARIO_DIFFERS = "SCENARIO_DIFFERS"
 """The code of a scenario file that is not the one of the genesis."""
@@ -77,7 +77,7 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
         raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
     scenario = _with_files(run, scenario, data)
     try:
-        coalition = found(scenario, secrets=_salt_secrets(run, scenario))
+        coalition = bootstrap(scenario, secrets=_salt_secrets(run, scenario))
     except (ScenarioError, FlError, CryptoError) as error:
         raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
     return tuple(_differences(coalition, genesis)) or RunInputs(scenario, coalition)
@@ -115,7 +115,7 @@ def _read_scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
         raise IncomparableError(f"the run has no {SCENARIO_FILE}")
     try:
-        return unpacked(run)
+        return read_run_scenario(run)
     except ScenarioError as error:
         first = str(error).partition("\n")[0]
         raise IncomparableError(f"the scenario cannot be read: {first}") from None
@@ -149,7 +149,7 @@ def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
     fault = check_files(scenario.network, scenario.hospitals)
     if fault is not None:
         raise IncomparableError(f"a file of the scenario cannot be used: {fault[1]}")
-    with_files = with_data(scenario, run, data)
+    with_files = locate_run_data(scenario, run, data)
     if with_files is None:
         digests, files = scenario.data.digests, scenario.data.files
         wanted = ", ".join(f"{files[site].name}, SHA-256 {each}" for site, each in digests.items())

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tclearn.config.data import divided, fitted_by
+from tclearn.config.data import fit_scenario_preprocessing, split_cohort
 from tclearn.config.models import LogisticModel, MlpModel
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
@@ -16,11 +16,11 @@ from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 
 from .errors import ReportError
-from .recorded import with_data
-from .walk import Broken, walk
+from .recorded import locate_run_data
+from .walk import BrokenBlock, walk
 
 if TYPE_CHECKING:
-    from tclearn.fl.pipeline import Prepared
+    from tclearn.fl.pipeline import PreprocessingModel
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
     state: ChainState | None = None
     accepted = 0
     for step in walk(replica):
-        if isinstance(step, Broken):
+        if isinstance(step, BrokenBlock):
             raise ReportError(f"{replica}: {step.violation}; see tclearn audit {run}")
         if height is not None and step.after.height > height:
             break
@@ -70,7 +70,7 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
     return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(state.model.file), accepted, state)
 
 
-def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "Prepared":
+def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "PreprocessingModel":
     """Return the model that was last accepted, with the preparation of its features.
 
     Raises:
@@ -78,12 +78,12 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
         MisfitError: The model is code that the user has not allowed.
         ReportError: The data of the run are not here, or the ledger does not reach the height.
     """
-    from tclearn.fl.model import as_module, from_bytes, spec_of
-    from tclearn.fl.pipeline import Prepared
+    from tclearn.fl.model import as_module, from_bytes, read_model_spec
+    from tclearn.fl.pipeline import PreprocessingModel
 
-    from ..coalition.learning.architecture import architecture
+    from ..coalition.learning.architecture import build_architecture
 
-    with_files = with_data(scenario, run, None)
+    with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         files = ", ".join(str(file) for file in scenario.data.files.values())
         raise ReportError(
@@ -91,7 +91,9 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
         )
     file = recorded_model(run, height).file
     if isinstance(scenario.model, LogisticModel | MlpModel):
-        spec = spec_of(file)
+        spec = read_model_spec(file)
     else:
-        spec = architecture(scenario.model, divided(with_files))
-    return Prepared(fitted_by(with_files), as_module(spec, from_bytes(spec, file))).eval()
+        spec = build_architecture(scenario.model, split_cohort(with_files))
+    return PreprocessingModel(
+        fit_scenario_preprocessing(with_files), as_module(spec, from_bytes(spec, file))
+    ).eval()

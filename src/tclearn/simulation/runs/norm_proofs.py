@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import plural
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
         poisoned=sum(row.origin.poisoned for row in proven),
         honest=len(honest),
         honest_clipped=sum(row.origin.over_bound for row in honest),
-        verified_by=tuple(sorted(judges, key=natural)),
+        verified_by=tuple(sorted(judges, key=natural_sort_key)),
     )
 
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from tclearn.crypto.keys.identity import NodeId, natural
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -14,7 +14,7 @@ from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.format.recall import CHECKED, TRUSTED
 from tclearn.ledger.state import ChainState
 
-from .walk import Broken, walk
+from .walk import BrokenBlock, walk
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,13 +61,17 @@ class Rollback:
     @property
     def records(self) -> dict[NodeId, int]:
         """By author, the most training records behind a withdrawn update."""
-        authors = sorted({node for each in self.withdrawn for node in each.records}, key=natural)
+        authors = sorted(
+            {node for each in self.withdrawn for node in each.records}, key=natural_sort_key
+        )
         return {node: max(each.records.get(node, 0) for each in self.withdrawn) for node in authors}
 
 
 def restored_heights(run: Path) -> Mapping[int, int]:
     """By height of a rollback, that of the restored model, as far as the ledger can be read."""
-    steps = (each for each in walk(reference_of(run).directory) if not isinstance(each, Broken))
+    steps = (
+        each for each in walk(choose_reference(run).directory) if not isinstance(each, BrokenBlock)
+    )
     return {
         each.after.height: each.after.models[-1].height
         for each in steps
@@ -83,7 +87,7 @@ def rollbacks(replica: Path) -> Iterator[Rollback]:
     """
     lineage: list[Ancestor] = []
     for step in walk(replica):
-        if isinstance(step, Broken):
+        if isinstance(step, BrokenBlock):
             raise StoreError(f"{replica}: {step.violation}; see tclearn audit")
         core, after = step.block.core, step.after
         match core.type, core.body:
@@ -116,7 +120,7 @@ def _build_rollback(
     withdrawn = tuple(each for each in lineage if accepted and each.height > notice.height)
     since = before.trust_at(withdrawn[0].height).since if withdrawn else core.height + 1
     keys = [each.nodes for each in before.memberships if each.since >= since]
-    users = sorted({node for each in keys for node in each}, key=natural)
+    users = sorted({node for each in keys for node in each}, key=natural_sort_key)
     return Rollback(
         notice=notice,
         height=core.height,
@@ -136,7 +140,7 @@ def _build_rollback(
 
 def _group_votes(block: Block) -> dict[str, tuple[NodeId, ...]]:
     by_basis: dict[str, tuple[NodeId, ...]] = {}
-    for verdict in sorted(block.seal.verdicts, key=lambda each: natural(each.node)):
+    for verdict in sorted(block.seal.verdicts, key=lambda each: natural_sort_key(each.node)):
         basis = next((name for name, _ in verdict.scores if name in (CHECKED, TRUSTED)), "for")
         basis = basis if verdict.accept else "against"
         by_basis[basis] = (*by_basis.get(basis, ()), verdict.node)

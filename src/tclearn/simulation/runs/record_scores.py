@@ -10,10 +10,10 @@ import numpy as np
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection
 from tclearn.fl.data.timeline import NEVER, Timeline
-from tclearn.fl.dp import patients_of
+from tclearn.fl.dp import number_patients
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
-from tclearn.ledger.audit.reference import reference_of
+from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.data_commitments import UNLEARNING
 from tclearn.ledger.format.block import RecordType
@@ -22,7 +22,7 @@ from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.storage.blobs import BlobStore
 
-from ..coalition.bootstrap import Coalition, found
+from ..coalition.bootstrap import Coalition, bootstrap
 from ..coalition.evaluation import reported_score
 from ..coalition.fl_only import models_by_round
 from .records import RecordsResult, UnlearningCost, YearScore
@@ -60,7 +60,7 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
         return evaluate(plan.model, from_bytes(plan.model, file), samples, kind)
 
     moments = []
-    for step in walk(reference_of(run).directory):
+    for step in walk(choose_reference(run).directory):
         if isinstance(step, ChainStep):
             moments.append(_moment(step))
             last = step.after
@@ -96,7 +96,7 @@ def _withdrawn_count(timeline: Timeline) -> int:
     own = (*timeline.train, *timeline.local, *timeline.experts)
     sets = (*own, timeline.global_set, timeline.test_set)
     return sum(
-        len(np.unique(patients_of(each.samples)[each.withdrawn_from < NEVER])) for each in sets
+        len(np.unique(number_patients(each.samples)[each.withdrawn_from < NEVER])) for each in sets
     )
 
 
@@ -125,7 +125,9 @@ def _undisturbed_models(scenario: Scenario, rounds: Set[int]) -> Mapping[int, by
     without = {"faults": (), "notices": (), "proof": None, "protection": None}
     plain = scenario.model_copy(update={**without, "protocol": ProtocolSection(quarantine_after=0)})
     return {
-        number: file for number, file in models_by_round(plain, found(plain)) if number in rounds
+        number: file
+        for number, file in models_by_round(plain, bootstrap(plain))
+        if number in rounds
     }
 
 

@@ -15,15 +15,15 @@ from tclearn.config.document import at, read_file
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import (
     FILE_SIZE_MAX,
-    document_of,
-    files_of,
     is_data,
-    resolved,
+    iter_files,
+    parse_document,
+    resolve_scenario,
     site_of,
-    validated,
+    validate_document,
 )
 from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import content
+from tclearn.config.plugins import read_content
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml, dotted
 from tclearn.ledger.errors import BlobError
@@ -33,16 +33,16 @@ from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from ..engine.directory import INPUTS_FOLDER, SCENARIO_FILE
 
 
-def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
+def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
     """Return a scenario as it is stored in a run's directory, and the files that go with it.
 
     Raises:
         BlobError: The data cannot be read.
         ScenarioError: Another file cannot be read.
     """
-    tree = resolved(scenario)
+    tree = resolve_scenario(scenario)
     files: dict[str, bytes] = {}
-    for path, file in files_of(scenario):
+    for path, file in iter_files(scenario):
         section = at(tree, path[:-1])
         if is_data(path):
             site, sha256 = site_of(path), file_digest(file).hex()
@@ -50,7 +50,7 @@ def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
             digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
             digests[site or "sha256"] = sha256
         else:
-            copy = content(file, FILE_SIZE_MAX)
+            copy = read_content(file, FILE_SIZE_MAX)
             name, (_, meant) = _free_name(file.name, copy, files), file_part(section[path[-1]])
             files[name] = copy
             section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
@@ -62,7 +62,7 @@ def packed(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
 
 
 def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
-    """Yield hospital, file name and content of each list of patients that `packed` refers to."""
+    """Yield hospital, file name and content of each list of patients in a packed scenario."""
     from tclearn.config.consent import listed_ids  # loads numpy
 
     for index, each in enumerate(scenario.withdraw):
@@ -75,7 +75,7 @@ def _list_name(index: int) -> str:
     return f"withdraw-{index + 1}.txt"
 
 
-def unpacked(run: Path) -> Scenario:
+def read_run_scenario(run: Path) -> Scenario:
     """Read the scenario of a run; no file outside its directory is looked at.
 
     Raises:
@@ -84,14 +84,16 @@ def unpacked(run: Path) -> Scenario:
     """
     name = str(run / SCENARIO_FILE)
     text = read_file(run / SCENARIO_FILE, name)
-    document = document_of(text, name, run)
-    scenario = validated(document)
+    document = parse_document(text, name, run)
+    scenario = validate_document(document)
     inputs = (run / INPUTS_FOLDER).resolve()
     # A run spells out every default, and format 1 had no test set.
     is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
     if is_format_1:
-        scenario = validated(document_of(text, name, run, _format_1_settings(scenario, inputs)))
-    for path, file in files_of(scenario):
+        scenario = validate_document(
+            parse_document(text, name, run, _format_1_settings(scenario, inputs))
+        )
+    for path, file in iter_files(scenario):
         where = f"{document.place(path)}: {dotted(path)}"
         if is_data(path) and not is_format_1:
             if site_of(path) not in scenario.data.digests:
@@ -111,12 +113,12 @@ def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
     Such a run held out no test set, and named its files by absolute paths without digests. These
     paths are not followed: a command that needs one of the files looks for a copy in `inputs/`.
     """
-    moved = {dotted(path): str(inputs / file.name) for path, file in files_of(scenario)}
+    moved = {dotted(path): str(inputs / file.name) for path, file in iter_files(scenario)}
     settings = [f"{key}={json.dumps(file, ensure_ascii=False)}" for key, file in moved.items()]
     return ["data.test_fraction=0 %", *settings]
 
 
-def with_data(scenario: Scenario, run: Path, data_path: Path | None) -> Scenario | None:
+def locate_run_data(scenario: Scenario, run: Path, data_path: Path | None) -> Scenario | None:
     """Find a run's data by digest, also at `data_path`, next to the run, or in the working folder.
 
     Returns:

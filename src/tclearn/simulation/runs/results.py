@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.keys.identity import natural
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.ledger.storage.durability import open_regular
@@ -18,15 +18,15 @@ from tclearn.ledger.storage.durability import open_regular
 from ..engine.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
 from ..engine.findings import WHOLE
 from .errors import ReportError
-from .recorded import unpacked
-from .summary import Summary, read_stated, summary_of
+from .recorded import read_run_scenario
+from .summary import Summary, parse_summary, read_summary_json
 from .summary_text import overview
 from .tables import COLUMNS
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from tclearn.fl.pipeline import Prepared
+    from tclearn.fl.pipeline import PreprocessingModel
 
 LINE_SIZE_MAX = 2**20
 """The longest line of a trace, in bytes."""
@@ -132,10 +132,10 @@ class RunResult(Displayable):
         verdicts = self.verdicts.drop_duplicates(["slot", "hospital"])
         judged = verdicts[verdicts.groupby("slot")["global_score"].transform("count") > 0]
         table = judged.pivot(index="slot", columns="hospital", values=f"{on}_score")
-        hospitals = sorted(verdicts["hospital"].unique(), key=natural)
+        hospitals = sorted(verdicts["hospital"].unique(), key=natural_sort_key)
         return table.reindex(columns=hospitals).astype("Int64").rename_axis("round")
 
-    def model(self, height: int | None = None) -> "Prepared":
+    def model(self, height: int | None = None) -> "PreprocessingModel":
         """Return the model that was last accepted: a `torch.nn.Module` with its preparation.
 
         It takes patients as they were measured; `model.tensor(frame)` makes its input.
@@ -194,15 +194,15 @@ def load_run(directory: str | Path) -> RunResult:
         ReportError: It is not a run directory, or its summary cannot be read.
     """
     path = Path(directory)
-    stated = read_stated(path)
-    return RunResult(path, stated, summary_of(stated, path), _read_scenario(path))
+    stated = read_summary_json(path)
+    return RunResult(path, stated, parse_summary(stated, path), _read_scenario(path))
 
 
 def _read_scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
         raise ReportError(f"{run} is not a complete run: it has no {SCENARIO_FILE}")
     try:
-        return unpacked(run)
+        return read_run_scenario(run)
     except ScenarioError as error:
         first = str(error).partition("\n")[0]
         raise ReportError(f"the scenario of the run {run} cannot be read: {first}") from None

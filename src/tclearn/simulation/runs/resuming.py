@@ -9,14 +9,14 @@ from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
 
-from ..adversaries import expanded
+from ..adversaries import expand_faults
 from ..engine.directory import replica_name
 from ..engine.findings import Ending
 from .inputs import IncomparableError, RunInputs, rebuild
 from .summary import read_summary
 
 
-def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
+def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
     """Return the inputs of a run, if this installation can resume it.
 
     Raises:
@@ -40,7 +40,7 @@ def inputs_to_go_on(run: Path, data: Path | None) -> RunInputs:
             f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
             "number of blocks for runs that may be stopped"
         )
-    _check_replicas(run, {replica_name(each) for each in expanded(inputs.scenario).instances})
+    _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
     return inputs
 
 

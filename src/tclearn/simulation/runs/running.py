@@ -29,11 +29,11 @@ from ..engine.directory import SCENARIO_FILE, RunDirectory, replica_name
 from ..engine.findings import Ending
 from ..engine.resume_point import Barrier
 from . import RUNS_FOLDER
-from .anchoring import keep_anchor
+from .anchoring import write_run_anchor
 from .defences import search_result
-from .dosing import dosing_yardsticks
+from .dosing import measure_dosing_baselines
 from .norm_proofs import count_proofs
-from .recorded import packed, private_lists
+from .recorded import pack_scenario, private_lists
 from .results import RunResult
 from .summary import (
     FAILED,
@@ -117,10 +117,10 @@ def run(
         StoreError: The directory holds something, or cannot be written.
     """
     # torch takes seconds to load, and errors in a scenario should be reported before that.
-    from ..coalition.bootstrap import found
+    from ..coalition.bootstrap import bootstrap
 
     made_by = provenance()
-    coalition = found(scenario, made_by)
+    coalition = bootstrap(scenario, made_by)
     beginning = Summary(
         status=RUNNING,
         scenario=scenario.name,
@@ -138,7 +138,7 @@ def run(
         directory = (
             RunDirectory(out) if out else RunDirectory.next_free(RUNS_FOLDER / scenario.name)
         )
-        text, inputs = packed(scenario, directory.path)
+        text, inputs = pack_scenario(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
@@ -167,12 +167,12 @@ def resume(
         ScenarioError: `data` is not the data set of the run.
         StoreError: The run has ended, has no barrier, or was made by other versions.
     """
-    from .resuming import inputs_to_go_on
+    from .resuming import read_resume_inputs
 
-    return go_on(out, inputs_to_go_on(out, data), progress, stopping=stopping)
+    return resume_from(out, read_resume_inputs(out, data), progress, stopping=stopping)
 
 
-def go_on(
+def resume_from(
     out: Path,
     inputs: "RunInputs",
     progress: Progress = _ignore_progress,
@@ -205,16 +205,16 @@ def _execute(
     from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
     from .record_scores import measure_records
-    from .wire_meter import meter_for
+    from .wire_meter import make_wire_meter
 
     with _record_failure(directory, beginning):
-        meter = meter_for(scenario, coalition)
+        meter = make_wire_meter(scenario, coalition)
         outcome = simulate(
             scenario, coalition, directory, progress, stop.signal, follower=meter, barrier=barrier
         )
         write_tables(outcome, directory.metrics)
         screened = _screen(scenario, coalition, outcome)
-        summary = ended(beginning, outcome, screened)
+        summary = summarise_outcome(beginning, outcome, screened)
         summary = _with_measurements(summary, scenario, coalition, outcome)
         summary = replace(summary, wire=None if meter is None else meter.counted)
         if outcome.stopped_by is None:
@@ -227,7 +227,7 @@ def _execute(
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:
             directory.forget_barriers()
-    anchor = keep_anchor(directory.path, summary) if has_ended else None
+    anchor = write_run_anchor(directory.path, summary) if has_ended else None
     stored = directory.path, summary.as_json(), summary
     return RunResult(*stored, stopped_by=outcome.stopped_by, anchor=anchor)
 
@@ -247,7 +247,9 @@ def _with_measurements(
         if norm.rule.search is not None:
             summary = replace(summary, search=search_result(outcome.defences))
     if scenario.validation.score == "return" and summary.test_recalls:
-        summary = replace(summary, dosing=dosing_yardsticks(coalition.cohort, summary.test_recalls))
+        summary = replace(
+            summary, dosing=measure_dosing_baselines(coalition.cohort, summary.test_recalls)
+        )
     joint = scenario.protection is not None and scenario.protection.aggregation == "he-threshold"
     if joint and norm is not None and outcome.stopped_by is None:
         summary = replace(summary, cheats=try_cheats(coalition, norm))
@@ -284,7 +286,9 @@ def _record_failure(directory: RunDirectory, beginning: Summary) -> Iterator[Non
     raise failure
 
 
-def ended(beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None) -> Summary:
+def summarise_outcome(
+    beginning: Summary, outcome: "Outcome", screened: "Screening | None" = None
+) -> Summary:
     """The summary of a run that has stopped."""
     test_scores, privacy_loss = outcome.on_test, outcome.privacy_loss
     return replace(

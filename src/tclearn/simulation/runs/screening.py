@@ -6,7 +6,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final, Literal
 
-from tclearn.config.data import divided
+from tclearn.config.data import split_cohort
 from tclearn.config.errors import ScenarioError
 from tclearn.config.rng import stream
 from tclearn.fl.data import Samples
@@ -15,12 +15,12 @@ from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.osutil.files import write_new
 
-from ..screening.people import joined_table, people_of, read_cohort
+from ..screening.people import joined_table, read_cohort, split_screening_cohort
 from ..screening.result import Screening
-from ..screening.trial import chosen, screen_cohort, screen_test_set
-from ..screening.years import TRAINING, keep_vaults
+from ..screening.trial import sample_rows, screen_cohort, screen_test_set
+from ..screening.years import TRAINING, run_vault_trial
 from .models import recorded_model
-from .recorded import unpacked, with_data
+from .recorded import locate_run_data, read_run_scenario
 
 KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
 """The models that are trained here, by their hidden units."""
@@ -33,13 +33,13 @@ AGREE: Final = 0.5
 def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str, Screening]:
     """Screen the test set of a run with its accepted model."""
     pin()
-    scenario, source = unpacked(run), recorded_model(run)
-    with_files = with_data(scenario, run, None)
+    scenario, source = read_run_scenario(run), recorded_model(run)
+    with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise ScenarioError(
             f"the data of {run} were not found; restore them to their original path"
         )
-    cohort = divided(with_files)
+    cohort = split_cohort(with_files)
     return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
 
 
@@ -55,12 +55,12 @@ def train_and_screen(
     """Train with volunteers, screen others, keep vaults, and let some of them join a study."""
     pin()
     dataset = read_cohort(cohort)
-    people = people_of(dataset, seed)
+    people = split_screening_cohort(dataset, seed)
     volunteers, hidden = people.volunteers, KINDS[model]
     kind: Literal["logistic", "mlp"] = "mlp" if hidden else "logistic"
     spec = ModelSpec(kind, volunteers.features.shape[1], 2, hidden)
     weights = train(spec, initial_weights(spec, seed), volunteers, TRAINING, seed)
-    rows = chosen(len(people.screened), count, seed)
+    rows = sample_rows(len(people.screened), count, seed)
     patients = Samples(people.screened.features[rows], people.screened.labels[rows])
     more: dict[str, Any] = {}
     if joined is not None:
@@ -69,7 +69,7 @@ def train_and_screen(
         more["joined"] = len(agreed)
     screening = screen_cohort(spec, weights, volunteers.features, patients, seed, advance)
     with TemporaryDirectory() as folder:
-        years = keep_vaults(people, Path(folder), seed)
+        years = run_vault_trial(people, Path(folder), seed)
     if years is not None:
         more["vaults"] = asdict(years)
     return f"{people.name}, {model}", screening, more

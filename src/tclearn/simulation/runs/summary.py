@@ -18,7 +18,7 @@ from tclearn.ledger.storage.durability import read_regular
 from ..engine.findings import Status
 from ..screening.result import Screening
 from .defences import SearchResult
-from .dosing import DosingYardsticks
+from .dosing import DosingBaselines
 from .errors import ReportError
 from .norm_proofs import NormProofs
 from .recall_metrics import Drill, ReadOnlyPeriod
@@ -204,7 +204,7 @@ class Summary:
     """Core hash of the last block, at the first hospital that is correct."""
     screening: Screening | None = None
     """How screening the test set went, where the scenario asks for it."""
-    dosing: DosingYardsticks | None = None
+    dosing: DosingBaselines | None = None
     """The baselines of a dosing policy."""
     wire: WireBytes | None = None
     """The traffic that an outsider can read, if the transport is encrypted."""
@@ -249,7 +249,7 @@ def _reader() -> TypeAdapter[Summary]:
     return TypeAdapter(Summary)
 
 
-def read_stated(run: Path) -> dict[str, Any]:
+def read_summary_json(run: Path) -> dict[str, Any]:
     """Return ``run.json`` as it is.
 
     Raises:
@@ -270,7 +270,7 @@ def read_stated(run: Path) -> dict[str, Any]:
     return stated
 
 
-def summary_of(stated: Mapping[str, Any], run: Path) -> Summary:
+def parse_summary(stated: Mapping[str, Any], run: Path) -> Summary:
     """Return ``run.json`` with names and types; keys of other versions are ignored.
 
     Raises:
@@ -290,10 +290,10 @@ def read_summary(run: Path) -> Summary:
     Raises:
         ReportError: There is no such run, or the file is damaged.
     """
-    return summary_of(read_stated(run), run)
+    return parse_summary(read_summary_json(run), run)
 
 
-def stated_by(run: Path) -> Summary:
+def read_summary_or_unknown(run: Path) -> Summary:
     """Read the summary of a run; if it is missing or damaged, the status is ``unknown``."""
     try:
         return read_summary(run)

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from tclearn.config.load import brings_code
+from tclearn.config.load import has_plugins
 from tclearn.config.scenario import Scenario
 from tclearn.config.withdrawals import without_ids
 from tclearn.formatting.humanize import percent, percent_of_one, plural, seconds, size
@@ -37,7 +37,7 @@ def overview(run: Path, facts: Summary) -> list[Part]:
     """A run in a few lines."""
     rows = [("status", _describe_status(facts))]
     rows += [(name, _describe_invariant(each)) for name, each in (facts.verdicts or {}).items()]
-    rows += measured(facts)
+    rows += measurement_rows(facts)
     rows.append(("directory", str(run)))
     return [bold(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}"), Facts(rows)]
 
@@ -56,7 +56,7 @@ def _describe_invariant(invariant: InvariantResult) -> str:
     return f"{invariant.verdict}, expected {invariant.expected}: {invariant.reason}"
 
 
-def measured(facts: Summary) -> Iterator[tuple[str, str]]:
+def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
     """The measurements, each with its name."""
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
@@ -136,15 +136,15 @@ def privacy_words(loss: PrivacySummary) -> str:
     return "; ".join([*parts, f"not covered: {', '.join(loss.not_covered)}"])
 
 
-def repeating(name: str, scenario: Scenario, settings: Iterable[str]) -> list[str]:
+def repeat_command(name: str, scenario: Scenario, settings: Iterable[str]) -> list[str]:
     """The words of the command that gives the same run again."""
     words = ["tclearn", "run", name, "--seed", str(scenario.seed)]
     for setting in settings:
         words += ["--set", without_ids(setting)]
-    return [*words, "--allow-code"] if brings_code(scenario) else words
+    return [*words, "--allow-code"] if has_plugins(scenario) else words
 
 
-def without_places(words: Iterable[str]) -> Iterator[str]:
+def strip_directories(words: Iterable[str]) -> Iterator[str]:
     """Keep the names of files alone: a run that is passed on does not describe a machine."""
     for word in words:
         key, equals, value = word.rpartition("=")

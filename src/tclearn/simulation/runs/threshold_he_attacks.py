@@ -12,18 +12,18 @@ import numpy as np
 from tclearn.config.rng import stream
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.homomorphic import bfv, threshold
-from tclearn.crypto.homomorphic.key_recovery import malformed, recovered_key
+from tclearn.crypto.homomorphic.key_recovery import malform_ciphertext, recover_key
 from tclearn.crypto.homomorphic.negacyclic import Ints
 from tclearn.crypto.norm_proof import Opening, commit, encode_payload
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.norm import check_total, params_of
+from tclearn.ledger.format.norm import check_total, derive_proof_params
 
-from ..coalition.aggregation.decryption import added_up, partial_of
+from ..coalition.aggregation.decryption import add_ciphertexts, compute_decryption_share
 from ..coalition.bootstrap import Coalition
 from ..coalition.learning.norms import Norm
-from ..coalition.wire.joint_key import encrypted, packing_of, read_encrypted
+from ..coalition.wire.joint_key import encrypt_opening, packing_of, read_encrypted
 from ..coalition.wire.sum_messages import SumRequest, SumTerm
 from .summary import Cheats
 
@@ -33,7 +33,9 @@ def try_cheats(coalition: Coalition, norm: Norm) -> Cheats:
     extra = _Round(coalition, norm)
     return Cheats(
         honest_updates=len(coalition.nodes) - 1,
-        decrypted_updates=extra.decrypted_updates(malformed(extra.own, len(coalition.nodes))),
+        decrypted_updates=extra.decrypted_updates(
+            malform_ciphertext(extra.own, len(coalition.nodes))
+        ),
         round_lost=not extra.has_valid_sum(extra.negated),
     )
 
@@ -52,7 +54,7 @@ class _Round:
 
     def decrypted_updates(self, submitted: Ints) -> int:
         """How many honest updates the cheater decrypts exactly after submitting ciphertexts."""
-        key = recovered_key(*self._collect_shares(submitted), len(self._coalition.nodes))
+        key = recover_key(*self._collect_shares(submitted), len(self._coalition.nodes))
         name, count = self._coalition.chain_id, 0
         for single, opening in zip(self._honest, self._openings[:-1], strict=True):
             part = threshold.partial_decryption(single, key, [key.number], 0, name, bytes(32))
@@ -81,13 +83,15 @@ class _Round:
         request = SumRequest(
             slot=0, author=nodes[-1], attempt=0, responders=holders, terms=terms, signature=b""
         )
-        summed = added_up(self._rule, terms)
-        shares = (partial_of(self._rule, request, summed, keys[each]) for each in holders)
+        summed = add_ciphertexts(self._rule, terms)
+        shares = (
+            compute_decryption_share(self._rule, request, summed, keys[each]) for each in holders
+        )
         return summed.total, [bfv.read_residues(each, summed.total[:, 0].shape) for each in shares]
 
     def _encrypt(self, payload: Ints) -> Ints:
         node = self._coalition.nodes[-1]  # all hospitals encrypt under the same key
-        sent = encrypted(self._rule, self._coalition.sum_keys[node], payload)
+        sent = encrypt_opening(self._rule, self._coalition.sum_keys[node], payload)
         return read_encrypted(self._rule, node, sent)
 
     def _decrypt(self, ciphertexts: Ints, shares: Sequence[Ints]) -> Ints:
@@ -103,6 +107,6 @@ def _commit_updates(coalition: Coalition, norm: Norm) -> list[Opening]:
     keys, rng = np.arange(len(sets), dtype=np.uint64), stream(plan.seed, "cheats")
     deltas = learn(plan.model, base, sets, keys, plan.training, plan.thresholds.score) - base
     return [
-        commit(params_of(norm.rule), norm.integers(each, rng, clip=True), rng.bytes(32))
+        commit(derive_proof_params(norm.rule), norm.integers(each, rng, clip=True), rng.bytes(32))
         for each in deltas
     ]

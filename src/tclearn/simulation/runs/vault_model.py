@@ -4,13 +4,13 @@ from pathlib import Path
 
 from tclearn.config.models import LogisticModel
 from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import encrypt_weights, folded_weights
+from tclearn.fl.screening.vault import encrypt_weights, fold_weights
 
 from ..screening.vault.files import ModelFile, PublicKeyFile
 from .results import load_run
 
 
-def encrypted_model(directory: Path, public: PublicKeyFile) -> ModelFile:
+def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
     """Return the last accepted model of a run, with its preprocessing in the weights."""
     run = load_run(directory)
     if not isinstance(run.scenario.model, LogisticModel):
@@ -19,5 +19,5 @@ def encrypted_model(directory: Path, public: PublicKeyFile) -> ModelFile:
     if len(prepared.classes) != 2:
         raise VaultError(f"{directory}: expected 2 classes, found {len(prepared.classes)}")
     weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
-    folded = folded_weights(weights.tolist(), float(bias), prepared.preprocessing)
+    folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
     return ModelFile(public.owner, prepared.classes[1], encrypt_weights(folded, public.encryption))

@@ -36,7 +36,7 @@ class ChainStep:
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class BrokenBlock:
     """The fault that ends a walk: no later block can be placed."""
 
     height: int
@@ -44,7 +44,7 @@ class Broken:
     violation: Violation
 
 
-def walk(directory: Path) -> Iterator[ChainStep | Broken]:
+def walk(directory: Path) -> Iterator[ChainStep | BrokenBlock]:
     """Yield the blocks of a replica from its genesis on; a torn tail ends it, and so does a fault.
 
     Memory holds one block.
@@ -64,4 +64,4 @@ def walk(directory: Path) -> Iterator[ChainStep | Broken]:
     except (StoreError, Violation) as error:
         unread = Violation("UNREADABLE", "a replica that can be read", str(error))
         violation = error if isinstance(error, Violation) else unread
-        yield Broken(0 if state is None else state.height + 1, violation)
+        yield BrokenBlock(0 if state is None else state.height + 1, violation)

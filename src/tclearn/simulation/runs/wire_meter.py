@@ -14,7 +14,7 @@ from tclearn.crypto.keys.pair import PrivateKey
 
 from ..coalition.bootstrap import Coalition
 from .summary import WireBytes
-from .wiretap import WireFrame, Wiretap, readable
+from .wiretap import WireFrame, Wiretap, read_frames
 
 
 class WireMeter(Wiretap):
@@ -41,7 +41,7 @@ class WireMeter(Wiretap):
         if self.counted is None:
             return
         now = _is_plaintext(frame.body)
-        later = now or any(readable([frame], self._without_x25519))
+        later = now or any(read_frames([frame], self._without_x25519))
         self.counted = WireBytes(
             self.counted.sent + frame.size,
             self.counted.readable + now * frame.size,
@@ -58,7 +58,7 @@ class WireMeter(Wiretap):
         return self._broken[pair]
 
 
-def meter_for(scenario: Scenario, coalition: Coalition) -> WireMeter | None:
+def make_wire_meter(scenario: Scenario, coalition: Coalition) -> WireMeter | None:
     """The meter of a run; None if its messages are not encrypted."""
     if scenario.protection is None or not scenario.seals_messages:
         return None

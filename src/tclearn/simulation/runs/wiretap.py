@@ -22,10 +22,10 @@ from tclearn.crypto.channel import (
     Suite,
     accept,
     answer,
+    decrypt_broadcast,
+    encrypt_broadcast,
     kem_key,
     offer,
-    open_broadcast,
-    seal_for_all,
     x25519_part,
 )
 from tclearn.crypto.digest import Digest, digest
@@ -34,7 +34,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.pair import PrivateKey
 from tclearn.ledger.format.versions.format import Format
 
-from ..engine.trace import Word
+from ..engine.trace import TraceField
 
 KIND: Final = "kind"
 """Under this key a value on the wire says what it is."""
@@ -65,7 +65,7 @@ class WireFrame:
 
 
 @dataclass(frozen=True, slots=True)
-class Exchange:
+class RecordedHandshake:
     """The handshake of a session, as it was on the wire."""
 
     link: Link
@@ -92,7 +92,7 @@ class Wiretap:
         """
         self.frames: list[WireFrame] = []
         """In the order in which they were sent."""
-        self.exchanges: dict[tuple[str, str], Exchange] = {}
+        self.exchanges: dict[tuple[str, str], RecordedHandshake] = {}
         """By the two instances, sorted."""
         self._seed, self._chain, self._keys, self._suite = seed, chain, keys, suite
         self._sent_count = 0
@@ -104,17 +104,19 @@ class Wiretap:
     ) -> None:
         """Ignore events inside a hospital: they are not on the wire."""
 
-    def traced(self, time_us: int, event: str, instance: str, words: Mapping[str, Word]) -> None:
+    def traced(
+        self, time_us: int, event: str, instance: str, words: Mapping[str, TraceField]
+    ) -> None:
         """Ignore trace lines: they are not on the wire."""
 
     def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
         """Encode a message, encrypt it if the run does, and record its frame."""
-        body = encode(on_the_wire(message))
+        body = encode(to_wire_value(message))
         records: tuple[bytes, ...] = ()
         if self._suite is not None:
             senders = [self._sender(sender, receiver) for receiver in receivers]
             key = self._secret("message", self._sent_count)
-            body, records = seal_for_all(senders, _MESSAGE, body, key)
+            body, records = encrypt_broadcast(senders, _MESSAGE, body, key)
         self._sent_count += 1
         self.record(WireFrame(sender, receivers, body, records))
 
@@ -129,7 +131,9 @@ class Wiretap:
             self._sessions[pair] = self._shake_hands(*pair)
         return self._sessions[pair]
 
-    def broken_session(self, exchange: Exchange, *, x25519_only: bool = False) -> SessionKeys:
+    def broken_session(
+        self, exchange: RecordedHandshake, *, x25519_only: bool = False
+    ) -> SessionKeys:
         """The same keys from the recorded handshake, for an attacker who breaks its fresh KEM key.
 
         Raises:
@@ -147,7 +151,7 @@ class Wiretap:
         pending = offer(link, self._secret("offer", low, high), self._key(low))
         secret, offerer = self._secret("answer", low, high), self._key(low).public_key
         answered, _ = answer(link, pending.message, secret, self._key(high), offerer)
-        self.exchanges[low, high] = Exchange(link, pending.message, answered)
+        self.exchanges[low, high] = RecordedHandshake(link, pending.message, answered)
         return accept(pending, answered, self._key(high).public_key)
 
     def _sender(self, sender: str, receiver: str) -> Sender:
@@ -163,7 +167,7 @@ class Wiretap:
         return digest("tclearn/session-secret/v1", [self._seed, self._chain, *words])
 
 
-def readable(
+def read_frames(
     frames: Sequence[WireFrame],
     session: Callable[[str, str], SessionKeys | None],
 ) -> Iterator[tuple[WireFrame, Content]]:
@@ -185,26 +189,26 @@ def readable(
                 receivers[pair] = None if keys is None else Receiver(keys, NodeId(frame.sender))
             opener = receivers[pair]
             if opener is not None:
-                yield frame, _read(open_broadcast(opener, _MESSAGE, record, frame.body))
+                yield frame, _read(decrypt_broadcast(opener, _MESSAGE, record, frame.body))
                 break
 
 
-def on_the_wire(value: object) -> Value:
+def to_wire_value(value: object) -> Value:
     """Return a message as a value that is encoded: what it is made of, by name."""
     if isinstance(value, Format):
         return value.number
     if is_dataclass(value) and not isinstance(value, type):
         names = (each.name for each in fields(value) if each.init)  # the others are caches
-        parts = {name: on_the_wire(getattr(value, name)) for name in names}
+        parts = {name: to_wire_value(getattr(value, name)) for name in names}
         return {KIND: type(value).__name__, **parts}
     if isinstance(value, Enum):
         return str(value.value)
     if isinstance(value, Mapping):
-        return {str(name): on_the_wire(each) for name, each in value.items()}
+        return {str(name): to_wire_value(each) for name, each in value.items()}
     if isinstance(value, (set, frozenset)):
-        return [on_the_wire(each) for each in sorted(value)]
+        return [to_wire_value(each) for each in sorted(value)]
     if isinstance(value, (list, tuple)):
-        return [on_the_wire(each) for each in value]
+        return [to_wire_value(each) for each in value]
     if value is None or isinstance(value, (bool, int, bytes, str)):
         return value
     raise SimulationError(f"expected a part of a message, found {type(value).__name__}")

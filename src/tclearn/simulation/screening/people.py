@@ -8,7 +8,7 @@ from typing import Final
 import numpy as np
 
 from tclearn.config.errors import ScenarioError
-from tclearn.fl.data import Dataset, Fractions, Iid, Samples, breast_cancer, cohort_of, divide
+from tclearn.fl.data import Dataset, Fractions, Iid, Samples, breast_cancer, build_cohort, divide
 from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.builtin_datasets import OASIS
 from tclearn.fl.data.dataset import Rows
@@ -25,7 +25,7 @@ _FRACTIONS: Final = Fractions(global_ppm=100_000, local_ppm=50_000, test_ppm=300
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class People:
+class ScreeningCohort:
     """A cohort, made ready to learn from."""
 
     name: str
@@ -59,16 +59,16 @@ def read_cohort(name: str) -> Dataset:
     return from_csv(Path(name), OASIS)
 
 
-def people_of(dataset: Dataset, seed: int) -> People:
+def split_screening_cohort(dataset: Dataset, seed: int) -> ScreeningCohort:
     """Divide a cohort into volunteers and people to screen, without overlap.
 
     Raises:
         DataError: There are too few.
     """
     division = divide(dataset, 1, Iid(), _FRACTIONS, seed)
-    cohort = cohort_of(dataset, division)
+    cohort = build_cohort(dataset, division)
     persons = np.arange(len(dataset)) if dataset.patients is None else dataset.patients
-    return People(
+    return ScreeningCohort(
         dataset.name,
         cohort.shares[0].train,
         _visits(persons)[division.hospitals[0].train],

@@ -21,18 +21,18 @@ from tclearn.config.rng import stream
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.data.dataset import Features, Labels, Rows
-from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, logits, spec_of
+from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, logits, read_model_spec
 from tclearn.fl.screening.encrypted import (
     ScorerShape,
+    decrypt_score,
+    describe_scorer,
     encrypt_model,
     encrypt_record,
-    form_of,
-    opened,
-    packed_model,
+    pack_model,
     screen,
 )
-from tclearn.fl.screening.knowledge import readable
-from tclearn.fl.screening.scorer import Scorer, scorer_of, scores, with_one
+from tclearn.fl.screening.knowledge import find_exposed
+from tclearn.fl.screening.scorer import Scorer, build_scorer, clip_and_add_bias, scores
 
 from .result import Costs, Diagnoses, Screening
 
@@ -50,8 +50,8 @@ def screen_test_set(
         raise ScenarioError(
             "there is no test set T to screen; give data.test_fraction, such as 20%"
         )
-    spec = spec_of(file)
-    rows, volunteers = chosen(len(cohort.test_set), count, seed), cohort.global_set.features
+    spec = read_model_spec(file)
+    rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features
     patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])
     return screen_cohort(spec, from_bytes(spec, file), volunteers, patients, seed, advance)
 
@@ -78,8 +78,8 @@ def screen_cohort(
         DataError: The patients are not made for this model.
         SpecError: The model is too deep or too large.
     """
-    scorer = scorer_of(spec, weights, volunteers)
-    form, costs, decrypted = form_of(scorer), Costs(), list[float]()
+    scorer = build_scorer(spec, weights, volunteers)
+    form, costs, decrypted = describe_scorer(scorer), Costs(), list[float]()
     sees: Mapping[str, tuple[str, ...]] = {}
     rng = stream(seed, "cover")
     for record in patients.features:
@@ -116,7 +116,7 @@ def _diagnoses(called_ill: NDArray[np.bool_], ill: NDArray[np.bool_]) -> Diagnos
     )
 
 
-def chosen(patient_count: int, count: int, seed: int) -> Rows:
+def sample_rows(patient_count: int, count: int, seed: int) -> Rows:
     """Return the rows of so many patients, or of all if there are fewer."""
     return np.sort(stream(seed, "screened").permutation(patient_count)[:count])
 
@@ -160,7 +160,7 @@ def _screen_patient(
     with _timed(costs, "cloud_ms"):
         result = screen(form, evaluator, ciphertext, model, rng)
     with _timed(costs, "patient_ms"):
-        score = opened(form, key, result)
+        score = decrypt_score(form, key, result)
     costs.key_bytes += len(public) + evaluation.size
     costs.record_bytes += len(ciphertext)
     costs.model_bytes += len(model)
@@ -174,8 +174,8 @@ def _probe_roles(
 ) -> Mapping[str, tuple[str, ...]]:
     """The values that each role can read from the bytes that it has made or received."""
     truths = {
-        "record": with_one(record[None])[0],
-        "model": packed_model(form, scorer),
+        "record": clip_and_add_bias(record[None])[0],
+        "model": pack_model(form, scorer),
         "score": np.array([score / form.scale]),
     }
     record_clear, model_clear = truths["record"].tobytes(), truths["model"].tobytes()
@@ -189,7 +189,9 @@ def _probe_roles(
         "cloud and patient": (*cloud, *patient),
     }
     return {
-        role: tuple(name for name in truths if name in readable(form.parameters, pieces, truths))
+        role: tuple(
+            name for name in truths if name in find_exposed(form.parameters, pieces, truths)
+        )
         for role, pieces in roles.items()
     }
 

@@ -12,13 +12,13 @@ from tclearn.crypto.homomorphic.ckks import CkksKey
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import Features
 from tclearn.fl.model import ModelSpec, initial_weights
-from tclearn.fl.screening.knowledge import readable
-from tclearn.fl.screening.scorer import Floats, Scorer, scorer_of, scores, with_one
+from tclearn.fl.screening.knowledge import find_exposed
+from tclearn.fl.screening.scorer import Floats, Scorer, build_scorer, clip_and_add_bias, scores
 from tclearn.fl.screening.vault import ONE, PARAMETERS, Term, encrypt_weights, plaintexts
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.spec import TrainingSpec
 
-from .people import People
+from .people import ScreeningCohort
 from .vault.files import ModelFile, ResultFile, SecretKeyFile, read, to_bytes
 from .vault.owner import VaultOwner, Visit, create_vault
 from .vault.store import Vault
@@ -29,7 +29,7 @@ PERSONS: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Years:
+class VaultTrial:
     """The result of keeping vaults over the years."""
 
     persons: int
@@ -56,9 +56,9 @@ class Years:
     """Whether another key does, after the first one was lost or destroyed."""
 
 
-def keep_vaults(
-    people: People, directory: Path, seed: int, advance: Callable[[], None] = lambda: None
-) -> Years | None:
+def run_vault_trial(
+    people: ScreeningCohort, directory: Path, seed: int, advance: Callable[[], None] = lambda: None
+) -> VaultTrial | None:
     """Keep the vaults of some people with several visits; None if there are no such people.
 
     Args:
@@ -81,7 +81,7 @@ def keep_vaults(
     decrypted = np.concatenate([year.decrypted for year in years])
     clear = np.concatenate([year.clear for year in years])
     first = histories[0]
-    return Years(
+    return VaultTrial(
         persons=len(histories),
         models=len(models),
         results=len(decrypted),
@@ -125,7 +125,7 @@ def _keep_vault(visits: Features, models: Sequence[Scorer], folder: Path) -> _Va
     vault = create_vault(folder, key)
     owner, public = VaultOwner(key), vault.public_key
     years = []
-    for number, (values, scorer) in enumerate(zip(with_one(visits), models, strict=False)):
+    for number, (values, scorer) in enumerate(zip(clip_and_add_bias(visits), models, strict=False)):
         owner.add(vault, Visit({}, _terms(values)))
         weights = encrypt_weights(_terms(scorer.plus[0]), public.encryption)
         model = ModelFile(public.owner, "ill", weights)
@@ -149,9 +149,9 @@ def _cloud_reads(history: _VaultHistory, model: Scorer) -> frozenset[str]:
     cloud_bytes = [public.encryption, public.relinearisation, last.result.scores]
     cloud_bytes += dict(last.model.weights).values()
     cloud_bytes += [piece for visit in history.vault.visits() for _, piece in visit.terms]
-    value, weight = plaintexts(with_one(history.visits)[0, 0], model.plus[0, 0])
+    value, weight = plaintexts(clip_and_add_bias(history.visits)[0, 0], model.plus[0, 0])
     truths = {"record": np.array([value]), "model": np.array([weight]), "score": last.clear}
-    return readable(PARAMETERS, cloud_bytes, truths)
+    return find_exposed(PARAMETERS, cloud_bytes, truths)
 
 
 def _opens(history: _VaultHistory, key: CkksKey) -> bool:
@@ -164,10 +164,10 @@ def _opens(history: _VaultHistory, key: CkksKey) -> bool:
     )
 
 
-def _train_model(people: People, year: int, seed: int) -> Scorer:
+def _train_model(people: ScreeningCohort, year: int, seed: int) -> Scorer:
     """The model of a year: it has learned from the visits of volunteers up to then."""
     so_far = people.volunteer_visits <= year
     samples = Samples(people.volunteers.features[so_far], people.volunteers.labels[so_far])
     spec = ModelSpec("logistic", samples.features.shape[1], 2)
     weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed + year)
-    return scorer_of(spec, weights, samples.features)
+    return build_scorer(spec, weights, samples.features)

@@ -26,13 +26,13 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.units import format_fraction
 from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.osutil.workers import POLL_S, WORKERS_MAX, WorkerPool
-from tclearn.simulation.adversaries import expanded, lying_hospitals
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
 
 from ..cell import versions
 from ..errors import StudyError
 from ..replication import full_outcome
-from .result import Calibration, chance_of
+from .result import Calibration, estimate_acceptance
 
 RUNS_MAX: Final = 100_000
 """The most runs."""
@@ -121,9 +121,9 @@ def _summarise(
         CONFIDENCE,
         seeds,
         versions("full"),
-        chance_of(*_group_by_run(counted, [GOOD]), CONFIDENCE),
-        chance_of(*_group_by_run(counted, names), CONFIDENCE) if names else None,
-        {name: chance_of(*_group_by_run(counted, [name]), CONFIDENCE) for name in names},
+        estimate_acceptance(*_group_by_run(counted, [GOOD]), CONFIDENCE),
+        estimate_acceptance(*_group_by_run(counted, names), CONFIDENCE) if names else None,
+        {name: estimate_acceptance(*_group_by_run(counted, [name]), CONFIDENCE) for name in names},
     )
 
 
@@ -142,7 +142,7 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     A verdict counts if its hospital neither lies nor poisons, and judged a candidate: one that was
     recorded, accepted or not. What combines several updates is poisoned if one of them is.
     """
-    scenario = expanded(scenario)
+    scenario = expand_faults(scenario)
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
     apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
     candidates = {

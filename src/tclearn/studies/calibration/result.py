@@ -9,7 +9,7 @@ from typing import Any, Final
 from ruamel.yaml import YAML
 
 from tclearn.config.document import read_document, read_file
-from tclearn.config.errors import ScenarioError, shown
+from tclearn.config.errors import ScenarioError, sanitise_input
 from tclearn.config.units import PPM
 from tclearn.simulation.consensus_only.trial import Verdicts
 
@@ -82,7 +82,9 @@ class Calibration:
         }
 
 
-def chance_of(accepted: Sequence[int], counts: Sequence[int], confidence: float) -> AcceptanceRate:
+def estimate_acceptance(
+    accepted: Sequence[int], counts: Sequence[int], confidence: float
+) -> AcceptanceRate:
     """Estimate an acceptance rate from the accepting and total verdicts of each run."""
     total, held = sum(counts), sum(accepted)
     interval = clustered_interval(accepted, counts, confidence)
@@ -115,7 +117,9 @@ def load_calibration(path: Path) -> Verdicts:
     verdicts = _read_mapping(_read(path), "verdicts", path)
     unknown = sorted(set(map(str, verdicts)) - {"good", "poisoned"})
     if unknown:
-        raise StudyError(f"{path}: verdicts: expected good and poisoned, found {shown(unknown[0])}")
+        raise StudyError(
+            f"{path}: verdicts: expected good and poisoned, found {sanitise_input(unknown[0])}"
+        )
     good_ppm = _read_rate(verdicts, "good", path)
     return Verdicts(
         good_ppm, _read_rate(verdicts, "poisoned", path) if "poisoned" in verdicts else 0
@@ -152,6 +156,6 @@ def _read_rate(verdicts: Mapping[str, object], name: str, path: Path) -> int:
     if type(rate_ppm) is not int or not 0 <= rate_ppm <= PPM:
         raise StudyError(
             f"{path}: expected verdicts.{name}.rate_ppm from 0 to {PPM}, found "
-            f"{shown(repr(rate_ppm))}; {_REMEDY}"
+            f"{sanitise_input(repr(rate_ppm))}; {_REMEDY}"
         )
     return rate_ppm

@@ -65,7 +65,7 @@ def start(scheduler: str | None, workers: int, fidelity: Fidelity) -> "DaskEngin
                     dashboard_address=None,
                     silence_logs=logging.CRITICAL,
                 )
-        client = connected(distributed, cluster or scheduler)
+        client = connect_client(distributed, cluster or scheduler)
     except StudyError:
         if cluster is not None:
             cluster.close()
@@ -85,7 +85,7 @@ def start(scheduler: str | None, workers: int, fidelity: Fidelity) -> "DaskEngin
     return engine
 
 
-def connected(distributed: Any, whereto: Any) -> Any:
+def connect_client(distributed: Any, whereto: Any) -> Any:
     """Return a client of a scheduler or a cluster.
 
     The library gives its event loop ten seconds to start, and fails an assertion after that.

@@ -13,7 +13,7 @@ from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.validate import evaluate
-from tclearn.simulation.screening.people import People
+from tclearn.simulation.screening.people import ScreeningCohort
 from tclearn.simulation.screening.years import TRAINING
 
 from .six_steps import ClassicalStep, Parties
@@ -56,7 +56,7 @@ class ClassicalRun:
 
 
 def run_classical(
-    people: People, parties: Parties, seed: int, tampered: ClassicalStep | None = None
+    people: ScreeningCohort, parties: Parties, seed: int, tampered: ClassicalStep | None = None
 ) -> ClassicalRun:
     """Send the records of a cohort to the learner, train, and try tampering with every step.
 

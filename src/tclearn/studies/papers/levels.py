@@ -3,12 +3,17 @@
 from dataclasses import dataclass
 from functools import partial
 
-from tclearn.analysis.leakage.matrix import ObserverRow, matrix_of, most_updates_read, tap_of
-from tclearn.analysis.replay.rerun import replayed
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.analysis.leakage.matrix import (
+    ObserverRow,
+    build_matrix,
+    make_wiretap,
+    most_updates_read,
+)
+from tclearn.analysis.replay.rerun import replay_in_scratch
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.inputs import RunInputs
 
-from ..cell import scenario_of
+from ..cell import build_scenario
 from ..family import Cell
 from ..plan import StudyPlan
 from ..task import replication_seed
@@ -43,11 +48,11 @@ def observe_cells(plan: StudyPlan, saved: Measurements) -> list[ObservedCell]:
 
 
 def _observe(cell: Cell) -> ObservedCell:
-    scenario = scenario_of(cell.task, replication_seed(cell.task.seed, 0))
-    inputs = RunInputs(scenario, found(scenario))
-    tap = tap_of(inputs)
-    with replayed(inputs, lambda *_: None, follower=tap) as (directory, outcome):
-        listener, *_, auditor = matrix_of(tap, inputs, directory).rows
+    scenario = build_scenario(cell.task, replication_seed(cell.task.seed, 0))
+    inputs = RunInputs(scenario, bootstrap(scenario))
+    tap = make_wiretap(inputs)
+    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as (directory, outcome):
+        listener, *_, auditor = build_matrix(tap, inputs, directory).rows
         member_updates = most_updates_read(tap, inputs.coalition, directory)
     return ObservedCell(
         label=", ".join(map(str, cell.axes.values())),

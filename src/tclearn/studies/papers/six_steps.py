@@ -39,9 +39,9 @@ class Parties:
         self._suite, self._now = suite, now
         self._random = stream(seed, "six-steps")
         self._run = Digest(self._secret())
-        self._authority = classical.found_authority(suite, self._secret(), now)
+        self._authority = classical.create_authority(suite, self._secret(), now)
         self._signers = {name: self._identity(name) for name in (LEARNER, *sources)}
-        self._decryption_key = suite.sealing_key(self._secret())
+        self._decryption_key = suite.derive_decryption_key(self._secret())
         public_key = self._decryption_key.public_key()
         self.broadcast = classical.issue(self._authority, LEARNER, public_key, now)
         """Step I: the certificate of the key that session keys are encrypted to."""
@@ -94,7 +94,7 @@ class Parties:
         Breaking X25519 yields the private key of an X25519 public key. Any other key is a guess.
         """
         is_x25519 = isinstance(self._certified(LEARNER, self.broadcast), X25519PublicKey)
-        guess = self._suite.sealing_key(self._secret())
+        guess = self._suite.derive_decryption_key(self._secret())
         key = self._decryption_key if breaks_x25519 and is_x25519 else guess
         try:
             return self._decrypted(delivery, key)
@@ -116,8 +116,8 @@ class Parties:
 
     def _impostor(self) -> bytes:
         """A certificate in the learner's name for the attacker's key, from its own authority."""
-        authority = classical.found_authority(self._suite, self._secret(), self._now)
-        key = self._suite.sealing_key(self._secret())
+        authority = classical.create_authority(self._suite, self._secret(), self._now)
+        key = self._suite.derive_decryption_key(self._secret())
         return classical.issue(authority, LEARNER, key.public_key(), self._now)
 
     def _secret(self) -> bytes:

@@ -9,10 +9,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from tclearn.analysis.security_comparison import security_of
+from tclearn.analysis.security_comparison import measure_security
 from tclearn.config.load import load
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.coalition.bootstrap import found
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.running import run
 from tclearn.simulation.runs.summary import Cheats
 
@@ -94,7 +94,9 @@ def compare_with_paper(section: AppendixSection, seed: int, saved: Measurements)
     def theirs(name: str, experiment: Experiment, cheat: Cheat = Cheat.NONE) -> ServerRun:
         task = _scenario("plain", experiment, settings)
         return saved.get(
-            f"published-{name}", ServerRun, lambda: run_published(found(task), experiment, cheat)
+            f"published-{name}",
+            ServerRun,
+            lambda: run_published(bootstrap(task), experiment, cheat),
         )
 
     grid = list(product(section.norm_bounds, section.attackers))
@@ -131,7 +133,7 @@ def _run(scenario: Scenario, *, audited: bool) -> OurRun:
     with TemporaryDirectory(prefix="tclearn-appendix-") as folder:
         result = run(scenario, Path(folder) / "run")
         facts, updates, stages = result.facts, result.updates, result.stages
-        security = security_of(result) if audited else {}
+        security = measure_security(result) if audited else {}
     poisoned, honest = updates[updates["poisoned"]], updates[~updates["poisoned"]]
     busy_us = stages[stages["kind"] == "computing"].groupby("stage", sort=False)["busy_us"].sum()
     return OurRun(

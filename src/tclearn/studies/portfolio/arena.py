@@ -11,11 +11,11 @@ from itertools import islice, product
 
 import numpy as np
 
-from tclearn.analysis.exploration.system import interchangeable
+from tclearn.analysis.exploration.system import group_interchangeable
 from tclearn.config.faults import twin_of
 from tclearn.consensus.quorums.sets import QuorumSets
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.phases import phases_of
+from tclearn.simulation.consensus_only.phases import discover_phases
 from tclearn.simulation.consensus_only.trial import Trial
 
 PLACEMENTS_MAX = 4096
@@ -47,7 +47,7 @@ class AttackContext:
     @cached_property
     def phases(self) -> tuple[str, ...]:
         """The names of the protocol's kinds of statement."""
-        return phases_of(self.trial)
+        return discover_phases(self.trial)
 
     @cached_property
     def placements(self) -> Sequence[tuple[int, ...]]:
@@ -59,7 +59,7 @@ class AttackContext:
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
         """Hospitals that may be exchanged for each other."""
         by_shape: dict[tuple[int, int], list[NodeId]] = {}
-        for number, alike in enumerate(interchangeable(self.hospitals, self.sets)):
+        for number, alike in enumerate(group_interchangeable(self.hospitals, self.sets)):
             for index in alike:
                 by_shape.setdefault((number, min(index, _LEADERS)), []).append(
                     self.hospitals[index]

@@ -9,13 +9,13 @@ from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.text import command
-from tclearn.simulation.consensus_only.trial import Trial, trial_of
+from tclearn.simulation.consensus_only.trial import Trial, build_trial
 
-from ..replication import measured
+from ..replication import measure_trial
 from ..task import Task, replication_seed
 from .arena import AttackContext
 from .exploring import GuidedAdversary, TwinsAdversary
-from .schemes import scheme_of
+from .schemes import choose_scheme
 
 _SEARCHES: Mapping[str, type[TwinsAdversary | GuidedAdversary]] = {
     TwinsAdversary.name: TwinsAdversary,
@@ -28,7 +28,7 @@ class Portfolio:
 
     def __init__(self, task: Task) -> None:
         self._task = task
-        self._arena = AttackContext(replace(trial_of(task.scenario), mode="bare"), task.faulty)
+        self._arena = AttackContext(replace(build_trial(task.scenario), mode="bare"), task.faulty)
         self._searches: dict[str, TwinsAdversary | GuidedAdversary] = {}
 
     def row(self, index: int) -> Mapping[str, Any]:
@@ -38,13 +38,13 @@ class Portfolio:
             return {"adversary": name, **self._search(name).row(turn, self._seed(index))}
         trial = self.trial(index)
         # Event by event: a kernel that knows the outcome beforehand would find nothing.
-        return {"adversary": name, **measured(trial, run_events(trial))}
+        return {"adversary": name, **measure_trial(trial, run_events(trial))}
 
     def trial(self, index: int) -> Trial:
         """The trial of an attack, with all its faults."""
         name, turn = self._whose(index)
         seed = self._seed(index)
-        faults = scheme_of(name)(self._arena, turn, stream(seed, "attack"))
+        faults = choose_scheme(name)(self._arena, turn, stream(seed, "attack"))
         before = self._arena.trial
         return replace(before, faults=(*before.faults, *faults), seed=seed)
 

@@ -5,13 +5,13 @@ from typing import Any, Final
 
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.execution import Execution
-from tclearn.analysis.exploration.schedules.guided import Coverage, GuidedSearch, scaled_runs
-from tclearn.analysis.exploration.schedules.witness import minimised
-from tclearn.analysis.exploration.system import system_of
+from tclearn.analysis.exploration.schedules.guided import Coverage, GuidedSearch, scale_run_count
+from tclearn.analysis.exploration.schedules.witness import minimise_schedule
+from tclearn.analysis.exploration.system import build_system
 from tclearn.analysis.exploration.twins.case import Case
-from tclearn.analysis.exploration.twins.configurations import Pace
+from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
-from tclearn.analysis.exploration.twins.search import decision_rounds, violation_in
+from tclearn.analysis.exploration.twins.search import decision_rounds, find_case_violation
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.rng import stream_seed
 from tclearn.simulation.consensus_only.properties import Violation
@@ -49,9 +49,9 @@ class TwinsAdversary:
     name: Final = "exploration"
 
     def __init__(self, task: Task) -> None:
-        system, faulty = system_of(task.scenario), task.faulty
-        slow = Lockstep(system, Pace())
-        sudden = Lockstep(system, Pace(free=True))
+        system, faulty = build_system(task.scenario), task.faulty
+        slow = Lockstep(system, RoundTiming())
+        sudden = Lockstep(system, RoundTiming(free=True))
         long = Bounds(2, faulty, decision_rounds(slow))
         short = Bounds(5, faulty, 1, 12, mutations=True)
         self._kinds = ((slow, Space(system, long)), (sudden, Space(system, short)))
@@ -59,7 +59,7 @@ class TwinsAdversary:
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Play a case; what is not measured in lock-step is null."""
         lockstep, case = self._drawn(turn, seed)
-        violation = violation_in(lockstep.play(case), case, lockstep, live=False)
+        violation = find_case_violation(lockstep.play(case), case, lockstep, live=False)
         return {**search_row(violation), "case": str(case)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
@@ -78,12 +78,12 @@ class GuidedAdversary:
     name: Final = "guided"
 
     def __init__(self, task: Task) -> None:
-        self._testbed = prepare_testbed(system_of(task.scenario))
+        self._testbed = prepare_testbed(build_system(task.scenario))
         self._faulty = task.faulty
         runs = min(RUNS_MAX, task.budget * (RUNS_PER_ATTACK if task.faulty else 1))
         if set(task.adversaries) == {self.name}:
             runs = RUNS_ALONE
-        self._runs = scaled_runs(runs, len(task.scenario.hospitals), power=3)
+        self._runs = scale_run_count(runs, len(task.scenario.hospitals), power=3)
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Search, and return the result with the coverage."""
@@ -98,7 +98,7 @@ class GuidedAdversary:
         last, _ = self._search(seed)
         if last.violation is None:
             return "--search", self.name, "--faulty", str(self._faulty), "--limit", str(self._runs)
-        return "--case", str(minimised(self._testbed, last.schedule(), last.violation).case)
+        return "--case", str(minimise_schedule(self._testbed, last.schedule(), last.violation).case)
 
     def _search(self, seed: int) -> tuple[Execution, Coverage]:
         search = GuidedSearch(self._testbed, self._faulty, seed)

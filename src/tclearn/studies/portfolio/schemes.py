@@ -14,10 +14,10 @@ import numpy as np
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault, Partition
-from tclearn.config.plugin_refs import is_own
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.adversaries.expansion import carried_out, plan_split
+from tclearn.simulation.adversaries.expansion import plan_split, plan_splitting
 from tclearn.simulation.adversaries.splitting import SEARCH_MAX, minimal_splittings
 
 from .arena import AttackContext
@@ -66,7 +66,7 @@ def _find_splits(
         splittings = minimal_splittings(trusted, deletion=deletion)
         few = [each for each in splittings if len(each.liars) <= faulty]
         if few:
-            return [carried_out(each, trusted, None, deletion=deletion).faults for each in few]
+            return [plan_splitting(each, trusted, None, deletion=deletion).faults for each in few]
     return [plan_split(trusted, faulty, deletion=deletion).faults]
 
 
@@ -109,9 +109,9 @@ def schedules(arena: AttackContext, turn: int, rng: np.random.Generator) -> tupl
     return _parse_faults([*fault_entries, *_draw_partitions(arena.hospitals, rng, drop=True)])
 
 
-def scheme_of(name: str) -> Scheme:
+def choose_scheme(name: str) -> Scheme:
     """The scheme of an adversary: one of `SCHEMES`, or liars who say what a user's file says."""
-    if not is_own(name):
+    if not is_plugin(name):
         return SCHEMES[name]
 
     def own(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:

@@ -13,8 +13,8 @@ from itertools import product
 from random import Random
 from typing import Final
 
-from tclearn.config.plugin_refs import is_own
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.statements import OwnStatement, values_of
 from tclearn.crypto.digest import Digest
 
@@ -155,7 +155,7 @@ class Episode:
         """Begin with a restart, newly justified values or timeouts, or with none of them."""
         run, opening = self._run, not self._run.moves
         # A user's protocol need not handle `Recall`.
-        if self._flip_coin(0.03) and not is_own(run.testbed.system.protocol):
+        if self._flip_coin(0.03) and not is_plugin(run.testbed.system.protocol):
             run.apply(Move(group[0], Action.RESTART))
         if self._focused or self._flip_coin(0.6):
             for index in group:
@@ -258,7 +258,7 @@ class Episode:
 
 def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
     """Prepare a system for attacks. Termination is checked if asked for, and for PBFT and SCP."""
-    samples = _sample_messages(system) if is_own(system.protocol) else ()
+    samples = _sample_messages(system) if is_plugin(system.protocol) else ()
     return Testbed(system, samples, live=live or system.protocol in ("pbft", "scp"))
 
 
@@ -266,7 +266,7 @@ def _sample_messages(system: System) -> list[OwnStatement]:
     """The messages that a user's protocol sends in some runs without liars."""
     testbed, count = Testbed(system), len(system.hospitals)
     rng = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
-    with suppress(OwnCodeError):  # the search meets it again, and reports it with a schedule
+    with suppress(PluginError):  # the search meets it again, and reports it with a schedule
         for _ in range(max(2, _SAMPLING_WORK // count**2)):
             run = execute(testbed, Schedule(draw_setup(count, 0, rng)))
             for _ in range(3):

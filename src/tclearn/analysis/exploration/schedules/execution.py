@@ -4,22 +4,22 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
 from typing import Final
 
-from tclearn.config.faults.equivocation import equivocated
+from tclearn.config.faults.equivocation import equivocate_statement
 from tclearn.consensus.messages import Input, Justified, Node, Propose, Recall
-from tclearn.consensus.quorums.bitsets import Trust
-from tclearn.consensus.statements import OwnStatement, Statement, sort_of
-from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
+from tclearn.consensus.statements import OwnStatement, Statement, replacement_key
+from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import (
     Property,
     Violation,
-    invalid_decision,
-    violation_of,
+    find_invalid_decision,
+    find_violation,
 )
-from tclearn.simulation.engine.nodes import unjudged
+from tclearn.simulation.engine.nodes import as_bare_node
 
-from ..system import VALUES, System, opening, value_digests
+from ..system import VALUES, System, open_slot, value_digests
 from .features import Features, FeatureTable
 from .lies import Liars, Lies, proposals
 from .replica import Replica, receipts, signed_in
@@ -46,9 +46,9 @@ class Testbed:
         self.system = system
         self.live = live
         self.hospitals = system.hospitals
-        self.trust = Trust(system.quorum_sets)
+        self.trust = CompiledQuorumSets(system.quorum_sets)
         self.table = FeatureTable()
-        self.opening = cache(partial(opening, system))
+        self.opening = cache(partial(open_slot, system))
         self.lies = cache(lambda slot: Lies(system.protocol, slot, samples))
 
 
@@ -157,9 +157,9 @@ class Execution:
     def _make_node(self, hospital: NodeId) -> Node:
         system = self.testbed.system
         if not self.setup.judged:
-            return unjudged(system.make(hospital))
+            return as_bare_node(system.make(hospital))
         timeouts = Timeouts(system.timeout_us, system.timeout_us)
-        return JudgingNode(hospital, self.testbed.trust, timeouts, system.make(hospital))
+        return ValidatingNode(hospital, self.testbed.trust, timeouts, system.make(hospital))
 
     def _first_inputs(self, index: int) -> Sequence[Input]:
         if not self.setup.judged:
@@ -203,7 +203,7 @@ class Execution:
                     return events
                 statement = features.statement
                 if move.action is Action.FLIP:
-                    statement = equivocated(statement, value_digests()[:2])
+                    statement = equivocate_statement(statement, value_digests()[:2])
                 return receipts(self.liars.sign(statement))
         return ()
 
@@ -211,7 +211,7 @@ class Execution:
         replica.node, replica.timers = self._make_node(replica.hospital), ()
         latest: dict[Hashable, Statement] = {}
         for each in reversed(replica.signed):
-            latest.setdefault(sort_of(each.statement), each.statement)
+            latest.setdefault(replacement_key(each.statement), each.statement)
         return self.begin, Recall(tuple(reversed(latest.values())))
 
     def _deliver(self, index: int, move: Move | None, events: Sequence[Input]) -> bool:
@@ -223,7 +223,9 @@ class Execution:
         if replica.sent is not sent:
             self._post(index, len(sent))
         if replica.broken or replica.decided != decided or replica.accused != accused:
-            self.violation = self.violation or violation_of(self._honest) or self._check_validity()
+            self.violation = (
+                self.violation or find_violation(self._honest) or self._check_validity()
+            )
         return replica.sent is not sent or replica.decided != decided
 
     def _post(self, sender: int, first: int) -> None:
@@ -241,7 +243,7 @@ class Execution:
         if self.blocked or not self.decisions:
             return None
         valid = set(self._judged_values()) if self.setup.judged else self._justified
-        return invalid_decision(self._honest, valid)
+        return find_invalid_decision(self._honest, valid)
 
     def _judged_values(self) -> Iterator[Digest]:
         """The outcomes that the honest verdicts justify, together with any verdicts of liars."""

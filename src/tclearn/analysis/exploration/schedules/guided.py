@@ -12,7 +12,7 @@ from itertools import pairwise
 from random import Random
 from typing import Final
 
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.config.rng import stream_seed
 
 from .attacker import Episode, draw_setup
@@ -20,7 +20,7 @@ from .execution import Execution, Testbed
 from .features import Milestone
 from .replica import Replica
 from .schedule import Schedule
-from .witness import minimised_error
+from .witness import minimise_error
 
 _TOURNAMENT: Final = 6
 """Niches that are drawn for a run; the one with the most weight per visit is continued."""
@@ -95,8 +95,8 @@ class GuidedSearch:
                 if run.over:
                     break
             run.heal()
-        except OwnCodeError as error:
-            raise minimised_error(self._testbed, run.schedule(), error) from None
+        except PluginError as error:
+            raise minimise_error(self._testbed, run.schedule(), error) from None
         self._count(run)
         return run
 
@@ -121,7 +121,7 @@ class GuidedSearch:
         self._states.add((reached, decisions))
         self._transitions |= run.transitions
         top = max(each.round for each in replicas)
-        reversals = reversals_of(replicas)
+        reversals = count_reversals(replicas)
         if (
             top > _ROUND_KEPT_MAX + bool(reversals)
             or run.over
@@ -152,12 +152,12 @@ class GuidedSearch:
         coverage.undecided += not run.decisions
 
 
-def scaled_runs(runs: int, hospital_count: int, *, power: int) -> int:
+def scale_run_count(runs: int, hospital_count: int, *, power: int) -> int:
     """Reduce a number of runs for more than four hospitals; a run costs their number squared."""
     return max(1, int(runs * 4**power // max(4, hospital_count) ** power))
 
 
-def reversals_of(replicas: Iterable[Replica]) -> int:
+def count_reversals(replicas: Iterable[Replica]) -> int:
     """How often a stage returns to a value that a rival had replaced in an earlier round."""
     gained = {
         (after.round, *milestone)

@@ -11,8 +11,8 @@ from itertools import islice, product
 from typing import Final
 
 from tclearn.consensus.proofs.forensics import Signed
-from tclearn.consensus.protocols.scp.order import malformed
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.protocols.scp.order import find_defect
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.statements import (
     NO_CANDIDATE,
     Ballot,
@@ -38,7 +38,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.values import proposal_of, reason_of
+from tclearn.simulation.consensus_only.values import derive_proposal, reason_of
 
 from ..system import value_digests
 
@@ -79,8 +79,8 @@ class Lie:
 def proposals(slot: int) -> tuple[Proposal, Proposal]:
     """The proposal of an honest leader (A if accepted, else B), and a second one (C)."""
     first, second, third = value_digests()
-    honest = replace(proposal_of(slot, 0), accepted=first, rejected=second)
-    return honest, replace(proposal_of(slot, 1), accepted=third)
+    honest = replace(derive_proposal(slot, 0), accepted=first, rejected=second)
+    return honest, replace(derive_proposal(slot, 1), accepted=third)
 
 
 class Lies:
@@ -167,7 +167,7 @@ def _scp(slot: int, counter: int, value: Digest) -> Iterator[Lie]:
     pairs = [(ballot, each) for each in (None, *earlier)] + [(p, None) for p in (None, *earlier)]
     for (prepared, prime), (low, high) in product(pairs, ranges):
         statement = Prepare(*head, ballot, prepared, prime, low, high)
-        if malformed(statement) is None:
+        if find_defect(statement) is None:
             yield Lie(statement)
     for low in (1, counter):
         yield Lie(Confirm(*head, ballot, counter, low, counter))
@@ -187,7 +187,7 @@ class Liars:
     """The faulty hospitals of a run, which act together."""
 
     names: tuple[NodeId, ...]
-    trust: Trust
+    trust: CompiledQuorumSets
 
     def sign(self, statement: Statement) -> list[Signed]:
         """The statement, signed by each of them."""

@@ -17,9 +17,9 @@ from typing import Final, NamedTuple, cast
 
 from tclearn.consensus.messages import Input, Restorable
 from tclearn.consensus.statements import values_of
-from tclearn.simulation.consensus_only.properties import Violation, violation_of
+from tclearn.simulation.consensus_only.properties import Violation, find_violation
 
-from ..system import ExplorationError, check_small, interchangeable, value_digests
+from ..system import ExplorationError, check_small, group_interchangeable, value_digests
 from .execution import Execution, Testbed, execute
 from .lies import ROUND_MAX
 from .replica import Replica, receipts, signed_in
@@ -128,7 +128,9 @@ class SystematicSearch:
         self.testbed = testbed
         self._symmetry = symmetry
         self._views = views
-        self._uniform = symmetry and len(interchangeable(system.hospitals, system.quorum_sets)) == 1
+        self._uniform = (
+            symmetry and len(group_interchangeable(system.hospitals, system.quorum_sets)) == 1
+        )
         self.steps = tuple(STEPS[system.protocol](views))
         self.placements = tuple(self._placements(faulty))
         self.progress = ClassCoverage(views, len(self.steps) * len(self.placements), symmetry)
@@ -166,7 +168,7 @@ class SystematicSearch:
 
     def _check(self, state: _State) -> None:
         self.progress.states += 1
-        if self.found is None and (violation := violation_of(state.replicas)):
+        if self.found is None and (violation := find_violation(state.replicas)):
             self.found = _rebuild_schedule(state), violation
 
     def _placements(self, faulty: int) -> Iterator[_Placement]:

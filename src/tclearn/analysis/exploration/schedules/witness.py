@@ -3,15 +3,15 @@
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Input, Justified, Receive, TimerExpired
 from tclearn.consensus.proofs.forensics import Signed
 from tclearn.simulation.consensus_only.properties import Violation
 from tclearn.simulation.consensus_only.shrinking import ddmin
 
-from ..findings import CaseTrace, Found, culprits_of
+from ..findings import CaseTrace, Counterexample, find_culprits
 from ..system import value_digests
-from ..wording import in_words, letters_of
+from ..wording import describe_statement, make_value_namer
 from .execution import Execution, Testbed, execute
 from .replica import Replica
 from .schedule import LIAR, Action, Move, Schedule
@@ -20,12 +20,12 @@ _REPLAYED_MAX = 500_000
 """Moves that are replayed to minimise one schedule; only large coalitions need more."""
 
 
-def minimised(
+def minimise_schedule(
     testbed: Testbed,
     schedule: Schedule,
     violation: Violation,
     stop: Callable[[], bool] = lambda: False,
-) -> Found[Schedule]:
+) -> Counterexample[Schedule]:
     """Remove moves as long as the same property is violated, or until `stop`."""
     replayed = 0
 
@@ -36,23 +36,23 @@ def minimised(
             return False
         try:
             observed = execute(testbed, replace(schedule, moves=moves)).violation
-        except OwnCodeError:
+        except PluginError:
             return False
         return observed is not None and observed.property is violation.property
 
     smallest = replace(schedule, moves=ddmin(schedule.moves, violates))
     confirmed = execute(testbed, smallest).violation
-    return Found(confirmed or violation, smallest, schedule)
+    return Counterexample(confirmed or violation, smallest, schedule)
 
 
-def minimised_error(testbed: Testbed, schedule: Schedule, error: OwnCodeError) -> OwnCodeError:
+def minimise_error(testbed: Testbed, schedule: Schedule, error: PluginError) -> PluginError:
     """The error of a user's protocol, with the shortest schedule that raises it in that line."""
     errors = [error]
 
     def raises(moves: tuple[Move, ...]) -> bool:
         try:
             execute(testbed, replace(schedule, moves=moves))
-        except OwnCodeError as raised:
+        except PluginError as raised:
             if raised.place == error.place:
                 errors.append(raised)
                 return True
@@ -76,7 +76,7 @@ def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
         if schedule.heals and run.violation is None:
             narrator.lines.append("the network heals; Byzantine hospitals stop responding")
             run.heal()
-    except OwnCodeError as error:
+    except PluginError as error:
         for line in narrator.lines:
             error.add_note(line)
         raise
@@ -85,7 +85,7 @@ def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
         violation=run.violation,
         undecided=tuple(each.hospital for each in run.replicas.values() if not each.decided),
         length=f"{len(run.moves)} moves",
-        culprits=culprits_of(testbed.system, narrator.signed),
+        culprits=find_culprits(testbed.system, narrator.signed),
     )
 
 
@@ -101,7 +101,7 @@ class _Narrator:
         self.lines += [f"{name} lies" for name in liars]
         self._liars = ", ".join(liars)
         self.signed: list[Signed] = []
-        self._name = letters_of(value_digests())
+        self._name = make_value_namer(value_digests())
         self._before: dict[str, tuple[int, bool]] = {}
 
     def observe(self, move: Move | None, events: Sequence[Input], replica: Replica) -> None:
@@ -110,7 +110,7 @@ class _Narrator:
         count, decided = self._before.get(replica.hospital, (0, False))
         for each in replica.signed[count:]:
             self.signed.append((replica.hospital, each.statement))
-            self.lines.append(f"  and signs '{in_words(each.statement, self._name)}'")
+            self.lines.append(f"  and signs '{describe_statement(each.statement, self._name)}'")
         if replica.decided is not None and not decided:
             self.lines.append(f"  and decides {self._name(replica.decided)}")
         self._before[replica.hospital] = len(replica.signed), replica.decided is not None
@@ -123,7 +123,7 @@ class _Narrator:
                 return f"times out ({timer})"
             case Receive(sender=sender, statement=statement):
                 source = sender if move and move.action is Action.HEAR else self._liars
-                return f"receives '{in_words(statement, self._name)}' from {source}"
+                return f"receives '{describe_statement(statement, self._name)}' from {source}"
             case _:
                 verdict = "accepts" if replica.accepts else "rejects"
                 return "restarts" if move else f"{verdict} any candidate"

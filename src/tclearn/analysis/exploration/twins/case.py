@@ -101,7 +101,7 @@ class Case:
         )
 
 
-def canonical(case: Case) -> Case:
+def canonicalise_case(case: Case) -> Case:
     """Return the canonical form of a case, which equivalent cases share."""
     cuts = [_normalise_cut(cut) for cut in case.cuts]
     while cuts and not cuts[-1]:
@@ -177,8 +177,8 @@ def _find_mismatches(case: Case, count: int, *, led: bool) -> list[tuple[str, st
         for number, cut in enumerate(case.cuts, 1)
         if cut and len(cut) != instances
     )
-    if not mismatches and case.span and canonical(case) != case:
-        mismatches.append((f"the same case as {canonical(case)}", "another spelling"))
+    if not mismatches and case.span and canonicalise_case(case) != case:
+        mismatches.append((f"the same case as {canonicalise_case(case)}", "another spelling"))
     shortest, longest = sorted((case.span, case.span if case.last is None else case.last))
     if not 1 <= shortest <= longest <= SPAN_MAX:
         mismatches.append((f"partitions of 1 to {SPAN_MAX} rounds", f"{shortest} to {longest}"))
@@ -201,13 +201,13 @@ def smaller_cases(case: Case) -> Iterator[Case]:
     else:
         yield from (_without_twin(case, index) for index in range(len(case.twins)))
     for index in range(len(case.cuts)):
-        yield canonical(replace(case, cuts=case.cuts[:index] + case.cuts[index + 1 :]))
+        yield canonicalise_case(replace(case, cuts=case.cuts[:index] + case.cuts[index + 1 :]))
     for index, cut in enumerate(case.cuts):
         if cut:
             yield _with_cut(case, index, ())
     if case.last is not None:
-        yield from (canonical(replace(case, last=last)) for last in range(1, case.last))
-    yield from (canonical(replace(case, span=span)) for span in range(1, case.span))
+        yield from (canonicalise_case(replace(case, last=last)) for last in range(1, case.last))
+    yield from (canonicalise_case(replace(case, span=span)) for span in range(1, case.span))
     for instance, value in enumerate(case.values):
         if value:
             values = (*case.values[:instance], 0, *case.values[instance + 1 :])
@@ -229,7 +229,7 @@ def _normalise_values(values: tuple[int, ...]) -> tuple[int, ...]:
 
 def _with_cut(case: Case, index: int, cut: tuple[int, ...]) -> Case:
     cuts = (*case.cuts[:index], cut, *case.cuts[index + 1 :])
-    return canonical(replace(case, cuts=cuts))
+    return canonicalise_case(replace(case, cuts=cuts))
 
 
 def _without_twin(case: Case, index: int) -> Case:
@@ -239,7 +239,7 @@ def _without_twin(case: Case, index: int) -> Case:
     def kept(each: tuple[int, ...]) -> tuple[int, ...]:
         return each[:gone] + each[gone + 1 :]
 
-    return canonical(
+    return canonicalise_case(
         replace(
             case,
             twins=case.twins[:index] + case.twins[index + 1 :],

@@ -17,7 +17,7 @@ Mail = tuple[tuple[int, Inputs], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Pace:
+class RoundTiming:
     """The timing of rounds."""
 
     patience: int = 4
@@ -88,7 +88,7 @@ class RoundFaults:
     """The values justified at each instance from this round on, if they change."""
 
 
-PLAIN = RoundFaults()
+NO_FAULTS = RoundFaults()
 """A round without faults."""
 
 

@@ -29,7 +29,7 @@ from tclearn.simulation.engine.context import RunContext
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.instances import InstanceConfig
 from tclearn.simulation.engine.network import Traffic
-from tclearn.simulation.engine.nodes import unjudged
+from tclearn.simulation.engine.nodes import as_bare_node
 from tclearn.simulation.engine.payload import (
     NO_COST,
     Cost,
@@ -37,11 +37,11 @@ from tclearn.simulation.engine.payload import (
     Finished,
     MemoryPayload,
     Message,
-    Opening,
+    SlotOpened,
     SyncRequest,
 )
 from tclearn.simulation.engine.timers import Due
-from tclearn.simulation.engine.trace import Word
+from tclearn.simulation.engine.trace import TraceField
 
 from ..system import System
 
@@ -97,7 +97,7 @@ class InstanceSnapshot:
 class AssignedValues(MemoryPayload):
     """An `engine.payload.Payload` whose justified values are assigned from outside."""
 
-    def __init__(self, hospital: NodeId, opening: Opening) -> None:
+    def __init__(self, hospital: NodeId, opening: SlotOpened) -> None:
         self.slot = opening.slot
         """The slot that is open, or was."""
         self.decision: Digest | None = None
@@ -113,13 +113,13 @@ class AssignedValues(MemoryPayload):
             self.broken = self.broken or f"{self._hospital} decided twice"
         self.decision = self.decision or value
 
-    def open(self) -> Opening | Finished:
+    def open(self) -> SlotOpened | Finished:
         """Open the one slot, as long as it is not decided."""
         if self.decision is None:
             return self._opening
         return Finished(self.slot + 1, helps=True)
 
-    def describe(self, message: Message) -> Mapping[str, Word] | None:
+    def describe(self, message: Message) -> Mapping[str, TraceField] | None:
         """Return None: an exploration writes no trace."""
         return None
 
@@ -234,7 +234,7 @@ class Instance:
     ) -> None:
         """Open the slot, with some values justified."""
         justified = tuple(Justified(begin.slot, value) for value in values)
-        opening = Opening(
+        opening = SlotOpened(
             begin.slot, begin.leader, begin.absent, begin.previous, begin.excluded, justified
         )
         self._hospital = hospital
@@ -243,7 +243,7 @@ class Instance:
         self._clock, self._outbox = StoppedClock(), Outbox()
         context = RunContext(self._clock, self._outbox, self._payload.decide, None, 0)
         self._host = Host(
-            InstanceConfig(hospital, ()), context, self._payload, lambda: unjudged(node)
+            InstanceConfig(hospital, ()), context, self._payload, lambda: as_bare_node(node)
         )
         self._run_checked(self._host.start)
 

@@ -6,10 +6,10 @@ received proposal justifies its value.
 """
 
 from tclearn.consensus.messages import Begin, Input, Justified, Output, Receive, Validated
-from tclearn.consensus.quorums.bitsets import Trust
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import Proposal, Verdict
-from tclearn.consensus.validity import JudgingNode, Timeouts
+from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
 
@@ -29,7 +29,7 @@ class Judges:
         self._hospitals = system.hospitals
         self._leader = NodeId("/".join(system.hospitals))  # a name that no hospital has
         outside = {self._leader: QuorumSet(1, (self._leader,))}
-        self._trust = Trust({**system.quorum_sets, **outside})
+        self._trust = CompiledQuorumSets({**system.quorum_sets, **outside})
         self._cache: dict[tuple[NodeId, tuple[Digest, ...]], tuple[Digest, ...]] = {}
 
     def may_decide(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
@@ -46,7 +46,7 @@ class Judges:
 
     def _judge(self, hospital: NodeId, heard: tuple[Digest, ...]) -> tuple[Digest, ...]:
         justified = _JustifiedValues()
-        node = JudgingNode(hospital, self._trust, Timeouts(1, 1), justified)
+        node = ValidatingNode(hospital, self._trust, Timeouts(1, 1), justified)
         verdict = Verdict(_SLOT, _CANDIDATE, accept=True, reason="", scores=())
         others = (each for each in self._hospitals if each != hospital)
         events: list[Input] = [

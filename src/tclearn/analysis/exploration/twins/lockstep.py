@@ -2,11 +2,11 @@
 
 In a round, every instance processes its messages in the order sent, and then its due timers expire.
 A message arrives in the next round. Across a partition it waits until sender and receiver are on
-one side, or is lost (`Pace.loses`). A round lasts a fraction of the protocol's first timeout, or
-until the next timer if no message arrives. After the last partition the network heals, and every
-instance receives the proposals that any honest one has (with `Pace.free`, from the start). Rounds
-continue until all honest instances have decided or no events remain. The judging of a run
-determines which values may be decided.
+one side, or is lost (`RoundTiming.loses`). A round lasts a fraction of the protocol's first
+timeout, or until the next timer if no message arrives. After the last partition the network heals,
+and every instance receives the proposals that any honest one has (with `RoundTiming.free`, from the
+start). Rounds continue until all honest instances have decided or no events remain. The judging of
+a run determines which values may be decided.
 
 Positions are cached, so common parts of cases are played once: their first rounds, and everything
 after they reach the same configuration.
@@ -21,15 +21,15 @@ from tclearn.config.faults import Delivery, Mutate
 from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.properties import violation_of
+from tclearn.simulation.consensus_only.properties import find_violation
 
-from ..system import System, check_small, instance_names, opening, value_digests
+from ..system import System, check_small, instance_names, open_slot, value_digests
 from .case import Case, Mutation
-from .configurations import PLAIN, Configuration, Pace, Roster, Round, RoundFaults
+from .configurations import NO_FAULTS, Configuration, Roster, Round, RoundFaults, RoundTiming
 from .instance import NEVER, Inputs, Outgoing, State, States, Step
 from .judging import Judges
 
-KEPT_MAX = 80_000
+CACHE_SIZE_MAX = 80_000
 """Positions and states that are kept, about 5 kB each; then all are forgotten."""
 
 Watch = Callable[[Round], None]
@@ -39,7 +39,7 @@ Watch = Callable[[Round], None]
 class Lockstep:
     """Plays cases of one system."""
 
-    def __init__(self, system: System, pace: Pace) -> None:
+    def __init__(self, system: System, pace: RoundTiming) -> None:
         check_small(system)
         self.system = system
         self.values = value_digests()
@@ -58,13 +58,15 @@ class Lockstep:
             case: The case; it must be one of this system.
             watch: Called for the opening and each round.
         """
-        if len(self._configurations) + len(self._states) > KEPT_MAX:
+        if len(self._configurations) + len(self._states) > CACHE_SIZE_MAX:
             self._forget()
             gc.collect()  # states refer to each other, so that nothing else frees them
         configuration = self._open_slot(case, watch)
         script = case.script
         for number, cut in enumerate(script, 1):
-            faults = RoundFaults(cut, _mutation_in(case, number)) if cut or case.mutation else PLAIN
+            faults = (
+                RoundFaults(cut, _mutation_in(case, number)) if cut or case.mutation else NO_FAULTS
+            )
             configuration = self._play_round(configuration, faults, watch)
             if configuration.over:
                 return configuration
@@ -106,7 +108,7 @@ class Lockstep:
         if roster is not None:
             return roster
         if case.leader not in self._begins:
-            self._begins[case.leader] = opening(self.system, case.leader)
+            self._begins[case.leader] = open_slot(self.system, case.leader)
         everybody = self.system.hospitals
         hospitals = (*everybody, *(everybody[twin] for twin in case.twins))
         indices = range(len(hospitals))
@@ -187,7 +189,7 @@ class Lockstep:
                 configuration = configuration.end
                 break
             way.append(configuration)
-            configuration = self._play_round(configuration, PLAIN, watch)
+            configuration = self._play_round(configuration, NO_FAULTS, watch)
         for each in way:
             each.end = configuration
         return configuration
@@ -256,7 +258,7 @@ class Lockstep:
         configuration = self._configurations.get(fields)
         if configuration is None:
             twins = [state for index, state in enumerate(states) if index not in roster.honest]
-            violation = violation_of([states[index] for index in roster.honest], twins)
+            violation = find_violation([states[index] for index in roster.honest], twins)
             configuration = self._configurations[fields] = Configuration(*fields, violation)
         return configuration
 

@@ -5,13 +5,13 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.crypto.digest import digest
-from tclearn.simulation.consensus_only.properties import Property, Violation, invalid_decision
+from tclearn.simulation.consensus_only.properties import Property, Violation, find_invalid_decision
 from tclearn.simulation.consensus_only.run import without_collector
 from tclearn.simulation.consensus_only.shrinking import shrink
 
-from ..findings import Found
+from ..findings import Counterexample
 from ..limits import Limit
 from .case import SPAN_MAX, Case, smaller_cases
 from .configurations import Configuration
@@ -46,11 +46,11 @@ class TwinsResult:
     """The result of an exploration."""
 
     coverage: CaseCount
-    found: Found[Case] | None
+    found: Counterexample[Case] | None
     """The first violation."""
 
 
-def violation_in(
+def find_case_violation(
     configuration: Configuration, case: Case, lockstep: Lockstep, *, live: bool
 ) -> Violation | None:
     """The violation in a played case; with `live`, an undecided honest hospital is one."""
@@ -59,7 +59,7 @@ def violation_in(
     roster = configuration.roster
     who = range(len(case.values)) if lockstep.free else roster.honest
     justified = {lockstep.values[case.values[each]] for each in who}
-    wrong = invalid_decision([configuration.states[each] for each in roster.honest], justified)
+    wrong = find_invalid_decision([configuration.states[each] for each in roster.honest], justified)
     if wrong is None and live and configuration.undecided:
         late = ", ".join(roster.names[each] for each in configuration.undecided)
         return Violation(Property.TERMINATION, f"{late} did not decide in a healed network")
@@ -86,7 +86,7 @@ def search(
     coverage = CaseCount(space.size)
     time_is_up = limit.timer()
     began, explored, undecided = time.process_time(), 0, 0
-    counterexample: Found[Case] | None = None
+    counterexample: Counterexample[Case] | None = None
 
     def reached() -> CaseCount:
         spent = time.process_time() - began
@@ -99,10 +99,10 @@ def search(
                 break
             try:
                 configuration = lockstep.play(case)
-            except OwnCodeError as error:
+            except PluginError as error:
                 raise _minimise_error(case, error, lockstep) from None
             explored += 1
-            violation = violation_in(configuration, case, lockstep, live=live)
+            violation = find_case_violation(configuration, case, lockstep, live=live)
             if violation is not None:
                 coverage = reached()
                 counterexample = _minimise_case(case, violation, lockstep, live=live)
@@ -113,7 +113,7 @@ def search(
     return TwinsResult(reached(), None)
 
 
-def _minimise_error(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnCodeError:
+def _minimise_error(case: Case, error: PluginError, lockstep: Lockstep) -> PluginError:
     """The error of a user's protocol in the smallest case that was found with one in that line."""
     last = error
 
@@ -121,7 +121,7 @@ def _minimise_error(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnC
         nonlocal last
         try:
             lockstep.play(smaller)
-        except OwnCodeError as raised:
+        except PluginError as raised:
             if raised.place == error.place:
                 last = raised
                 return True
@@ -133,14 +133,14 @@ def _minimise_error(case: Case, error: OwnCodeError, lockstep: Lockstep) -> OwnC
 
 def _minimise_case(
     case: Case, violation: Violation, lockstep: Lockstep, *, live: bool
-) -> Found[Case]:
+) -> Counterexample[Case]:
     def violates(smaller: Case) -> bool:
-        observed = violation_in(lockstep.play(smaller), smaller, lockstep, live=live)
+        observed = find_case_violation(lockstep.play(smaller), smaller, lockstep, live=live)
         return observed is not None and observed.property is violation.property
 
     least = shrink(case, smaller_cases, violates)
-    reason = violation_in(lockstep.play(least), least, lockstep, live=live)
-    return Found(reason or violation, least, case)
+    reason = find_case_violation(lockstep.play(least), least, lockstep, live=live)
+    return Counterexample(reason or violation, least, case)
 
 
 def _cases(space: Space, seed: int, limit: Limit) -> Iterator[Case]:

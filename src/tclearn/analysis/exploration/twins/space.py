@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from itertools import product
 from math import comb, prod
 
-from ..system import VALUES, ExplorationError, System, interchangeable
-from .case import CUTS_MAX, SPAN_MAX, VARIANTS, Case, Mutation, canonical
+from ..system import VALUES, ExplorationError, System, group_interchangeable
+from .case import CUTS_MAX, SPAN_MAX, VARIANTS, Case, Mutation, canonicalise_case
 
 _PRIMARIES = 3
 """The number of PBFT views whose primaries are distinguished; later ones are rarely reached."""
@@ -114,7 +114,7 @@ class Space:
         self._count = count
         self._columns = bounds.values << bounds.cuts
         self._alike = (
-            interchangeable(system.hospitals, system.quorum_sets)
+            group_interchangeable(system.hospitals, system.quorum_sets)
             if bounds.symmetry
             else tuple((each,) for each in range(count))
         )
@@ -219,7 +219,7 @@ class Space:
         columns[setting.fixed] = number << self._bounds.cuts
         ordered = [columns[each] for each in range(self._count + len(setting.twins))]
         shifts = range(self._bounds.cuts - 1, -1, -1)
-        return canonical(
+        return canonicalise_case(
             Case(
                 setting.leader,
                 setting.twins,

@@ -2,18 +2,18 @@
 
 from collections.abc import Iterable, Sequence
 
-from tclearn.config.plugins import OwnCodeError
+from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId
 
-from ..findings import CaseTrace, culprits_of
+from ..findings import CaseTrace, find_culprits
 from ..system import VALUES
-from ..wording import Namer, in_words, letters_of
+from ..wording import Namer, describe_statement, make_value_namer
 from .case import Case
 from .configurations import Configuration, Round
 from .lockstep import Lockstep
-from .search import violation_in
+from .search import find_case_violation
 
 
 def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
@@ -25,21 +25,21 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     rounds: list[Round] = []
     try:
         end = lockstep.play(case, rounds.append)
-    except OwnCodeError as error:
+    except PluginError as error:
         for line in _describe_case(lockstep, case, rounds):
             error.add_note(line)
         raise
     return CaseTrace(
         lines=tuple(_describe_case(lockstep, case, rounds)),
-        violation=violation_in(end, case, lockstep, live=live),
+        violation=find_case_violation(end, case, lockstep, live=live),
         undecided=tuple(end.roster.names[each] for each in end.undecided),
         length=f"{end.round_number} rounds",
-        culprits=culprits_of(lockstep.system, _collect_signed(rounds)),
+        culprits=find_culprits(lockstep.system, _collect_signed(rounds)),
     )
 
 
 def _describe_case(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
-    name = letters_of(lockstep.values)
+    name = make_value_namer(lockstep.values)
     lines = _describe_opening(case, rounds[0], name) if rounds else []
     for number, each in enumerate(rounds[1:], 1):
         lines += _describe_round(each, rounds[number - 1].after, name)
@@ -90,7 +90,7 @@ def _describe_steps(played: Round, before: Configuration | None, name: Namer) ->
         for timer in step.rung:
             acts.setdefault(f"the {timer} timer expires at", []).append(names[index])
         for outgoing in step.sent:
-            words = in_words(outgoing.statement, name)
+            words = describe_statement(outgoing.statement, name)
             acts.setdefault(f"'{words}' is sent by", []).append(names[index])
         earlier = None if before is None else before.states[index].decided
         if step.state.decided is not None and earlier is None:
@@ -119,7 +119,7 @@ def _describe_lie(played: Round, name: Namer) -> str:
             if sender != mutation.sender or not isinstance(event, Receive):
                 continue
             if event.statement not in step.state.signed:
-                return in_words(event.statement, name)
+                return describe_statement(event.statement, name)
     return "the change makes no difference"
 
 

@@ -10,9 +10,9 @@ from tclearn.ledger.format.norm import check_total
 
 from ...engine.payload import NO_COST, Cost, Effects, Work
 from ..learning.candidates import admit_updates, apply_total, average_updates, negate_weights
-from ..learning.norms import sum_of_payloads
+from ..learning.norms import add_payloads
 from ..learning.trainer import TrainedUpdate
-from ..learning.triggers import obeys
+from ..learning.triggers import responds_to_triggers
 from ..wire.messages import UpdateMessage
 from .base import Aggregation, Contribution
 
@@ -60,7 +60,7 @@ class ClearAggregation(Aggregation):
         if plan.norm is None:
             total, model = b"", average_updates(plan, slot.model, _updates(parts))
         else:
-            total = sum_of_payloads(self._rule, [part.payload for part in parts])
+            total = add_payloads(self._rule, [part.payload for part in parts])
             model = apply_total(plan, slot.model, total, len(parts), slot.state.bound_step)
         return self._propose_model(negate_weights(plan, model) if framed else model, parts, total)
 
@@ -70,7 +70,7 @@ class ClearAggregation(Aggregation):
         if not slot.state.triggers or part.update is None or slot.mine.trainer.attacks(slot.number):
             return False
         weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
-        has_backdoor = obeys(plan, weights, slot.state.triggers)
+        has_backdoor = responds_to_triggers(plan, weights, slot.state.triggers)
         if has_backdoor:
             reason = "the update brings a recalled backdoor back"
             slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})

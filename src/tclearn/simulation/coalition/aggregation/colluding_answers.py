@@ -13,9 +13,9 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import claim_needed
 from tclearn.ledger.evidence.opening import (
     author_functional,
+    collect_revealed_values,
     masked_payload,
     masked_response,
-    shown_by,
     values_bytes,
 )
 from tclearn.ledger.format.collection import Answer, decode_pledge
@@ -24,7 +24,7 @@ from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 
 
-def colluding(
+def forge_answer(
     truth: Answer,
     earlier: Mapping[NodeId, Answer],
     allies: Sequence[NodeId],
@@ -39,20 +39,20 @@ def colluding(
     """
     answer = truth
     for ally, theirs in earlier.items():
-        answer = claiming(answer, "others", ally, dict(theirs.own)[truth.node])
+        answer = replace_claim(answer, "others", ally, dict(theirs.own)[truth.node])
     later = next((each for each in allies if each > truth.node), None)
     if later is None:
         return answer
-    return claiming(answer, "own", later, clearing(own, keys, answer, later, rule))
+    return replace_claim(answer, "own", later, make_balancing_claim(own, keys, answer, later, rule))
 
 
-def claiming(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
+def replace_claim(answer: Answer, side: str, about: NodeId, value: bytes) -> Answer:
     """An answer with another claim, if it has one of that mask."""
     claims = tuple((node, value if node == about else old) for node, old in getattr(answer, side))
     return replace(answer, own=claims) if side == "own" else replace(answer, others=claims)
 
 
-def clearing(
+def make_balancing_claim(
     own: MaskedContribution, keys: EpochKeys, answer: Answer, about: NodeId, rule: NormRule
 ) -> bytes:
     """The claim about a pairwise mask that makes a member's own equation hold."""
@@ -61,5 +61,5 @@ def clearing(
     payload = masked_payload(rule, own.payload, pledge.payload)
     response = masked_response(rule, own.response, own.proof)
     seed = keys.own_seed(own.slot)
-    shown = shown_by(rule, payload, response, seed, own.proof, answer, function)
+    shown = collect_revealed_values(rule, payload, response, seed, own.proof, answer, function)
     return values_bytes(claim_needed(shown, about))

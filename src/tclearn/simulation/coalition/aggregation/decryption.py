@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import payload_count
 from tclearn.crypto.norm_proof import encode_payload
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, params_of
+from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
 
 from ..wire.joint_key import ATTEMPTS_MAX, Residues, SumKeys, packing_of, read_encrypted
@@ -39,7 +39,7 @@ class EncryptedSum:
 
 
 @lru_cache(maxsize=1)  # a request is the same object at every hospital of a run
-def added_up(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
+def add_ciphertexts(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
     """Add up encrypted updates.
 
     Raises:
@@ -47,7 +47,7 @@ def added_up(rule: NormRule, terms: tuple[SumTerm, ...]) -> EncryptedSum:
     """
     payloads = tuple(sha256(each.payload) for each in terms)
     name = sum_name([(each.author, payload) for each, payload in zip(terms, payloads, strict=True)])
-    total = bfv.added([read_encrypted(rule, each.author, each.payload) for each in terms])
+    total = bfv.add_ciphertexts([read_encrypted(rule, each.author, each.payload) for each in terms])
     return EncryptedSum(name, payloads, total)
 
 
@@ -65,7 +65,7 @@ def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> Non
         raise Violation("BAD_AUTHOR", expected, ", ".join(authors) or "none")
 
 
-def partial_of(
+def compute_decryption_share(
     rule: NormRule, request: SumRequest, encrypted_sum: EncryptedSum, keys: SumKeys
 ) -> bytes:
     """Return a holder's decryption share of a sum that it has computed itself.
@@ -91,7 +91,7 @@ def partial_of(
     return bfv.write(part)
 
 
-def responders_of(
+def choose_responders(
     keys: SumKeys,
     present: Collection[NodeId],
     slot: int,
@@ -148,7 +148,7 @@ class SumOpening:
             for each in parts
         )
         """The same, as the holders receive them."""
-        self.sum = added_up(rule, self.terms)
+        self.sum = add_ciphertexts(rule, self.terms)
         self._rule, self._keys = rule, keys
         self._attempts = [_Attempt(each) for each in tried]
 
@@ -180,7 +180,7 @@ class SumOpening:
     def ask_others(self, last: Collection[NodeId]) -> bool:
         """Choose the next holders, avoiding those in `last`; False if no set is left."""
         present = {part.entry.author for part in self.parts}
-        chosen = responders_of(self._keys, present, self.slot, self.tried, last)
+        chosen = choose_responders(self._keys, present, self.slot, self.tried, last)
         if chosen:
             self._attempts.append(_Attempt(chosen))
         return bool(chosen)
@@ -202,7 +202,7 @@ class SumOpening:
             raise Violation("BAD_PARTIAL", f"the part of {author}", str(error)) from None
         if asked.total or len(asked.partials) < len(asked.responders):
             return None
-        params = params_of(self._rule)
+        params = derive_proof_params(self._rule)
         partials, packing = list(asked.partials.values()), packing_of(self._rule)
         values = threshold.open_sum(self.sum.total, partials, packing, payload_count(params))
         asked.total = encode_payload(values.reshape(params.blocks, params.payload, -1))

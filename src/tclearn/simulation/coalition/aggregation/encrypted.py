@@ -14,11 +14,11 @@ from ..learning.candidates import apply_total
 from ..learning.trainer import TrainedUpdate
 from ..state.slot import Slot
 from ..wire.handlers import handles
-from ..wire.joint_key import ciphertexts_of, read_encrypted
+from ..wire.joint_key import count_ciphertexts, read_encrypted
 from ..wire.messages import UpdateMessage
 from ..wire.sum_messages import PartialMessage, SumRequest, SumTerm
 from .base import Aggregation, Contribution
-from .decryption import SumOpening, added_up, check_may_open, partial_of
+from .decryption import SumOpening, add_ciphertexts, check_may_open, compute_decryption_share
 from .kept_sum import forget_sum, read_sum, write_sum
 
 UNOPENED: Final = "unopened"
@@ -58,7 +58,7 @@ class EncryptedAggregation(Aggregation):
         )
         return own, {
             Work.PROVE: slot.costs.prove_us(update.delta.numel()),
-            Work.ENCRYPT: slot.costs.encrypt_us(ciphertexts_of(self._rule)),
+            Work.ENCRYPT: slot.costs.encrypt_us(count_ciphertexts(self._rule)),
         }
 
     def check(self, message: UpdateMessage) -> Contribution:
@@ -117,7 +117,7 @@ class EncryptedAggregation(Aggregation):
 
     def _decryption_cost(self, request: SumRequest) -> Cost:
         """The time for adding encrypted updates and computing a decryption share."""
-        costs, count = self._slot.costs, ciphertexts_of(self._rule)
+        costs, count = self._slot.costs, count_ciphertexts(self._rule)
         needed_us = costs.decrypt_us(count) + costs.add_us(count * len(request.terms))
         return {Work.DECRYPT: needed_us, Work.SIGN: costs.sign_us}
 
@@ -210,12 +210,12 @@ class EncryptedAggregation(Aggregation):
             SignatureError: Somebody did not sign what stands there under its name.
             Violation: It does not open this sum.
         """
-        state, encrypted_sum = self._slot.state, added_up(self._rule, request.terms)
+        state, encrypted_sum = self._slot.state, add_ciphertexts(self._rule, request.terms)
         self._slot.verifier.check_request(
             request, encrypted_sum.name, encrypted_sum.payloads, state
         )
         check_may_open(request, state, self._keys)
-        partial = partial_of(self._rule, request, encrypted_sum, self._keys)
+        partial = compute_decryption_share(self._rule, request, encrypted_sum, self._keys)
         if lies:
             partial = bytes(len(partial))
         try:

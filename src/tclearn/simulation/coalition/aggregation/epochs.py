@@ -9,7 +9,7 @@ from typing import Final
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.errors import ChannelError, SignatureError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.epochs import slots_of
+from tclearn.ledger.epochs import count_epoch_slots
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.epoch import EpochCandidate, pair_count
 from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, KeyMessage
@@ -37,7 +37,11 @@ class EpochExchange:
         self._slot, self._keystore = slot, keystore
         members = candidates_for_keys(state)
         self._awaited = members - {slot.node} - slot.mine.memory.silent
-        place = (state.chain_id, slot.number, slots_of(state.genesis.epochs, state.members))
+        place = (
+            state.chain_id,
+            slot.number,
+            count_epoch_slots(state.genesis.epochs, state.members),
+        )
         self._exchange = KeyExchange(slot.node, *place, members, keystore.secret)
         self._shown = (False, False)
         self._tries = 0
@@ -120,7 +124,7 @@ def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
     return frozenset(state.members.nodes) - state.convicted
 
 
-def holds(mine: Incarnation, candidate: EpochCandidate) -> bool:
+def matches_own_keys(mine: Incarnation, candidate: EpochCandidate) -> bool:
     """Whether a leader's claim about new keys matches this hospital's own keys."""
     keystore = mine.kept_keys
     return keystore is not None and (

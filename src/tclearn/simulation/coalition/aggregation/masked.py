@@ -14,10 +14,10 @@ from tclearn.ledger.format.norm import check_direction, direction_digest
 from tclearn.ledger.secure_aggregation.masking import (
     MaskedContribution,
     UpdateContext,
-    check_hidden,
-    collected,
+    build_collection,
+    check_masked_update,
 )
-from tclearn.ledger.state import epoch_of, roster_of
+from tclearn.ledger.state import build_roster, epoch_of
 
 from ...engine.payload import Cost, Effects, Work
 from ..learning.trainer import TrainedUpdate
@@ -34,7 +34,7 @@ class MaskedAggregation(Aggregation):
     def authors(self) -> Set[NodeId]:
         """The hospitals that have the keys of the epoch, and that the search admits."""
         state = self._slot.state
-        return set(filter(state.search.admits, roster_of(state).nodes))
+        return set(filter(state.search.admits, build_roster(state).nodes))
 
     @property
     def has_keys(self) -> bool:
@@ -71,7 +71,9 @@ class MaskedAggregation(Aggregation):
             raise Violation("BAD_AUTHOR", "an author that the search admits", message.entry.author)
         file = self._check_proof(message, committed=False)
         check_direction(message.entry, file, direction_digest(self._slot.rules.direction))
-        check_hidden(self._rule, message.entry, message.pledge, message.payload, self._slot.state)
+        check_masked_update(
+            self._rule, message.entry, message.pledge, message.payload, self._slot.state
+        )
         files = (message.proof, message.payload, message.pledge)
         return Contribution(None, message.entry, message.signature, *files)
 
@@ -82,7 +84,9 @@ class MaskedAggregation(Aggregation):
             return ()
         entries = tuple(part.entry for part in parts)
         payloads, direction = [part.payload for part in parts], slot.rules.direction
-        candidate, masked = collected(entries, payloads, slot.state, direction_digest(direction))
+        candidate, masked = build_collection(
+            entries, payloads, slot.state, direction_digest(direction)
+        )
         if interposer is not None and interposer.adds_wrongly(slot.number):
             masked = bytes([masked[0] ^ 1]) + masked[1:]
             candidate = replace(candidate, masked=sha256(masked))

@@ -6,12 +6,12 @@ from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import MaskingError, ProofError
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import Opening, evidence_subject
+from tclearn.ledger.evidence.files import UnmaskingEvidence, evidence_subject
 from tclearn.ledger.secure_aggregation.masking import UpdateContext
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, DisputeVectors, SeedMessage
-from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 
 from ...engine.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
@@ -19,7 +19,7 @@ from ..learning.candidates import apply_total, model_candidate
 from ..state.memory import UnmaskingProgress
 from ..state.slot import Slot
 from ..wire.handlers import handles
-from .colluding_answers import colluding
+from .colluding_answers import forge_answer
 from .masked import MaskedAggregation
 
 SILENT: Final = "silent"
@@ -43,7 +43,7 @@ class Unmasking:
             raise Violation("BAD_COLLECTION", "a coalition that hides updates", "another")
         if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
             summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)
-            memory.unmasking = UnmaskingProgress(CollectionOpening(summed, slot.mine.masks))
+            memory.unmasking = UnmaskingProgress(CollectionUnmasking(summed, slot.mine.masks))
         self._slot, self._collection = slot, collection
         self._progress, self._opening = memory.unmasking, memory.unmasking.opening
         counted = collection.candidate.updates  # of two twins, only one counts
@@ -65,7 +65,7 @@ class Unmasking:
             return ()
         if not self._opening.failed and self._take_step_once("help"):
             return (*self._show(self._opening.shares()), self._wait(), *self._advance())
-        late = sorted(self._progress.owing - self._progress.late, key=natural)
+        late = sorted(self._progress.owing - self._progress.late, key=natural_sort_key)
         self._progress.late |= self._progress.owing
         named = [self._report_failure(each, f"{each} is silent") for each in late]
         return (*named, *self._show(self._opening.shares()), *self._advance())
@@ -159,7 +159,7 @@ class Unmasking:
         answer, rule, keys = dispute.answer(), self._opening.summed.norm, self._slot.mine.masks
         if self._allies and self._hidden is not None and keys is not None:
             earlier = dispute.said_by(self._backed)
-            answer = colluding(answer, earlier, self._allies, self._hidden, keys, rule)
+            answer = forge_answer(answer, earlier, self._allies, self._hidden, keys, rule)
         signature = self._slot.signer.sign_answer(self._slot.number, answer)
         message = AnswerMessage(self._slot.number, answer, signature)
         dispute.hear(message)
@@ -178,7 +178,7 @@ class Unmasking:
         vectors = DisputeVectors(hidden.payload, hidden.response)
         return self._show(SeedMessage(self._slot.number, self._slot.node, vectors=vectors), cost)
 
-    def _keep(self, pieces: Iterable[Opening]) -> None:
+    def _keep(self, pieces: Iterable[UnmaskingEvidence]) -> None:
         """Keep new evidence, each piece once."""
         for evidence in pieces:
             subject = evidence_subject(evidence)

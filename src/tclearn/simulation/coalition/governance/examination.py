@@ -10,7 +10,7 @@ from typing import Final
 
 from tclearn.config.recalls import RecallSection
 from tclearn.fl.attack import Target
-from tclearn.fl.backdoor_detection import Hits, better_model, hits, trigger_effect
+from tclearn.fl.backdoor_detection import Hits, find_better_model, hits, trigger_effect
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
 from tclearn.ledger.errors import BlobError
@@ -84,14 +84,14 @@ class Examination:
         )
         earlier = [self._hits(each, self._local_set) for each in named]
         current = self._hits(self._tested, self._local_set)
-        return better_model(earlier, current, _CONFIRMATION_PPM) is not None
+        return find_better_model(earlier, current, _CONFIRMATION_PPM) is not None
 
     def _find_harm(self, ground: RecallGround, samples: Samples) -> Harm | None:
         # On a skewed L, untrained weights that always give one answer can beat a good model.
         models = self._readable_models(each for each in self._recent if each.height)
         earlier = [self._hits(each, samples) for each in models]
         current = self._hits(self._tested, samples)
-        best = better_model(earlier, current, self._section.significance_ppm)
+        best = find_better_model(earlier, current, self._section.significance_ppm)
         if best is None:
             return None
         measured = _accuracy(earlier[best]), _accuracy(current)

@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Final
 
 from tclearn.config import notices as planned
-from tclearn.config.quorum_sets import quorum_sets_of
-from tclearn.config.recalls import robbed_hospitals
+from tclearn.config.quorum_sets import build_quorum_sets
+from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND
@@ -44,8 +44,8 @@ from ..wire.block_builder import refusal_of_change
 from ..wire.handlers import handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage
 from .experts import Experts
-from .recalls import RecallDesk
-from .reviewing import reviewed
+from .recalls import RecallManager
+from .reviewing import merge_reviews
 from .rollback_check import RollbackCheck
 
 OPPOSED: Final = "opposed"
@@ -61,7 +61,7 @@ About = tuple[str, NodeId]
 """The kind of a notice, and its author."""
 
 
-def about(notice: Notice) -> About | None:
+def notice_topic(notice: Notice) -> About | None:
     """The kind and author of a notice; None for quarantines and evidence."""
     match notice:
         case MembershipNotice(action=action, node=node) if action is not Action.QUARANTINE:
@@ -100,7 +100,7 @@ class NoticePool:
         """By slot and owner, the period in which the first review arrived."""
         self._decided: dict[About, int] = {}
         section = shared.scenario.recall
-        self.recalls = None if section is None else RecallDesk(mine, section)
+        self.recalls = None if section is None else RecallManager(mine, section)
         """Its recalls, if hospitals examine accepted models."""
         asks = bool(ordered) or section is not None
         for block in mine.replica.blocks() if asks and mine.replica.state.height else ():
@@ -111,7 +111,7 @@ class NoticePool:
         body = block.core.body
         if self.recalls is not None:
             self.recalls.settle(block.core)
-        topic = about(body) if isinstance(body, Notice) else None
+        topic = notice_topic(body) if isinstance(body, Notice) else None
         if topic is None or self._is_unheard(body):
             return
         self._decided[topic] = block.core.height
@@ -173,7 +173,7 @@ class NoticePool:
         self._asked = {
             slot: requests for slot, requests in self._asked.items() if slot > state.height
         }
-        topic, author = about(message.notice), message.seal.node
+        topic, author = notice_topic(message.notice), message.seal.node
         nodes = state.members.nodes.keys() | self._announced_keys.keys()
         # Reviews are asked for one member after the other, by who may be a block ahead.
         near = 0 < message.turn - state.height <= AHEAD + len(nodes)
@@ -205,7 +205,7 @@ class NoticePool:
                 return each.notice, b"", (each.seal,)
         periods = self._review_periods.get(state.height + 1, {})
         current = state.reviews and state.reviews.period
-        return reviewed(sound, state, {node for node in periods if periods[node] != current})
+        return merge_reviews(sound, state, {node for node in periods if periods[node] != current})
 
     def _is_signed(self, message: NoticeMessage, state: ChainState) -> bool:
         """Whether its author signed it with the key that it has in the slot after a chain."""
@@ -220,7 +220,7 @@ class NoticePool:
         """Whether it is possible now, and was not asked for before its author knew a decision."""
         if _is_overtaken(message.notice, state):
             return False
-        topic = about(message.notice)
+        topic = notice_topic(message.notice)
         return topic is not None and message.turn > self._decided.get(topic, -AHEAD) + AHEAD
 
     def judge(self, slot: int, name: Digest, core: Core, state: ChainState) -> Validated:
@@ -241,7 +241,7 @@ class NoticePool:
             reason = NO_LOSS
         if self._is_unheard(notice):
             reason = reason or UNHEARD
-        if isinstance(notice, Notice) and about(notice) in self._opposed:
+        if isinstance(notice, Notice) and notice_topic(notice) in self._opposed:
             reason = reason or OPPOSED
         return Validated(slot, name, not reason, reason or REASON_SOUND, ())
 
@@ -299,16 +299,16 @@ def _is_checkable_recall(notice: Notice) -> bool:
     return recall is not None and recall.ground.is_checkable
 
 
-def _trust_after(asked: planned.Changing, state: ChainState) -> planned.QuorumSets | None:
+def _trust_after(asked: planned.MembershipChange, state: ChainState) -> planned.QuorumSets | None:
     """The quorum sets after a change that declares some; other members keep theirs."""
     if not asked.quorum_sets:
         return None
     members, before = sorted(_members_after(asked, state)), state.members.quorum_sets
     unchanged = {each: before[each] for each in members if each in before}
-    return unchanged | quorum_sets_of(asked.quorum_sets, members)
+    return unchanged | build_quorum_sets(asked.quorum_sets, members)
 
 
-def _members_after(asked: planned.Changing, state: ChainState) -> Iterator[NodeId]:
+def _members_after(asked: planned.MembershipChange, state: ChainState) -> Iterator[NodeId]:
     yield from (each for each in state.members.nodes if each != asked.hospital)
     if not isinstance(asked, planned.Leave):
         yield asked.hospital
@@ -320,7 +320,7 @@ def _announced_keys(
     """The keys announced outside the ledger: all of a joining hospital, and replacements."""
     announced = {
         node: tuple(key.public_key for key in coalition.later_keys[node])
-        for node in robbed_hospitals(scenario.faults)
+        for node in hospitals_with_stolen_keys(scenario.faults)
     }
     for each in scenario.notices:
         if isinstance(each, planned.Join | planned.Replace):

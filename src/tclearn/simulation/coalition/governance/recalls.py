@@ -18,7 +18,7 @@ from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, Recal
 from tclearn.ledger.state import ChainState
 
 from ...engine.payload import Compute, Effects, Work
-from ..learning.triggers import fits, target_of, trigger_of
+from ..learning.triggers import is_valid_trigger, target_of, trigger_of
 from ..state.incarnation import Incarnation
 from .examination import Examination, Harm
 from .key_watch import KeyWatch
@@ -27,7 +27,7 @@ _ENDS_REFUSED_MAX: Final = 3
 """How often the end of the ledger is refused for a recall that no leader proposes."""
 
 
-class RecallDesk:
+class RecallManager:
     """The recalls of one hospital."""
 
     def __init__(self, mine: Incarnation, section: RecallSection) -> None:
@@ -147,7 +147,7 @@ class RecallDesk:
         match evidence.ground:
             case RecallGround.BACKDOOR:
                 trigger = evidence.trigger
-                if trigger is None or not fits(self._mine.data.plan, trigger):
+                if trigger is None or not is_valid_trigger(self._mine.data.plan, trigger):
                     return None
                 if not _is_same(examination.backdoor(target_of(trigger)), notice):
                     return None

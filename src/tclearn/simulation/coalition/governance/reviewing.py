@@ -15,7 +15,13 @@ from tclearn.config.faults import hospital_of
 from tclearn.config.rng import stream
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data.quality import image_quality
-from tclearn.fl.data.review_sums import BlockSums, defects, image_sums, is_well_formed, table_sums
+from tclearn.fl.data.review_sums import (
+    BlockSums,
+    find_defects,
+    image_sums,
+    is_well_formed,
+    table_sums,
+)
 from tclearn.ledger.format.notice import MILLION, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.state import ChainState
@@ -29,7 +35,7 @@ REVIEWED_MAX: Final = 40
 """The limit on the images of a block that a reviewer examines."""
 
 
-class Reviewing:
+class DataReview:
     """One hospital's part in the review of data."""
 
     def __init__(self, mine: Incarnation, keep: Handler) -> None:
@@ -104,7 +110,7 @@ class Reviewing:
         for owner in filter(self._may_be_drawn, sorted(waiting)):
             members = self._mine.replica.state.members.nodes.keys() - {owner}
             others = [sums for node, sums in self._sums.items() if node in members]
-            flaws = defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
+            flaws = find_defects(waiting[owner].sums, others, self._mine.data.plan.global_set)
             parts = {name: int(share * MILLION) for name, share in asdict(flaws).items()}
             self._mine.note("review", owner=owner, **parts)
             effects += self._publish(waiting[owner], int(flaws.score * MILLION))
@@ -134,7 +140,7 @@ class Reviewing:
         return (Post(mine.config.peers, review, mine.signing),)
 
 
-def reviewed(
+def merge_reviews(
     messages: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
 ) -> Motion | None:
     """All reviews of one block of data as one notice; None if none is due.

@@ -27,29 +27,29 @@ from ...engine.payload import (
     Effect,
     Effects,
     Finished,
-    Opening,
     Post,
     Refused,
+    SlotOpened,
     SyncRequest,
     Work,
 )
-from ...engine.trace import Word, short
+from ...engine.trace import TraceField, short
 from ..aggregation.epochs import EpochExchange, candidates_for_keys
 from ..aggregation.unmasking import Unmasking
 from ..governance.notices import NoticePool
-from ..governance.reviewing import Reviewing
+from ..governance.reviewing import DataReview
 from ..state.incarnation import Incarnation
 from ..state.replica import LiveReplica
-from ..state.shared import Shared
+from ..state.shared import SharedContext
 from ..state.slot import Slot
-from ..wire.block_builder import end_of
-from ..wire.handlers import handlers_of
+from ..wire.block_builder import make_end_candidate
+from ..wire.handlers import collect_handlers
 from ..wire.messages import MissedAnswer, StatementMessage
 from .checkpoints import HEADS, CosigningExchange
 from .reachability import Reachability
 from .state_sync import READ, CatchUp
 from .statements import StatementExchange
-from .training_round import Contributing
+from .training_round import TrainingRound
 from .validation import judge
 
 
@@ -59,8 +59,8 @@ class _OpenSlot:
     def __init__(self, slot: Slot) -> None:
         self.slot = slot
         self.statements = StatementExchange(slot)
-        self.contributing = Contributing(slot)
-        self.handlers = handlers_of(
+        self.contributing = TrainingRound(slot)
+        self.handlers = collect_handlers(
             self.statements, self.contributing, self.contributing.aggregation
         )
         self._exchange: EpochExchange | Unmasking | None = None
@@ -76,7 +76,7 @@ class _OpenSlot:
             self._exchange = Unmasking(slot)
         else:
             return self.contributing.begin()
-        self.handlers |= handlers_of(self._exchange)
+        self.handlers |= collect_handlers(self._exchange)
         return self._exchange.begin()
 
     def due(self, key: str) -> Effects:
@@ -92,7 +92,7 @@ class Hospital:
     outsiders: frozenset[str] = frozenset()
     """The instances of non-members, if models are for members only."""
 
-    def __init__(self, config: InstanceConfig, shared: Shared) -> None:
+    def __init__(self, config: InstanceConfig, shared: SharedContext) -> None:
         """Open the files of the instance."""
         self._config = config
         self._shared = shared
@@ -142,11 +142,11 @@ class Hospital:
         self._mine = mine = Incarnation(self._config, self._shared)
         self._cosigning = CosigningExchange(mine)
         self._notices = NoticePool(mine)
-        self._reviewing = Reviewing(mine, self._notices.keep)
+        self._reviewing = DataReview(mine, self._notices.keep)
         self._catch_up = CatchUp(mine, self._append)
         self._reachability = Reachability(mine, self._served_height, self._resume)
         self._deferred = False
-        self._handlers = handlers_of(
+        self._handlers = collect_handlers(
             self._cosigning, self._notices, self._reviewing, self._catch_up, self._reachability
         )
         self._members = mine.replica.state.members
@@ -154,7 +154,7 @@ class Hospital:
 
     # Slots
 
-    def open(self) -> Opening | Finished:
+    def open(self) -> SlotOpened | Finished:
         """Open the slot after the last block."""
         mine, state, shared = self._mine, self.replica.state, self._shared
         number, peers = state.height + 1, self._config.peers
@@ -179,7 +179,7 @@ class Hospital:
             requests.append(Post(peers, SyncRequest(self.node, number, everything=True)))
         self._current = _OpenSlot(Slot(mine))
         last = state.round_count == shared.scenario.rounds or number == shared.segment.until
-        return Opening(
+        return SlotOpened(
             slot=number,
             leader=state.leader,
             absent=self._current.slot.absent,
@@ -231,7 +231,7 @@ class Hospital:
                 return slot.propose(*motion)
         if state.round_count < slot.scenario.rounds:
             return self._open.learn()
-        return slot.propose(end_of(state)) if slot.leads else ()
+        return slot.propose(make_end_candidate(state)) if slot.leads else ()
 
     def due(self, key: str, slot: int | None) -> Effects:
         """Continue after a computation or a wait."""
@@ -278,7 +278,7 @@ class Hospital:
 
     # Messages
 
-    def describe(self, message: WireMessage) -> Mapping[str, Word] | None:
+    def describe(self, message: WireMessage) -> Mapping[str, TraceField] | None:
         """The fields of the trace line for a delivery."""
         label = message.label
         return None if label is None else {"kind": label[0], "by": label[1], "slot": message.slot}

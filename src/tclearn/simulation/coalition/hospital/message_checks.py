@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from tclearn.consensus.statements import Proposal
 from tclearn.crypto.digest import sha256
-from tclearn.fl.update import update_digest_of
+from tclearn.fl.update import update_digest_from_bytes
 from tclearn.ledger.data_commitments import check_data_statement
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import check_exhibit
@@ -74,7 +74,7 @@ def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:
             _check_row_count(slot, shown)
 
 
-def received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) -> Draft:
+def check_received_draft(slot: Slot, message: StatementMessage, proposal: Proposal) -> Draft:
     """A proposal's draft, if it follows this chain and its leader signed it.
 
     Every recorded candidate must be auditable, accepted or not. The files of models and evidence,
@@ -126,7 +126,7 @@ def _check_submitted(slot: Slot, draft: Draft) -> None:
         entry = shown.entry
         slot.verifier.check_update(state, state.model.tensors, entry, shown.signature)
         _check_row_count(slot, shown)
-        actual = update_digest_of(entry.author, entry.sample_count, shown.delta)
+        actual = update_digest_from_bytes(entry.author, entry.sample_count, shown.delta)
         if actual != entry.update:
             raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", actual.hex())
 

@@ -13,14 +13,23 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.evidence.verify import check_exhibit
-from tclearn.ledger.format.block import Block, RecordType, decode_block, files_of
+from tclearn.ledger.format.block import Block, RecordType, decode_block, list_block_files
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.membership import Membership
-from tclearn.ledger.seal_verification import SealContext, authority, check_seal
+from tclearn.ledger.seal_verification import SealContext, build_seal_context, check_seal
 from tclearn.ledger.signatures import SignatureCheck
 
-from ...engine.payload import Effect, Effects, Passed, Post, Refused, Synced, SyncRequest, Wait
+from ...engine.payload import (
+    Effect,
+    Effects,
+    NestedMessage,
+    Post,
+    Refused,
+    Synced,
+    SyncRequest,
+    Wait,
+)
 from ..state.incarnation import Incarnation
 from ..wire.handlers import handles
 from ..wire.messages import BLOCKS_MAX, MissedAnswer, StatementMessage
@@ -80,7 +89,7 @@ class CatchUp:
         if moved:
             self._mine.note("catch-up", height=replica.state.height, by=answer.node)
         yield Synced(answer.height + 1, moved=moved)
-        yield from map(Passed, answer.statements)
+        yield from map(NestedMessage, answer.statements)
 
     def _valid_blocks(self, answer: MissedAnswer) -> Iterator[tuple[Block, tuple[bytes, ...]]]:
         """Yield new blocks with their files; the caller appends each before it takes the next."""
@@ -93,7 +102,9 @@ class CatchUp:
             if block.core.height <= state.height:
                 continue
             chain.extend(state, block, value)
-            _check_seal(block, value, authority(state, node), state.leader, shared.verifier)
+            _check_seal(
+                block, value, build_seal_context(state, node), state.leader, shared.verifier
+            )
             if shared.scenario.seals_files and node not in state.members.nodes:
                 yield block, ()  # a non-member gets no files
                 continue
@@ -131,7 +142,7 @@ def check_files(
     Raises:
         Violation: ``BAD_FILE``, or as `check_exhibit`.
     """
-    expected, actual = files_of(block), tuple(map(sha256, files))
+    expected, actual = list_block_files(block), tuple(map(sha256, files))
     if expected != actual:
         raise Violation("BAD_FILE", _names(expected), _names(actual))
     notice = block.core.body

@@ -16,14 +16,14 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.seal_verification import authority, sealed_statements
+from tclearn.ledger.seal_verification import build_seal_context, sealed_statements
 
 from ...engine.broadcaster import Supporting
 from ...engine.payload import Effect, Effects, Post
 from ..state.slot import Slot
 from ..wire.handlers import handles
 from ..wire.messages import DraftRequest, StatementMessage
-from .message_checks import received_draft
+from .message_checks import check_received_draft
 
 _ABSENT = Digest(bytes(32))
 """Replaces the quorum set of a non-member, where only its size counts."""
@@ -101,7 +101,7 @@ class StatementExchange:
         slot = self._slot
         lost = (slot.node, proposal) in slot.signed and slot.draft_of(proposal) is None
         try:
-            draft = received_draft(slot, message, proposal)
+            draft = check_received_draft(slot, message, proposal)
         except (SignatureError, Violation):
             yield from self._compare(message.signed)
             raise
@@ -128,7 +128,7 @@ class StatementExchange:
         if block.core.slot != slot.number or sealed is None or here is None:
             return
         if sealed.signature != here.signature:
-            context = authority(slot.state, slot.node)
+            context = build_seal_context(slot.state, slot.node)
             self._compare_proposal(next(sealed_statements(block, value, context)))
 
     def _compare(self, signed: Signed[Statement]) -> Iterator[Post]:

@@ -28,7 +28,7 @@ _PROVEN: Final = "proven"
 _PATIENCE: Final = "patience"
 
 
-def aggregation_of(slot: Slot) -> Aggregation:
+def make_aggregation(slot: Slot) -> Aggregation:
     """The aggregation that the coalition uses."""
     if slot.state.genesis.masks:
         return MaskedAggregation(slot)
@@ -36,11 +36,11 @@ def aggregation_of(slot: Slot) -> Aggregation:
     return EncryptedAggregation(slot) if norm and norm.encrypted else ClearAggregation(slot)
 
 
-class Contributing:
+class TrainingRound:
     """One hospital's updates in one slot: its own, and those that it receives."""
 
     def __init__(self, slot: Slot) -> None:
-        self.aggregation = aggregation_of(slot)
+        self.aggregation = make_aggregation(slot)
         self._slot = slot
         self._memory = slot.mine.memory
         self._averages = slot.scenario.training.scheme == "fedavg"

@@ -14,14 +14,14 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.format.recall import RECALL_PENDING
-from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.secure_aggregation.masking import holds_packets
 from tclearn.ledger.state import ChainState
 
-from ..aggregation.epochs import holds
-from ..governance.notices import NoticePool, about
+from ..aggregation.epochs import matches_own_keys
+from ..governance.notices import NoticePool, notice_topic
 from ..learning.candidates import admit_updates, claim_of
-from ..learning.triggers import guarded
+from ..learning.triggers import refuse_backdoor
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
@@ -58,7 +58,7 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
             sound = keys is None or holds_packets(candidate, draft.pledges, keys, number)
             return 1, Validated(number, name, sound, REASON_SOUND if sound else PACKETS_REASON, ())
         case EpochCandidate():
-            sound = holds(mine, candidate)
+            sound = matches_own_keys(mine, candidate)
             return 1, Validated(number, name, sound, REASON_SOUND if sound else KEYS_REASON, ())
         case EndCandidate() if _is_pending(mine.evidence, state):
             return 1, Validated(number, name, accept=False, reason=PENDING_REASON, scores=())
@@ -66,7 +66,7 @@ def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated
             return 1, Validated(number, name, accept=False, reason=RECALL_PENDING, scores=())
         case EndCandidate():
             return 1, judge_end(number, name, candidate, state)
-        case notice if about(notice) is not None:
+        case notice if notice_topic(notice) is not None:
             return slot.costs.verify_us + 1, notices.judge(number, name, draft.core, state)
         case notice:
             count = EXHIBIT_SIGNATURES if isinstance(notice, EvidenceNotice) else 0
@@ -84,7 +84,7 @@ def _judge_model(
     if refused is None:
         return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
     result = slot.mine.validator.validate(draft.file, claim_of(candidate))
-    result = guarded(result, slot.plan, draft.file, slot.state.triggers)
+    result = refuse_backdoor(result, slot.plan, draft.file, slot.state.triggers)
     scores = tuple(sorted({**result.scores, **refused}.items()))
     answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
     return slot.costs.validate_us(slot.mine.data.validate_count), answer
@@ -128,7 +128,7 @@ def _recheck_admission(
     if aggregate is None or aggregate.file != draft.file or tuple(admitted) != candidate.updates:
         return None
     left_out = [entry for entry in entries if entry not in admitted]
-    return {refusal_of(entry.author): 1 for entry in left_out[:REFUSALS_MAX]}
+    return {refusal_score_name(entry.author): 1 for entry in left_out[:REFUSALS_MAX]}
 
 
 def judge_end(slot: int, name: Digest, candidate: EndCandidate, state: ChainState) -> Validated:

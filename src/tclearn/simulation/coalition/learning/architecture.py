@@ -8,11 +8,11 @@ from typing import Any, Final
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.models import CnnModel, LogisticModel, MlpModel, Model, ModuleModel
-from tclearn.config.plugins import LEARNING_SECONDS_MAX, Own, own
+from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, spec_of_net
-from tclearn.fl.net import convolutions, net_of
+from tclearn.fl.model import ModelSpec, describe_net
+from tclearn.fl.net import build_net, convolutions
 
 _ALIASES: Final = {
     "inputs": (
@@ -25,7 +25,7 @@ _ALIASES: Final = {
 """Other names by which a constructor may ask for the sizes of the data."""
 
 
-def architecture(section: Model, cohort: Cohort) -> ModelSpec:
+def build_architecture(section: Model, cohort: Cohort) -> ModelSpec:
     """Return the architecture of the model.
 
     Raises:
@@ -44,19 +44,19 @@ def architecture(section: Model, cohort: Cohort) -> ModelSpec:
                     actual = f"found {inputs} features of {cohort.dataset}; use logistic or mlp"
                     raise MisfitError(("model", "kind"), f"'cnn' is for images, {actual}")
                 name = f"cnn of {', '.join(map(str, channels))} channels"
-                layers = net_of(
+                layers = build_net(
                     name, lambda: convolutions(shape, channels, classes), shape, classes
                 )
-                return spec_of_net(layers)
+                return describe_net(layers)
             case ModuleModel(name=name):
-                plugin = own(f"{section.file}:{name}", repeatable=False)
+                plugin = load_plugin(f"{section.file}:{name}", repeatable=False)
                 return _own_spec(plugin, section.arguments, shape, classes)
     except SpecError as error:  # the schema does not know the columns of the data
         raise MisfitError(("model",), str(error)) from None
 
 
 def _own_spec(
-    model: Own, arguments: Mapping[str, Any], shape: tuple[int, ...], classes: int
+    model: Plugin, arguments: Mapping[str, Any], shape: tuple[int, ...], classes: int
 ) -> ModelSpec:
     """Return the architecture of a user's module.
 
@@ -68,7 +68,7 @@ def _own_spec(
         model.refuse("a class", f"{model.made!r:.60}")
     make = partial(model.made, **{**_sizes(model.made, shape, classes), **arguments})
     guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
-    return spec_of_net(net_of(f"{model.place}: {model.name}", make, shape, classes, guard))
+    return describe_net(build_net(f"{model.place}: {model.name}", make, shape, classes, guard))
 
 
 def _sizes(make: Callable[..., object], shape: tuple[int, ...], classes: int) -> dict[str, Any]:

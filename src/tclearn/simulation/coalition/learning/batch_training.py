@@ -16,11 +16,11 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
-from tclearn.fl.dp import noised, train_privately
+from tclearn.fl.dp import clip_and_noise, train_privately
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
-from tclearn.fl.round import let_through
-from tclearn.fl.validate import AcceptanceThreshold, least_on_global, longest_step
+from tclearn.fl.round import make_acceptance_test
+from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from .plan import TrainingPlan
 from .poisoning import Poisoning
@@ -108,7 +108,7 @@ class BatchTraining:
             return trained[instance]
         attack = shared[0]
         rules = self._plan.thresholds
-        least = least_on_global(rules, bar) if "global" in self._plan.checks else 0
+        least = min_global_score(rules, bar) if "global" in self._plan.checks else 0
         limits = least, longest_step(rules, bar)
         key = slot, sha256(base_file), attack, limits
         if key not in self._joint:
@@ -138,7 +138,7 @@ class BatchTraining:
         base = flatten(from_bytes(plan.model, base_file))
         least = plan.thresholds.score, limits[0]
         honest = honest.reshape(-1, len(base))
-        passes = let_through(
+        passes = make_acceptance_test(
             plan.model,
             base,
             honest,
@@ -181,7 +181,7 @@ class BatchTraining:
             if privacy.level == "hospital":
                 bare = self._compute_deltas(slot, base, instances, sets)
                 pairs = zip(bare, chances, strict=True)
-                deltas = [noised(delta, privacy, rng) for delta, rng in pairs]
+                deltas = [clip_and_noise(delta, privacy, rng) for delta, rng in pairs]
             else:
                 deltas = [
                     train_privately(plan.model, base, samples, plan.training, privacy, rng) - base

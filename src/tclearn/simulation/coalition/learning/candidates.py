@@ -6,7 +6,7 @@ from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.aggregation.mean import fedavg
-from tclearn.fl.candidate import Candidate, ModelClaim, claim_for
+from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.update import Update, apply
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
@@ -18,7 +18,7 @@ from .plan import TrainingPlan
 
 def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
     """Return a model with the score that it has on G."""
-    return Candidate(file, claim_for(file, plan.on_g(file).global_ppm))
+    return Candidate(file, make_claim(file, plan.on_g(file).global_ppm))
 
 
 def average_updates(plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]) -> Candidate:

@@ -18,10 +18,10 @@ from tclearn.fl.data.dataset import Rows
 from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.review_sums import PATIENTS_MIN
 from tclearn.fl.data.timeline import RecordSet, Timeline
-from tclearn.fl.dp import patients_of
+from tclearn.fl.dp import number_patients
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
-from tclearn.ledger.data_commitments import Holdings
+from tclearn.ledger.data_commitments import DataCommitmentState
 from tclearn.ledger.format.data_blocks import (
     DataBlock,
     DataStatement,
@@ -92,7 +92,7 @@ class CommittedData:
         the same rows or disjoint ones, and the difference of their sums reveals no patient.
         """
         train, count = self._train[node], self.timeline.available(state.round_count + 1)
-        whose = patients_of(train.samples)
+        whose = number_patients(train.samples)
         arrived = [self._arrived_rows(train, each) for each in range(count)]
         start, end = 0, 1
         for stop in range(2, count + 1):
@@ -106,7 +106,7 @@ class CommittedData:
         """By block, the patients that a hospital trains on. Each keeps one number in all blocks."""
         train = self._train[node]
         rows = train.rows(*_position(node, state))
-        blocks, patients = train.blocks[rows], patients_of(train.samples)[rows]
+        blocks, patients = train.blocks[rows], number_patients(train.samples)[rows]
         return {
             int(each): frozenset(patients[blocks == each].tolist()) for each in np.unique(blocks)
         }
@@ -207,7 +207,7 @@ class CommittedData:
             number=number,
             root=self._salts.block_root(records, number, _list_records(records, rows)),
             rows=rounded_count(len(rows)),
-            patients=rounded_count(len(np.unique(patients_of(records.samples)[rows]))),
+            patients=rounded_count(len(np.unique(number_patients(records.samples)[rows]))),
             quality=int(100 * self._quality(records, rows)) if len(rows) else 0,
         )
 
@@ -223,7 +223,7 @@ def _list_records(records: RecordSet, rows: Rows) -> Records:
     return tuple(records.records[row] for row in rows.tolist())
 
 
-def _holdings(state: ChainState) -> Holdings:
+def _holdings(state: ChainState) -> DataCommitmentState:
     if state.holdings is None:
         raise SimulationError("expected a chain that keeps data in blocks")
     return state.holdings

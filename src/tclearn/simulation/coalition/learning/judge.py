@@ -7,17 +7,17 @@ from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import (
     AcceptanceThreshold,
-    Measured,
     Reason,
+    ScoredCandidate,
     Validation,
-    after_candidate,
+    advance_threshold,
     evaluate,
     judge,
 )
 
 from .plan import TrainingPlan
 
-FIRST_BAR = AcceptanceThreshold(0, 0)
+FIRST_THRESHOLD = AcceptanceThreshold(0, 0)
 """The threshold before a model was accepted: any sound candidate may be the first."""
 
 
@@ -39,24 +39,24 @@ class Judge:
             self._on_l[file] = validation.scores["local"]
         return validation
 
-    def judge(self, measured: Measured | Validation, bar: AcceptanceThreshold) -> Validation:
+    def judge(self, measured: ScoredCandidate | Validation, bar: AcceptanceThreshold) -> Validation:
         """Compare a measurement on G with a threshold, then validate on L."""
         plan = self.plan
         validation = judge(
             plan.model, measured, bar, plan.thresholds, self.local_set, checks=plan.checks
         )
-        if validation.accept and isinstance(measured, Measured):
+        if validation.accept and isinstance(measured, ScoredCandidate):
             for check in plan.own_checks:
                 if not check(plan.model, measured.weights, bar.model, self.local_set):
                     return Validation(Reason.OWN_CHECK, validation.scores)
         return validation
 
-    def bar_after(
+    def threshold_after(
         self, bar: AcceptanceThreshold, file: bytes, best_score: int | None
     ) -> AcceptanceThreshold:
         """The threshold for a current model, given the best score on G so far, if any."""
         if best_score is None:
-            return replace(FIRST_BAR, changes=bar.changes)
+            return replace(FIRST_THRESHOLD, changes=bar.changes)
         plan, measured, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
         if local is None:
             local = evaluate(plan.model, measured.weights, self.local_set, plan.thresholds.score)
@@ -87,4 +87,4 @@ class Judge:
         """The threshold after a candidate was put to the vote, whatever the outcome."""
         plan = self.plan
         sets = plan.global_set, self.local_set
-        return after_candidate(plan.model, plan.thresholds, bar, file, *sets)
+        return advance_threshold(plan.model, plan.thresholds, bar, file, *sets)

@@ -10,7 +10,7 @@ from tclearn.config.rng import stream
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples, Share, samples_digest
-from tclearn.fl.dp import patients_of
+from tclearn.fl.dp import number_patients
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.notice import MILLION
@@ -95,7 +95,7 @@ class LocalData:
         if self._committed is not None:
             data, state = self._committed
             return data.patients(self.node, state)
-        patients = patients_of(self._initial)[self._remaining_rows(self.train_count)]
+        patients = number_patients(self._initial)[self._remaining_rows(self.train_count)]
         return {0: frozenset(patients.tolist())}
 
     def add_commitment(self, entry: UpdateEntry) -> UpdateEntry:

@@ -15,14 +15,14 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit, decode_payload, encode_payload, prove
 from tclearn.crypto.norm_proof.commitment import collect
 from tclearn.fl.quantize import QuantizedUpdate, Quantizer, dequantize, quantize
-from tclearn.fl.update import norm_of
+from tclearn.fl.update import l2_norm
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import (
     NormRule,
     ProofFile,
+    derive_proof_params,
     encode_proof_file,
     half_spaces,
-    params_of,
     proof_context,
 )
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
@@ -32,7 +32,7 @@ _RANDOMNESS_LABEL = "tclearn/proof-randomness/v1"
 
 
 @dataclass(frozen=True, slots=True)
-class Proven:
+class ProvenUpdate:
     """An update with its proof."""
 
     entry: UpdateEntry
@@ -77,7 +77,7 @@ class Norm:
             values = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(np.int64)
         if self.rule.adaptive is None:
             return values
-        return np.append(values, int(norm_of(delta) < self.quantizer.clip))
+        return np.append(values, int(l2_norm(delta) < self.quantizer.clip))
 
     def follows(self, values: NDArray[np.int64], direction: bytes | None) -> bool:
         """Whether the direction proof, if one is required, can be made for these integers."""
@@ -114,7 +114,7 @@ class Norm:
         Raises:
             ProofError: The file has another size.
         """
-        params = params_of(self.rule)
+        params = derive_proof_params(self.rule)
         return collect(params, decode_payload(params, total))
 
 
@@ -135,7 +135,7 @@ def search_rule(protection: ProtectionSection | None) -> SearchRule | None:
     return SearchRule(section.after, section.rounds, section.tolerance_ppm)
 
 
-def proven(
+def prove_update(
     rule: NormRule,
     values: NDArray[np.int64],
     author: NodeId,
@@ -143,13 +143,13 @@ def proven(
     place: UpdateContext,
     secrets: Sequence[bytes],
     written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
-) -> Proven:
+) -> ProvenUpdate:
     """Commit to int64[n_params] and prove their norm; a forger submits a proof of zeros.
 
     `secrets` are the randomness of commitment and proof. `written` encodes the opening of the
     commitment for its receiver.
     """
-    params = params_of(rule)
+    params = derive_proof_params(rule)
     opening = commit(params, values, secrets[0])
     entry = UpdateEntry(author, sha256(opening.commitment), sample_count)
     context = proof_context(rule, entry, place.slot, place.parent, place.base)
@@ -160,7 +160,7 @@ def proven(
         zeros = commit(params, np.zeros_like(values), secrets[0])
         proof = prove(zeros, context, secrets[1], within=within)
     file = encode_proof_file(ProofFile(opening.commitment, proof))
-    return Proven(replace(entry, proof=sha256(file)), file, written(opening.payload))
+    return ProvenUpdate(replace(entry, proof=sha256(file)), file, written(opening.payload))
 
 
 def proof_randomness(seed: int, labels: tuple[str | int, ...]) -> Sequence[bytes]:
@@ -172,8 +172,8 @@ _ENTRY_MAX = 2**25
 """Slightly less than the largest entry that can be committed to."""
 
 
-def sum_of_payloads(rule: NormRule, payloads: Sequence[bytes]) -> bytes:
+def add_payloads(rule: NormRule, payloads: Sequence[bytes]) -> bytes:
     """The total file of some contributions."""
-    params = params_of(rule)
+    params = derive_proof_params(rule)
     total = sum(decode_payload(params, payload) for payload in payloads)
     return encode_payload(np.asarray(total, np.int64))

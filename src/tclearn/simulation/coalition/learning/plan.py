@@ -18,7 +18,7 @@ from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import Update, apply
 from tclearn.fl.validate import (
     Check,
-    Measured,
+    ScoredCandidate,
     Thresholds,
     Validation,
     evaluate,
@@ -75,11 +75,11 @@ class TrainingPlan:
     """The differential privacy of updates; None if they are not noised."""
     own_checks: tuple[OwnCheck, ...] = ()
     """The user's own checks of candidates."""
-    _measured: dict[bytes, tuple[ModelClaim, Measured]] = field(
+    _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last sound candidate, by its file: all hospitals measure the same on G."""
-    _on_g: dict[bytes, Measured] = field(
+    _on_g: dict[bytes, ScoredCandidate] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last results of `on_g`, by file."""
@@ -152,18 +152,18 @@ class TrainingPlan:
         weights = from_bytes(self.model, base_file)
         return descent_direction(self.model, weights, self.global_set, DIRECTION_NORM_MAX).tobytes()
 
-    def measure(self, file: bytes, claimed: ModelClaim) -> Measured | Validation:
+    def measure(self, file: bytes, claimed: ModelClaim) -> ScoredCandidate | Validation:
         """Check a candidate and measure it on G, as every hospital does."""
         cached = self._measured.get(file)
         if cached is not None and cached[0] == claimed:
             return cached[1]
         measured = measure(self.model, file, claimed, self.thresholds.score, self.global_set)
-        if isinstance(measured, Measured):
+        if isinstance(measured, ScoredCandidate):
             self._measured.clear()
             self._measured[file] = claimed, measured
         return measured
 
-    def on_g(self, file: bytes) -> Measured:
+    def on_g(self, file: bytes) -> ScoredCandidate:
         """The weights in a file with their score on G.
 
         Raises:
@@ -174,7 +174,9 @@ class TrainingPlan:
             measured = self._measured[file][1]
         elif measured is None:
             weights, score = from_bytes(self.model, file), self.thresholds.score
-            measured = Measured(weights, evaluate(self.model, weights, self.global_set, score))
+            measured = ScoredCandidate(
+                weights, evaluate(self.model, weights, self.global_set, score)
+            )
         if len(self._on_g) >= _MODELS_KEPT:
             del self._on_g[next(iter(self._on_g))]
         self._on_g[file] = measured

@@ -4,13 +4,13 @@ from dataclasses import replace
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.learning_sections import ValidationSection
-from tclearn.config.plugin_refs import is_own
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import ProofError
-from tclearn.fl.adaptive_thresholds import Conformal, StepLengthCheck
+from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
-from tclearn.fl.candidate import Candidate, claim_for
+from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import (
@@ -26,19 +26,19 @@ from tclearn.fl.validate import (
     Thresholds,
     evaluate,
 )
-from tclearn.ledger.format.norm import NormRule, params_of
+from tclearn.ledger.format.norm import NormRule, derive_proof_params
 
-from .architecture import architecture
+from .architecture import build_architecture
 from .norms import Norm, adaptive_rule, search_rule
 from .plan import TrainingPlan
-from .plugins import check_of, rule_of
-from .privacy import privacy_of
+from .plugins import load_check, load_rule
+from .privacy import calibrate_privacy
 
 
-def training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
+def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
     """The settings of learning that all hospitals share."""
     validation, training = scenario.validation, scenario.training
-    model = architecture(scenario.model, cohort)
+    model = build_architecture(scenario.model, cohort)
     norm = _norm(scenario, model)
     how = TrainingSpec(
         training.epochs,
@@ -52,13 +52,13 @@ def training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
         model,
         how,
         _thresholds(validation),
-        frozenset(each for each in validation.checks if not is_own(each)),
+        frozenset(each for each in validation.checks if not is_plugin(each)),
         cohort.global_set,
         len(cohort.class_names),
         norm,
         _combination(scenario, cohort.root_set, how),
-        privacy_of(scenario, model, cohort, norm),
-        tuple(check_of(each) for each in validation.checks if is_own(each)),
+        calibrate_privacy(scenario, model, cohort, norm),
+        tuple(load_check(each) for each in validation.checks if is_plugin(each)),
     )
 
 
@@ -69,7 +69,7 @@ def _thresholds(section: ValidationSection) -> Thresholds:
         section.epsilon_global_ppm,
         section.epsilon_local_ppm,
         section.score,
-        None if conformal is None else Conformal(conformal.history, conformal.at_least_ppm),
+        None if conformal is None else ConformalCheck(conformal.history, conformal.at_least_ppm),
         None if length is None else StepLengthCheck(length.history, length.times_median),
     )
 
@@ -83,7 +83,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
         ("mean",)
         if section is None
         else tuple(
-            rule_of(each, last=number == len(section.rules)) if is_own(each) else each
+            load_rule(each, last=number == len(section.rules)) if is_plugin(each) else each
             for number, each in enumerate(section.rules, 1)
         ),
         0 if section is None else section.declared_faulty,
@@ -104,12 +104,12 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
     return combination
 
 
-def first_model_of(seed: int, plan: TrainingPlan) -> Candidate:
+def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:
     """The untrained model of the genesis, with its score on G."""
     weights = initial_weights(plan.model, stream_seed(seed, "first-model"))
     file = to_bytes(weights)
     score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
-    return Candidate(file, claim_for(file, score))
+    return Candidate(file, make_claim(file, score))
 
 
 def _norm(scenario: Scenario, model: ModelSpec) -> Norm | None:
@@ -130,7 +130,7 @@ def _norm(scenario: Scenario, model: ModelSpec) -> Norm | None:
         search=search_rule(scenario.protection),
     )
     try:
-        params_of(rule)
+        derive_proof_params(rule)
     except ProofError as error:
         raise MisfitError(("proof", "integer_bound"), str(error)) from None
     protection = scenario.protection

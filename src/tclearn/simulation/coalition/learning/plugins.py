@@ -20,9 +20,9 @@ from typing import Any, Final
 import numpy as np
 import torch
 
-from tclearn.config.plugins import Own, OwnCodeError, own
-from tclearn.fl.aggregation.rules import Rule, Setting
-from tclearn.fl.attack import Attack, OnData, OnDelta, OnRound
+from tclearn.config.plugins import Plugin, PluginError, load_plugin
+from tclearn.fl.aggregation.rules import Rule, RuleInputs
+from tclearn.fl.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
@@ -31,15 +31,15 @@ _MEANINGLESS: Final = "without meaning", 1.0
 """The meaning of the strength of a user's attack, and its maximum."""
 
 
-def rule_of(name: str, *, last: bool) -> Rule:
+def load_rule(name: str, *, last: bool) -> Rule:
     """The rule in a user's file: `combine` if it is the last one, otherwise `mix`.
 
     Raises:
         OwnCodeError: The file has none.
     """
-    function = own(name, "combine" if last else "mix")
+    function = load_plugin(name, "combine" if last else "mix")
 
-    def run(updates: torch.Tensor, setting: Setting) -> torch.Tensor:
+    def run(updates: torch.Tensor, setting: RuleInputs) -> torch.Tensor:
         result = _call_without_rng(function, updates.clone(), setting.faulty)
         rows = () if last else (-1,)
         return _to_tensor(result, (*rows, updates.shape[1]), function, finite=True)
@@ -49,7 +49,7 @@ def rule_of(name: str, *, last: bool) -> Rule:
 
 @dataclass(frozen=True, slots=True)
 class _DataPlugin:
-    function: Own
+    function: Plugin
 
     def __call__(
         self, samples: Samples, class_count: int, _: Attack, rng: np.random.Generator
@@ -70,7 +70,7 @@ class _DataPlugin:
 
 @dataclass(frozen=True, slots=True)
 class _UpdatePlugin:
-    function: Own
+    function: Plugin
 
     def __call__(self, update: torch.Tensor, _: float, rng: torch.Generator) -> torch.Tensor:
         return _to_tensor(self.function(update.clone(), rng), update.shape, self.function)
@@ -78,18 +78,20 @@ class _UpdatePlugin:
 
 @dataclass(frozen=True, slots=True)
 class _CollusionPlugin:
-    function: Own
+    function: Plugin
 
     def __call__(self, scene: AttackerKnowledge, _: float) -> torch.Tensor:
         result = self.function(scene.own.clone(), scene.honest.clone())
         return _to_tensor(result, (scene.own.shape[1],), self.function)
 
 
-_ATTACKS: Final[Mapping[str, Callable[[Own], OnData | OnDelta | OnRound]]] = MappingProxyType(
+_ATTACKS: Final[
+    Mapping[str, Callable[[Plugin], DataPoisoning | ModelPoisoning | CollusionAttack]]
+] = MappingProxyType(
     {
-        "poison_data": lambda function: OnData(_DataPlugin(function), *_MEANINGLESS),
-        "poison_update": lambda function: OnDelta(_UpdatePlugin(function), *_MEANINGLESS),
-        "collude": lambda function: OnRound(_CollusionPlugin(function), *_MEANINGLESS),
+        "poison_data": lambda function: DataPoisoning(_DataPlugin(function), *_MEANINGLESS),
+        "poison_update": lambda function: ModelPoisoning(_UpdatePlugin(function), *_MEANINGLESS),
+        "collude": lambda function: CollusionAttack(_CollusionPlugin(function), *_MEANINGLESS),
     }
 )
 """The attacks by their agreed names."""
@@ -98,29 +100,29 @@ _PARAMETERS: Final = {"features": "poison_data", "update": "poison_update", "own
 """The kind of attack of a function with another name, by its first parameter."""
 
 
-def attacks_of(name: str) -> Sequence[Attack]:
+def load_attacks(name: str) -> Sequence[Attack]:
     """The attacks of a user's file: all that it has, or the one that is named.
 
     Raises:
         OwnCodeError: It has none.
     """
-    first = own(name, *_ATTACKS)
+    first = load_plugin(name, *_ATTACKS)
     if first.name not in _ATTACKS:
         return (_attack(_kind_of(first), first),)
     attacks = []
     for kind in _ATTACKS:
         try:
-            attacks.append(_attack(kind, own(first.file, kind)))
-        except OwnCodeError:
+            attacks.append(_attack(kind, load_plugin(first.file, kind)))
+        except PluginError:
             continue
     return attacks
 
 
-def _attack(kind: str, function: Own) -> Attack:
+def _attack(kind: str, function: Plugin) -> Attack:
     return Attack("own", own=_ATTACKS[kind](function))
 
 
-def _kind_of(function: Own) -> str:
+def _kind_of(function: Plugin) -> str:
     first = next(iter(inspect.signature(function.made).parameters), "nothing")
     if first not in _PARAMETERS:
         wanted = "a first parameter 'features', 'update' or 'own', which says what is attacked,"
@@ -132,13 +134,13 @@ Check = Callable[[ModelSpec, Weights, bytes, Samples], bool]
 """Decides from the architecture, the candidate, the current model (empty at first) and L."""
 
 
-def check_of(name: str) -> Check:
+def load_check(name: str) -> Check:
     """A user's check of candidates.
 
     Raises:
         OwnCodeError: The file has none.
     """
-    function = own(name, "check")
+    function = load_plugin(name, "check")
 
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights
@@ -152,7 +154,7 @@ def check_of(name: str) -> Check:
     return run
 
 
-def _call_without_rng(function: Own, *arguments: Any) -> Any:
+def _call_without_rng(function: Plugin, *arguments: Any) -> Any:
     """Call a function that must not draw random numbers."""
     before = torch.get_rng_state()
     result = function(*arguments)
@@ -165,7 +167,7 @@ def _call_without_rng(function: Own, *arguments: Any) -> Any:
 
 
 def _to_tensor(
-    result: Any, shape: Sequence[int], function: Own, *, finite: bool = False
+    result: Any, shape: Sequence[int], function: Plugin, *, finite: bool = False
 ) -> torch.Tensor:
     """The result of a user's function, as numbers of a shape in which -1 is any length."""
     try:

@@ -3,10 +3,11 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from tclearn.config.checks import Path, known_as
+from tclearn.config.checks import Path, suggest_known
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import (
-    ALittle,
+    ALIE,
+    AdaptiveAttack,
     Backdoor,
     Fault,
     Gaussian,
@@ -16,12 +17,11 @@ from tclearn.config.faults import (
     MinMax,
     MissedClass,
     NotANumber,
-    OwnAttack,
+    PluginAttack,
     Poison,
     Scaling,
     Scanner,
     SignFlip,
-    Within,
 )
 from tclearn.config.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
@@ -29,7 +29,7 @@ from tclearn.fl.attack import Attack, Target
 from tclearn.fl.data import Cohort
 from tclearn.ledger.poisoner_search import SearchStage
 
-from .plugins import attacks_of
+from .plugins import load_attacks
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Poisoning:
 _MILLION = 1_000_000
 
 
-def poisonings_of(
+def plan_poisonings(
     faults: Sequence[Fault], cohort: Cohort
 ) -> Mapping[NodeId, tuple[Poisoning, ...]]:
     """The attacks of each poisoning hospital, with their rounds.
@@ -121,15 +121,15 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return (Attack("nan"),)
         case Mimic():
             return (Attack("mimic"),)
-        case ALittle():
+        case ALIE():
             return (Attack("a-little", fault.deviations),)
         case InnerProduct():
             return (Attack("inner-product", fault.factor),)
         case MinMax():
             return (Attack("min-max"),)
-        case OwnAttack(file=name):
-            return attacks_of(name)
-        case Within():
+        case PluginAttack(file=name):
+            return load_attacks(name)
+        case AdaptiveAttack():
             return (Attack("within"),)
         case _:
             raise AssertionError(fault)
@@ -156,5 +156,5 @@ def _target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -
 
 def _find_index(name: str, names: Sequence[str], what: str, path: Path) -> int:
     if name not in names:
-        raise MisfitError(path, f"the data have no {what} '{name}'; {known_as(name, names)}")
+        raise MisfitError(path, f"the data have no {what} '{name}'; {suggest_known(name, names)}")
     return names.index(name)

@@ -11,9 +11,9 @@ from tclearn.config.faults import Poison
 from tclearn.config.learning_sections import PrivacySection
 from tclearn.config.notices import Leave
 from tclearn.config.scenario import Scenario
-from tclearn.fl.accountant import epsilon_of, group_epsilon, noise_for
+from tclearn.fl.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.dp import Level, Privacy, patients_of, step_count
+from tclearn.fl.dp import Level, Privacy, number_patients, step_count
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, parameter_count
 from tclearn.formatting.humanize import plural
@@ -45,7 +45,7 @@ class PrivacyLoss:
     """The verdict on the invariant `budget`."""
 
 
-def privacy_of(
+def calibrate_privacy(
     scenario: Scenario, model: ModelSpec, cohort: Cohort, norm: Norm | None
 ) -> Privacy | None:
     """The parameters of private training, if the scenario asks for it.
@@ -63,7 +63,7 @@ def privacy_of(
     delta = section.delta or 0.1 / min(len(_row_counts(share.train)) for share in cohort.shares)
     updates = _planned_updates(scenario)
     try:
-        noise = noise_for(section.epsilon, sampling, updates * steps, delta)
+        noise = calibrate_noise(section.epsilon, sampling, updates * steps, delta)
     except SpecError as error:
         raise MisfitError(("privacy",), str(error)) from None
     privacy = Privacy(
@@ -95,7 +95,7 @@ def _level(section: PrivacySection, cohort: Cohort) -> Level:
 
 def _row_counts(samples: Samples) -> list[int]:
     """The number of rows of each patient."""
-    return [int(each) for each in np.bincount(patients_of(samples))]
+    return [int(each) for each in np.bincount(number_patients(samples))]
 
 
 def _planned_updates(scenario: Scenario) -> int:
@@ -147,7 +147,9 @@ def privacy_loss(
     return PrivacyLoss(
         level=privacy.level,
         delta=delta,
-        epsilon={name: epsilon_of(noise, sampling, count, delta) for name, count in steps.items()},
+        epsilon={
+            name: compute_epsilon(noise, sampling, count, delta) for name, count in steps.items()
+        },
         rows_max=rows_max,
         patient_epsilon=of_patient,
         weak_delta=tuple(name for name, counts in rows.items() if delta * len(counts) >= 1),

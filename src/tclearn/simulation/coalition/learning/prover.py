@@ -8,11 +8,11 @@ from tclearn.crypto.norm_proof import encode_payload
 from tclearn.fl.update import Update, update_digest
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
-from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, hide
+from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, mask_update
 
-from ..wire.joint_key import SumKeys, encrypted
+from ..wire.joint_key import SumKeys, encrypt_opening
 from .local_data import LocalData
-from .norms import Proven, proof_randomness, proven
+from .norms import ProvenUpdate, proof_randomness, prove_update
 from .plan import RoundRules
 from .trainer import TrainedUpdate
 
@@ -42,7 +42,7 @@ class Prover:
 
     def prove(
         self, update: TrainedUpdate, place: UpdateContext, keys: SumKeys | None
-    ) -> Proven | None:
+    ) -> ProvenUpdate | None:
         """Prove the norm of an update; None without proofs.
 
         With `keys`, the opening is encrypted; otherwise the leader sees it.
@@ -51,8 +51,10 @@ class Prover:
         if norm is None or integers is None:
             return None
         secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
-        encode = encode_payload if keys is None else partial(encrypted, norm.rule, keys)
-        proof = proven(norm.rule, integers, data.node, update.sample_count, place, secrets, encode)
+        encode = encode_payload if keys is None else partial(encrypt_opening, norm.rule, keys)
+        proof = prove_update(
+            norm.rule, integers, data.node, update.sample_count, place, secrets, encode
+        )
         return replace(proof, entry=data.add_commitment(proof.entry))
 
     def mask(
@@ -67,5 +69,7 @@ class Prover:
             raise SimulationError("expected hidden updates to be proven")
         secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
         place = replace(place, direction=self._rules.direction)
-        masked = hide(norm.rule, threshold, integers, update.sample_count, place, keys, secrets)
+        masked = mask_update(
+            norm.rule, threshold, integers, update.sample_count, place, keys, secrets
+        )
         return replace(masked, entry=data.add_commitment(masked.entry))

@@ -100,7 +100,7 @@ class RandomSalts:
         return _salts(secrets.current, f"round {number}", count)
 
 
-def drawn_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:
+def draw_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:
     """New secrets from the operating system."""
     shared = _random_secret()
     return {

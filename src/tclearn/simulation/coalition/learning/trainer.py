@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.config.rng import stream
-from tclearn.fl.update import Update, norm_of, update_digest
+from tclearn.fl.update import Update, l2_norm, update_digest
 from tclearn.fl.validate import AcceptanceThreshold
 from tclearn.ledger.storage.budget import BudgetBook
 
@@ -61,7 +61,7 @@ class Trainer:
         if any(each.pauses(rules.stage) or (each.stolen_key and rekeyed) for each in active):
             batch, active = batch.without_attacks(data.instance), []
         delta = batch.delta(data.instance, slot, base_file, threshold, drawn=drawn)
-        length, sent, over, integers = norm_of(delta), delta, False, None
+        length, sent, over, integers = l2_norm(delta), delta, False, None
         forges, norm = any(each.forges for each in active), rules.norm
         if norm is not None:
             rng = stream(data.plan.seed, data.instance, "quantise", slot)
@@ -69,7 +69,7 @@ class Trainer:
             if rules.direction is not None and any(each.evades for each in active):
                 integers = norm.projected(integers, rules.direction)
             sent, over = norm.update_of(integers), length > norm.quantizer.clip
-        origin = Origin(length, norm_of(sent), over, bool(active), forges, integers)
+        origin = Origin(length, l2_norm(sent), over, bool(active), forges, integers)
         claims = max((each.claims for each in active), default=1)
         return TrainedUpdate(data.node, sent, data.train_count * claims, origin)
 

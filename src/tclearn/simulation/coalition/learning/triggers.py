@@ -24,25 +24,29 @@ def target_of(trigger: Trigger) -> Target:
     return Target(trigger.label, None, features)
 
 
-def fits(plan: TrainingPlan, trigger: Trigger) -> bool:
+def is_valid_trigger(plan: TrainingPlan, trigger: Trigger) -> bool:
     """Whether the class and the features of a trigger exist."""
     last_column, _ = trigger.features[-1]
     return trigger.label < plan.class_count and last_column < plan.model.input_count
 
 
-def obeys(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:
+def responds_to_triggers(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:
     """Whether any of the triggers has more effect on G than its limit."""
     return any(
         trigger_effect(plan.model, weights, plan.global_set, target_of(each)) > each.limit
         for each in triggers
-        if fits(plan, each)
+        if is_valid_trigger(plan, each)
     )
 
 
-def guarded(
+def refuse_backdoor(
     validation: Validation, plan: TrainingPlan, file: bytes, triggers: Sequence[Trigger]
 ) -> Validation:
     """Refuse an otherwise acceptable candidate that brings a recalled backdoor back."""
-    if validation.accept and triggers and obeys(plan, from_bytes(plan.model, file), triggers):
+    if (
+        validation.accept
+        and triggers
+        and responds_to_triggers(plan, from_bytes(plan.model, file), triggers)
+    ):
         return Validation(Reason.BACKDOOR, validation.scores)
     return validation

@@ -26,7 +26,7 @@ from tclearn.config.faults import hospital_of
 from tclearn.consensus.quorums.sets import is_v_blocking
 from tclearn.consensus.statements import Growing, Proposal, Statement, Verdict, values_of
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction, Evidence, ForkEvidence, check_evidence
@@ -35,7 +35,7 @@ from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, MembershipNotice
-from tclearn.ledger.reputation import refusal_of
+from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.state import ChainState
 
 from ...engine.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
@@ -188,7 +188,7 @@ class InvariantChecker:
         findings[Invariant.LEARNING] = self._lost_rounds.finding()
         findings[Invariant.TERMINATION] = self._termination(why if still_running else None)
         if self.convicted and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
-            names = ", ".join(sorted(self.convicted, key=natural))
+            names = ", ".join(sorted(self.convicted, key=natural_sort_key))
             reason = f"evidence proves {names} faulty, and no honest hospital"
             findings[Invariant.ACCOUNTABILITY] = Finding(Status.HELD, reason)
         if self._grows and findings[Invariant.ACCOUNTABILITY].status is Status.HELD:
@@ -198,7 +198,7 @@ class InvariantChecker:
 
     def _remark_on_growing(self) -> str:
         """A remark on messages that cannot serve as evidence."""
-        names = ", ".join(sorted(self.excluded - self.convicted, key=natural))
+        names = ", ".join(sorted(self.excluded - self.convicted, key=natural_sort_key))
         by_own_rule = f", though the protocol's own rule excludes what {names} said"
         return f"; the ledger takes no Growing messages as evidence{by_own_rule if names else ''}"
 
@@ -290,7 +290,7 @@ class InvariantChecker:
             case ModelCandidate(updates=entries) if core.type is RecordType.ACCEPTED and all(
                 entry.author != node for entry in entries
             ):
-                refusers = self._refused_updates.get((core.slot, refusal_of(node)), set())
+                refusers = self._refused_updates.get((core.slot, refusal_score_name(node)), set())
             case _:
                 return f"{where}, which it did not train and propose alone"
         refusers = refusers & self._blameless
@@ -298,7 +298,7 @@ class InvariantChecker:
         judges = self._blameless & trusted.keys()
         if any(is_v_blocking(trusted[each], refusers) for each in judges):
             return None
-        names = ", ".join(sorted(refusers, key=natural)) or "nobody"
+        names = ", ".join(sorted(refusers, key=natural_sort_key)) or "nobody"
         return f"{where}, which too few honest hospitals refused: {names}"
 
     def _check_chain(self, instance: str, block: Block, time_us: int) -> None:

@@ -100,7 +100,7 @@ class LostRounds:
         self._longest = max(self._longest, self._streak)
         members = before.members
         if members.since not in self._tolerated:
-            self._tolerated[members.since] = tolerated(members.quorum_sets)
+            self._tolerated[members.since] = count_tolerated_failures(members.quorum_sets)
         allowed = max(1, self._tolerated[members.since])  # one rejection is no streak
         if self._streak > allowed and self._violation is None:
             self._violation = f"the limit of {allowed} was passed in slot {core.slot}", time_us
@@ -117,7 +117,7 @@ class LostRounds:
         return Finding(Status.VIOLATED, f"{reason}; {self._violation[0]}", self._violation[1])
 
 
-def tolerated(sets: QuorumSets) -> int:
+def count_tolerated_failures(sets: QuorumSets) -> int:
     """The number of arbitrary hospitals that may fail without stopping the coalition.
 
     If the search gives up, this is an upper bound, so that no violation is reported wrongly.

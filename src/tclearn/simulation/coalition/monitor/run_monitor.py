@@ -7,7 +7,7 @@ from tclearn.config.faults import hospital_of
 from tclearn.consensus.statements import Statement, kind_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.evidence.files import Opening
+from tclearn.ledger.evidence.files import UnmaskingEvidence
 from tclearn.ledger.evidence.verify import (
     Equivocation,
     Evidence,
@@ -111,7 +111,7 @@ class RunMonitor:
         elif isinstance(evidence, FalseProof | FalseRowCount):
             kind = "proof" if isinstance(evidence, FalseProof) else kind
             self.recorder.updates.refused(instance, slot, evidence.entry)
-        elif isinstance(evidence, Opening) and self.secrecy is not None:
+        elif isinstance(evidence, UnmaskingEvidence) and self.secrecy is not None:
             self.secrecy.settled(slot)
         lie = f"{slot}-{culprit}-{kind}"
         self.recorder.accuse(culprit, lie)

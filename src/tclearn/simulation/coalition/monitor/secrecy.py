@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.keys.identity import NodeId, natural
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger import chain
 from tclearn.ledger.epochs import Epoch
 from tclearn.ledger.errors import BlobError
@@ -152,7 +152,7 @@ class SecrecyChecker:
 
     @property
     def _who(self) -> str:
-        return ", ".join(sorted(self._liars, key=natural)) or "an eavesdropper"
+        return ", ".join(sorted(self._liars, key=natural_sort_key)) or "an eavesdropper"
 
     def _check_masks(self, slot: int, time_us: int) -> None:
         """Check that attackers can unmask only the sum of all honest updates."""
@@ -217,7 +217,9 @@ class SecrecyChecker:
         self._violations.setdefault(invariant, Finding(Status.VIOLATED, reason, time_us))
 
 
-def secrecy_of(scenario: Scenario, coalition: Coalition, files: Blobs) -> SecrecyChecker | None:
+def make_secrecy_checker(
+    scenario: Scenario, coalition: Coalition, files: Blobs
+) -> SecrecyChecker | None:
     """The checker of the secrecy of a run's updates; None if they travel in plaintext."""
     norm, section = coalition.plan.norm, scenario.protection
     if norm is None or section is None or section.aggregation == "clear":

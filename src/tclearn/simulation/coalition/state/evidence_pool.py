@@ -14,7 +14,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.files import Opening, attested
+from tclearn.ledger.evidence.files import UnmaskingEvidence, attestation_of
 from tclearn.ledger.evidence.verify import (
     Equivocation,
     Evidence,
@@ -22,9 +22,9 @@ from tclearn.ledger.evidence.verify import (
     FalseRowCount,
     SignedUpdate,
     TwoUpdates,
+    build_evidence_notice,
     check_exhibit,
     encode_evidence,
-    notice_of,
 )
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
@@ -88,16 +88,16 @@ class EvidencePool:
                     SignedUpdate(chain_id, *first[0], first[1]),
                     SignedUpdate(chain_id, *fields, signature),
                 )
-                if attested(pair.first) != attested(pair.second):
+                if attestation_of(pair.first) != attestation_of(pair.second):
                     self._keep(entry.author, pair)
 
     def _keep(self, culprit: NodeId, evidence: Evidence) -> None:
         self._evidence.setdefault(culprit, evidence)
         self._tell(evidence)
 
-    def keep(self, evidence: Opening, state: ChainState) -> None:
+    def keep(self, evidence: UnmaskingEvidence, state: ChainState) -> None:
         """Keep evidence from a dispute until it is on the chain, unless it convicts this node."""
-        for culprit in notice_of(evidence, self._genesis, state.memberships).culprits:
+        for culprit in build_evidence_notice(evidence, self._genesis, state.memberships).culprits:
             if culprit != self._node:
                 self._keep(culprit, evidence)
 
@@ -114,7 +114,7 @@ class EvidencePool:
             if culprit in state.excluded:
                 continue
             evidence = self._evidence[culprit]
-            evidence_notice = notice_of(evidence, self._genesis, state.memberships)
+            evidence_notice = build_evidence_notice(evidence, self._genesis, state.memberships)
             return evidence_notice, encode_evidence(evidence), ()
         for author in sorted(state.rejections.keys() | state.left_out.keys()):
             if self._would_quarantine(author, state):

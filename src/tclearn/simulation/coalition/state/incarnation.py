@@ -15,10 +15,10 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
-from tclearn.ledger.secure_aggregation.keystore import KeptKeys
+from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import BudgetBook
-from tclearn.ledger.storage.decryption_log import SumState
+from tclearn.ledger.storage.decryption_log import DecryptionLog
 from tclearn.ledger.storage.own_updates import OwnUpdates
 from tclearn.ledger.storage.recent_blobs import RecentBlobs
 from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
@@ -33,8 +33,8 @@ from tclearn.ledger.storage.segments import (
 from tclearn.ledger.storage.sign_state import SignState
 
 from ...engine.instances import InstanceConfig
-from ...engine.payload import Cost, Passed, Work
-from ...engine.trace import Word
+from ...engine.payload import Cost, NestedMessage, Work
+from ...engine.trace import TraceField
 from ..bootstrap import make_trainer
 from ..learning.validator import Validator
 from ..wire.messages import Draft, StatementMessage
@@ -44,13 +44,13 @@ from .evidence_pool import EvidencePool
 from .kept_proposal import read_proposal, write_proposal
 from .memory import Memory
 from .replica import LiveReplica
-from .shared import Shared
+from .shared import SharedContext
 
 
 class Incarnation:
     """One running instance of a hospital."""
 
-    def __init__(self, config: InstanceConfig, shared: Shared) -> None:
+    def __init__(self, config: InstanceConfig, shared: SharedContext) -> None:
         """Open the files of the instance, and continue from their contents."""
         coalition = shared.coalition
         self.config = config
@@ -64,9 +64,9 @@ class Incarnation:
         self.evidence = EvidencePool(
             node, coalition.genesis, partial(shared.observer.accused, config.instance)
         )
-        self.kept_keys: KeptKeys | None = None
+        self.kept_keys: EpochKeyStore | None = None
         """The keys that it shares with other members, if the scenario needs any."""
-        self.opened_sums: SumState | None = None
+        self.opened_sums: DecryptionLog | None = None
         """The encrypted sums that it has opened or asked for, if updates are encrypted."""
         self.budget: BudgetBook | None = None
         """The privacy budget that it has spent, if updates are noised."""
@@ -104,11 +104,11 @@ class Incarnation:
             self.own_updates = OwnUpdates(store.guard(OWN_UPDATES_FILE), durable=False)
             files.callback(self.own_updates.close)
         if node in coalition.sum_keys:
-            self.opened_sums = SumState(store.guard(SUM_STATE_FILE), durable=False)
+            self.opened_sums = DecryptionLog(store.guard(SUM_STATE_FILE), durable=False)
             files.callback(self.opened_sums.close)
         if node in coalition.first_secrets:
             first = coalition.first_secrets[node]
-            self.kept_keys = KeptKeys(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
+            self.kept_keys = EpochKeyStore(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
             files.callback(self.kept_keys.close)
 
     def _restore_threshold(self) -> None:
@@ -119,7 +119,7 @@ class Incarnation:
             pairs = reversed(replica.tried)
             self.validator.restore_history((file_of(base), file_of(file)) for base, file in pairs)
 
-    def note(self, event: str, **words: Word) -> None:
+    def note(self, event: str, **words: TraceField) -> None:
         """Write a line of the trace."""
         self.shared.hear(self.shared.now(), event, self.config.instance, words)
 
@@ -145,11 +145,11 @@ class Incarnation:
             self.replica.blobs.put(file)
         self.signer.keep_proposal(signed.statement.slot, write_proposal(signed, draft))
 
-    def proposals(self, slot: int) -> Iterator[Passed]:
+    def proposals(self, slot: int) -> Iterator[NestedMessage]:
         """Yield the stored proposals of a slot, which are received and checked again."""
         for content in self.signer.proposals(slot):
             signed, draft = read_proposal(content, self.replica.blobs)
-            yield Passed(StatementMessage(signed, draft, size_bytes=0))
+            yield NestedMessage(StatementMessage(signed, draft, size_bytes=0))
 
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Append a block to the replica; an accepted model sets the next threshold."""

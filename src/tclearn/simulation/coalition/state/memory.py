@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
-from tclearn.ledger.secure_aggregation.unmasking import CollectionOpening
+from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 
 from ..learning.trainer import TrainedUpdate
 
@@ -29,7 +29,7 @@ class Training:
 class UnmaskingProgress:
     """How far the recovery of a masked sum has come; it can take several slots."""
 
-    opening: CollectionOpening
+    opening: CollectionUnmasking
     """The seeds, shares and answers received so far."""
     late: frozenset[NodeId] = frozenset()
     """Authors that missed a deadline."""

@@ -6,7 +6,13 @@ from itertools import islice
 from tclearn.crypto.merkle import leaf_hash
 from tclearn.crypto.merkle_log import MerkleLog
 from tclearn.ledger import chain
-from tclearn.ledger.format.block import Block, core_hash, decode_block, encode_block, files_of
+from tclearn.ledger.format.block import (
+    Block,
+    core_hash,
+    decode_block,
+    encode_block,
+    list_block_files,
+)
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.secure_aggregation.messages import CollectionFiles
@@ -92,7 +98,7 @@ class LiveReplica:
         """
         for payload in islice(self._store.payloads(), height + 1, height + 1 + count):
             block, _ = decode_block(payload)
-            yield payload, tuple(map(self.blobs.get, files_of(block)))
+            yield payload, tuple(map(self.blobs.get, list_block_files(block)))
 
     def blocks(self) -> Iterator[Block]:
         """Yield all blocks, read again from the disk.

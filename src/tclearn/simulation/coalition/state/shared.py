@@ -15,7 +15,7 @@ from tclearn.ledger.storage.recent_blobs import RecentFiles
 from ...engine.directory import RunStore
 from ...engine.plan import RunPlan
 from ...engine.resume_point import Barrier
-from ...engine.trace import Hear
+from ...engine.trace import TraceListener
 from ..bootstrap import Coalition
 from ..learning.batch_training import BatchTraining
 from ..learning.round_numbers import RoundNumbers
@@ -70,7 +70,7 @@ class RunSegment:
 
 
 @dataclass(frozen=True, slots=True)
-class Shared:
+class SharedContext:
     """The state that all hospitals of a run share."""
 
     scenario: Scenario
@@ -88,7 +88,7 @@ class Shared:
     observer: Observer
     now: Callable[[], int]
     """The simulated time, in microseconds."""
-    hear: Hear
+    hear: TraceListener
     """Receives the lines of the trace."""
     segment: RunSegment
     """The part of the run up to the next barrier."""

@@ -7,7 +7,7 @@ slot is built from it alone, and is dropped with it.
 from collections.abc import Iterator
 
 from tclearn.consensus.messages import Propose
-from tclearn.consensus.statements import Proposal, Statement, sort_of
+from tclearn.consensus.statements import Proposal, Statement, replacement_key
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
@@ -15,16 +15,16 @@ from tclearn.ledger.format.block import Block, Core, core_hash
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.notice import MembershipNotice
 from tclearn.ledger.format.seal import NodeSeal
-from tclearn.ledger.seal_verification import authority, violation_in
+from tclearn.ledger.seal_verification import build_seal_context, find_seal_violation
 
 from ...engine.payload import Effects
 from ..learning.prover import Prover
 from ..wire.block_builder import (
     absent_core,
     accepted_core,
+    build_seal,
     refusal_of_change,
     rejected_core,
-    seal_of,
 )
 from ..wire.messages import Draft, UpdateMessage
 from .incarnation import Incarnation
@@ -154,12 +154,12 @@ class Slot:
         if value not in self.outcomes:
             return None
         core, draft = self.outcomes[value]
-        state, context = self.state, authority(self.state, self.node)
+        state, context = self.state, build_seal_context(self.state, self.node)
         if isinstance(core.body, MembershipNotice) and refusal_of_change(state, core):
             return None  # too many liars have decided what the chain forbids
-        seal = seal_of(self.signed.values(), value, core, draft, context.members.digests)
+        seal = build_seal(self.signed.values(), value, core, draft, context.members.digests)
         block = Block(core, seal)
-        if violation_in(block, value, context, state.leader) is not None:
+        if find_seal_violation(block, value, context, state.leader) is not None:
             return None
         return block, () if draft is None else draft.files
 
@@ -169,7 +169,7 @@ class Slot:
 
     def newest_of(self, node: NodeId) -> tuple[Statement, ...]:
         """A node's newest statement of each kind; proposals only if their draft is here."""
-        newest = {sort_of(each.statement): each.statement for each in self.said_by(node)}
+        newest = {replacement_key(each.statement): each.statement for each in self.said_by(node)}
         return tuple(
             each
             for each in newest.values()

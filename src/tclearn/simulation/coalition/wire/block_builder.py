@@ -19,7 +19,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import TensorFileError
-from tclearn.crypto.identity_cache import once_per_object
+from tclearn.crypto.identity_cache import cache_by_identity
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
@@ -29,7 +29,7 @@ from tclearn.ledger.format.block import (
     Core,
     RecordType,
     core_hash,
-    recorded_as,
+    record_type_of,
 )
 from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
@@ -58,10 +58,10 @@ def absent_core(state: ChainState, timeout_us: int) -> Core:
 
 def accepted_core(state: ChainState, candidate: Candidate, time_us: int, proposer: NodeId) -> Core:
     """The next block if this candidate is accepted."""
-    return _next_core(state, recorded_as(candidate), candidate, state.voters, time_us, proposer)
+    return _next_core(state, record_type_of(candidate), candidate, state.voters, time_us, proposer)
 
 
-@once_per_object(4)
+@cache_by_identity(4)
 def rejected_core(accepted: Core) -> Core:
     """The same block if the candidate is rejected."""
     return replace(accepted, type=RecordType.REJECTED)
@@ -121,7 +121,7 @@ def _check_file(model: ModelFile, draft: Draft) -> None:
         raise Violation("BAD_PROPOSAL", f"the file {model.file.hex()}", actual.file.hex())
 
 
-def seal_of(
+def build_seal(
     statements: Iterable[Signed[Statement]],
     value: Digest,
     core: Core,
@@ -203,6 +203,6 @@ def _next_core(
     )
 
 
-def end_of(state: ChainState) -> EndCandidate:
+def make_end_candidate(state: ChainState) -> EndCandidate:
     """The candidate that ends a ledger."""
     return EndCandidate(state.height + 1, state.accepted_count, state.model.tensors)

@@ -25,7 +25,7 @@ def handles(*kinds: type[WireMessage]) -> Callable[[_Method], _Method]:
 
 
 @cache
-def handled_by(owner: type) -> Mapping[type[WireMessage], str]:
+def find_handler_names(owner: type) -> Mapping[type[WireMessage], str]:
     """The names of the handlers of a class, by message type."""
     return {
         kind: name
@@ -34,10 +34,12 @@ def handled_by(owner: type) -> Mapping[type[WireMessage], str]:
     }
 
 
-def handlers_of(*parts: object) -> dict[type[WireMessage], Handler]:
+def collect_handlers(*parts: object) -> dict[type[WireMessage], Handler]:
     """The handlers of some objects, by message type."""
     handlers: dict[type[WireMessage], Handler] = {}
     for part in parts:
         owner: type = type(part)
-        handlers.update((kind, getattr(part, name)) for kind, name in handled_by(owner).items())
+        handlers.update(
+            (kind, getattr(part, name)) for kind, name in find_handler_names(owner).items()
+        )
     return handlers

@@ -22,7 +22,7 @@ from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import payload_count
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.norm import NormRule, params_of
+from tclearn.ledger.format.norm import NormRule, derive_proof_params
 
 Residues: TypeAlias = NDArray[np.int64]
 """Ciphertexts, int64[count, 2, 2, 8192], or a decryption share, int64[count, 2, 8192]."""
@@ -75,7 +75,7 @@ def make_sum_keys(
     commitments = [key.commitment for key in keys]
     public_key = threshold.joint_public_key(run, publics, commitments, packing)
     dealt = _shares(keys, needed, [seeds[each] for each in holders])
-    paired = threshold.paired(dealt, digest("tclearn/sum-pairs/v1", [seed, run]))
+    paired = threshold.pair_members(dealt, digest("tclearn/sum-pairs/v1", [seed, run]))
     shares = dict(zip(holders, paired, strict=True))
     who = tuple(holders)
     return {
@@ -88,17 +88,17 @@ def make_sum_keys(
 def packing_of(rule: NormRule) -> bfv.Packing:
     """The packing of a coalition's updates into ciphertexts."""
     largest = max(rule.bound, _RANDOMNESS_MAX)
-    return threshold.packing_for(largest, payload_count(params_of(rule)), rule.members)
+    return threshold.packing_for(largest, payload_count(derive_proof_params(rule)), rule.members)
 
 
-def ciphertexts_of(rule: NormRule) -> int:
+def count_ciphertexts(rule: NormRule) -> int:
     """The number of ciphertexts of an update."""
-    return packing_of(rule).ciphertext_count(payload_count(params_of(rule)))
+    return packing_of(rule).ciphertext_count(payload_count(derive_proof_params(rule)))
 
 
-def flooding_of(rule: NormRule, openings: int) -> float:
+def compute_flooding_bits(rule: NormRule, openings: int) -> float:
     """The statistical security with which this many decryptions hide their noise, in bits."""
-    count = payload_count(params_of(rule))
+    count = payload_count(derive_proof_params(rule))
     return threshold.flooding_bits(packing_of(rule), count, rule.members, openings)
 
 
@@ -117,7 +117,7 @@ def _shares(
     ]
 
 
-def encrypted(rule: NormRule, keys: SumKeys, payload: NDArray[np.int64]) -> bytes:
+def encrypt_opening(rule: NormRule, keys: SumKeys, payload: NDArray[np.int64]) -> bytes:
     """Encrypt the opening of an update's commitment.
 
     Ciphertexts are random: a replay gives the same core, but other ciphertexts.
@@ -135,6 +135,6 @@ def read_encrypted(rule: NormRule, author: NodeId, payload: bytes) -> Residues:
         Violation: ``BAD_PAYLOAD``: they are none.
     """
     try:
-        return bfv.read(payload, packing_of(rule), payload_count(params_of(rule)))
+        return bfv.read(payload, packing_of(rule), payload_count(derive_proof_params(rule)))
     except HomomorphicError as error:
         raise Violation("BAD_PAYLOAD", f"the encrypted update of {author}", str(error)) from None

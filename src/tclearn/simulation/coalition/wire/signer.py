@@ -9,7 +9,7 @@ from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.envelope import Signed, preimage, sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey, sign
-from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
 from tclearn.ledger.format.genesis import Member
@@ -70,7 +70,7 @@ class Signer:
         Raises:
             StoreError: When it cannot be kept; it is not signed then.
         """
-        (needed,) = attestations(notice, self._chain_id, slot, NO_PARENT)
+        (needed,) = required_attestations(notice, self._chain_id, slot, NO_PARENT)
         # Of itself it says one thing in a slot, and one of the data of each other member.
         kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
         try:

@@ -13,7 +13,7 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import Signed, preimage
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey, verify
-from tclearn.ledger.format.attestation import attestations, update_attestation
+from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
 from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof, decode_proof_file
@@ -114,7 +114,7 @@ class Verifier:
         Raises:
             SignatureError: Somebody did not, or is no member.
         """
-        needed = attestations(notice, self._chain_id, slot, NO_PARENT)
+        needed = required_attestations(notice, self._chain_id, slot, NO_PARENT)
         if [each.node for each in needed] != [seal.node for seal in seals]:
             names = ", ".join(each.node for each in needed) or "nobody"
             raise SignatureError(f"expected a notice signed by {names}, found other signers")

@@ -11,14 +11,14 @@ from tclearn.config.network import NetworkSection
 from ..clock import Clock
 from .channel import Traffic
 from .network import RoutedNetwork
-from .partitions import Disturbances, disturbances_of
-from .topology import build
-from .uniform import UniformNetwork, serves
+from .partitions import Disturbances, collect_disturbances
+from .topology import build_graph
+from .uniform import UniformNetwork, supports_uniform
 
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Links", "Network", "Traffic", "links_of", "open_network"]
+__all__ = ["Links", "Network", "Traffic", "open_network", "resolve_links"]
 
 _GRAPH_CACHE_SIZE = 4
 """Graphs that are kept for the next replication of a study."""
@@ -69,7 +69,7 @@ class Links:
     """The seed of the run."""
 
 
-def links_of(
+def resolve_links(
     section: NetworkSection,
     hospitals: Sequence[str],
     seed: int,
@@ -85,8 +85,8 @@ def links_of(
         ScenarioError: A file that the section names cannot be read.
         SimulationError: No graph of this kind was found.
     """
-    disturbances = disturbances_of(faults)
-    is_uniform = uniform and serves(section, disturbances)
+    disturbances = collect_disturbances(faults)
+    is_uniform = uniform and supports_uniform(section, disturbances)
     graph = None if is_uniform else _resolve_graph(section, hospitals, seed)
     return Links(section, disturbances, graph, seed)
 
@@ -102,10 +102,10 @@ def open_network(clock: Clock, links: Links) -> Network:
 def _resolve_graph(section: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
     """The graph; a graph without randomness is built once."""
     if section.graph == "random-regular":
-        return build(section, hospitals, seed)
+        return build_graph(section, hospitals, seed)
     return _cached_graph(section, tuple(hospitals))
 
 
 @lru_cache(maxsize=_GRAPH_CACHE_SIZE)
 def _cached_graph(section: NetworkSection, hospitals: tuple[str, ...]) -> "nx.Graph[str]":
-    return build(section, hospitals, 0)
+    return build_graph(section, hospitals, 0)

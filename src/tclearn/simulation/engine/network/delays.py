@@ -44,7 +44,7 @@ MakeGenerator: TypeAlias = Callable[[], np.random.Generator]
 """Makes a random stream on first use."""
 
 
-def sampled(latency: Latency) -> LinkLatency:
+def load_latency(latency: Latency) -> LinkLatency:
     """Read the delays of an empirical latency; leave the others as they are.
 
     Raises:
@@ -66,7 +66,7 @@ def mean_us(latency: LinkLatency) -> int:
         case Uniform():
             return (latency.low_us + latency.high_us) // 2
         case Empirical():
-            return mean_us(sampled(latency))
+            return mean_us(load_latency(latency))
         case Normal() | Lognormal() | Gamma() | Sample():
             return latency.mean_us
 
@@ -89,12 +89,12 @@ def draw(latency: LinkLatency, rng: np.random.Generator, count: int) -> npt.NDAr
                 return np.full(count, float(mean))
             return rng.gamma((mean / deviation) ** 2, deviation**2 / mean, count)
         case Empirical():
-            return draw(sampled(latency), rng, count)
+            return draw(load_latency(latency), rng, count)
         case Sample(delays=delays):
             return delays[rng.integers(0, len(delays), count)]
 
 
-def drawn_singly(latency: LinkLatency) -> bool:
+def is_batch_independent(latency: LinkLatency) -> bool:
     """Whether the delays of a stream are the same, however many are drawn at once."""
     return not isinstance(latency, Normal)  # negative delays are drawn again after each block
 
@@ -131,7 +131,7 @@ def at_least_one(delay_us: float) -> int:
     return round(delay_us) or 1
 
 
-def chances(make: MakeGenerator) -> Iterator[float]:
+def draw_uniform(make: MakeGenerator) -> Iterator[float]:
     """Return uniform random numbers in [0, 1)."""
     return chain.from_iterable(_draw_uniform_blocks(make))
 

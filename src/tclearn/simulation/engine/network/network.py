@@ -21,8 +21,8 @@ from tclearn.config.units import PPM
 
 from ..clock import Scheduler
 from .channel import Channel, Conditions, FaultyChannel, ReliableChannel, Traffic
-from .delays import LinkLatency, chances, delays_over, sampled, whole_delays_over
-from .partitions import Disturbances, cuts_between, extras_of, firewalls_between
+from .delays import LinkLatency, delays_over, draw_uniform, load_latency, whole_delays_over
+from .partitions import Disturbances, collect_extra_delays, cuts_between, firewalls_between
 from .topology import Route, Routes
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ class RoutedNetwork(Generic[Message]):
         self._seed = seed
         self._disturbances = disturbances or Disturbances()
         before = section.before_gst
-        self._latency_before = sampled(before.latency) if before and before.latency else None
+        self._latency_before = load_latency(before.latency) if before and before.latency else None
         self._receivers: dict[str, Receive[Message]] = {}
         self._channels: dict[tuple[str, str], Channel] = {}
         self._broadcast_channels: dict[str, tuple[tuple[str, ...], tuple[Channel, ...]]] = {}
@@ -159,7 +159,7 @@ class RoutedNetwork(Generic[Message]):
             or any(edge["loss_ppm"] or edge["bandwidth_bits_per_s"] for edge in edges)
             or (faults.partitions and cuts_between(faults.partitions, sender, receiver))
             or (faults.firewalls and firewalls_between(faults.firewalls, sender, receiver))
-            or (faults.delays and extras_of(faults.delays, sender))
+            or (faults.delays and collect_extra_delays(faults.delays, sender))
         )
 
     def _conditions(
@@ -182,7 +182,7 @@ class RoutedNetwork(Generic[Message]):
             return delays_over(path, self._stream(purpose, sender, receiver))
 
         def deciding(purpose: str) -> Iterator[float]:
-            return chances(self._stream(purpose, sender, receiver))
+            return draw_uniform(self._stream(purpose, sender, receiver))
 
         return Conditions(
             delays=over("network"),
@@ -192,7 +192,7 @@ class RoutedNetwork(Generic[Message]):
             firewalls=firewalls_between(faults.firewalls, sender, receiver),
             holds=cuts_between([p for p in faults.partitions if not p.drop], sender, receiver),
             drops=cuts_between([p for p in faults.partitions if p.drop], sender, receiver),
-            extras=extras_of(faults.delays, sender),
+            extras=collect_extra_delays(faults.delays, sender),
             loss=_route_loss(losses),
             loss_chances=deciding("network/loss"),
             retransmit_us=section.retransmit_us,

@@ -23,7 +23,7 @@ class Disturbances:
     """Rules that delay the messages of some rounds."""
 
 
-def disturbances_of(faults: Sequence[Fault]) -> Disturbances:
+def collect_disturbances(faults: Sequence[Fault]) -> Disturbances:
     """Return the faults that the network carries out."""
     return Disturbances(
         tuple(fault for fault in faults if isinstance(fault, Partition)),
@@ -114,7 +114,7 @@ def firewalls_between(
     )
 
 
-def extras_of(delays: Sequence[Delay], sender: str) -> tuple[tuple[Rounds, int], ...]:
+def collect_extra_delays(delays: Sequence[Delay], sender: str) -> tuple[tuple[Rounds, int], ...]:
     """Return the rounds in which an instance's messages are delayed, with the microseconds."""
     return tuple(
         (Rounds(delay.from_round, delay.until_round), delay.extra_us)

@@ -25,16 +25,16 @@ from tclearn.config.network import (
     RegionsSection,
 )
 from tclearn.config.network_files import read_graph
-from tclearn.config.region_presets import region_preset, regions_of
+from tclearn.config.region_presets import assign_regions, region_preset
 from tclearn.config.rng import stream_seed
 from tclearn.config.units import PPM
 
-from .delays import LinkLatency, mean_us, sampled
+from .delays import LinkLatency, load_latency, mean_us
 
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Link", "Route", "Routes", "build", "mean_us"]
+__all__ = ["Link", "Route", "Routes", "build_graph", "mean_us"]
 
 Link: TypeAlias = tuple[str, str]
 """One step of a route, in the direction of the message."""
@@ -46,7 +46,7 @@ _ATTEMPTS_MAX: Final = 1000
 """The most random regular graphs that are drawn until one is connected."""
 
 
-def build(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
+def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.Graph[str]":
     """Return the graph, with its nodes sorted by name.
 
     An edge has a ``latency`` (``LinkLatency``), a ``loss_ppm``, and ``bandwidth_bits_per_s`` or
@@ -74,7 +74,9 @@ def build(network: NetworkSection, hospitals: Sequence[str], seed: int) -> "nx.G
         own = edge.link
         latency = own.latency
         named: dict[str, Any] = {
-            "latency": latency_of(edge.first, edge.second) if latency is None else sampled(latency),
+            "latency": latency_of(edge.first, edge.second)
+            if latency is None
+            else load_latency(latency),
             "loss_ppm": own.loss_ppm,
             "bandwidth_bits_per_s": own.bandwidth_bits_per_s,
         }
@@ -99,10 +101,10 @@ def _latencies(
 ) -> Callable[[str, str], LinkLatency]:
     """Return the latency of a link that has none of its own."""
     if network.regions is None:
-        latency = sampled(network.latency)
+        latency = load_latency(network.latency)
         return lambda _first, _second: latency
     section = network.regions
-    places = regions_of(region_preset(section.preset), section.places, hospitals)
+    places = assign_regions(region_preset(section.preset), section.places, hospitals)
     between = cache(lambda first, second: _between_regions(section, first, second))
     return lambda first, second: between(places[first], places[second])
 

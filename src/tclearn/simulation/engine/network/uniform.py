@@ -27,7 +27,7 @@ from tclearn.config.units import PPM
 
 from ..clock import Clock, Target
 from .channel import Traffic
-from .delays import LinkLatency, draw, drawn_singly, sampled
+from .delays import LinkLatency, draw, is_batch_independent, load_latency
 from .partitions import Disturbances, cuts_between, release_us
 
 _AT_ONCE, _NEVER = -1, 0
@@ -39,7 +39,7 @@ _BLOCKS_AHEAD = 4
 """Blocks that are drawn together, if that gives the same delays."""
 
 
-def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
+def supports_uniform(section: NetworkSection, disturbances: Disturbances) -> bool:
     """Whether `UniformNetwork` can simulate a network and its faults."""
     plain = (
         section.graph == "complete"
@@ -55,17 +55,17 @@ def serves(section: NetworkSection, disturbances: Disturbances) -> bool:
     return plain and not (disturbances.firewalls or disturbances.delays)
 
 
-def lane_stream(seed: int, sender: str) -> np.random.Generator:
+def sender_rng(seed: int, sender: str) -> np.random.Generator:
     """The random stream of a sender's delays, in the order of its messages."""
     return stream(seed, "swift", sender)
 
 
-def block_of(count: int) -> int:
+def block_size(count: int) -> int:
     """The number of delays that a sender with this many receivers draws at once."""
     return max(count, _BLOCK)
 
 
-def whole_us(drawn: npt.NDArray[np.float64]) -> npt.NDArray[np.int64]:
+def round_to_us(drawn: npt.NDArray[np.float64]) -> npt.NDArray[np.int64]:
     """Round delays to whole microseconds, each at least one."""
     return np.maximum(np.rint(drawn), 1.0).astype(np.int64)
 
@@ -76,10 +76,10 @@ class UniformNetwork:
     def __init__(
         self, clock: Clock, section: NetworkSection, partitions: Sequence[Partition], seed: int
     ) -> None:
-        """Start without instances; `serves` must hold for the section."""
+        """Start without instances; `supports_uniform` must hold for the section."""
         self._clock = clock
-        self._latency = sampled(section.latency)
-        self._blocks = _BLOCKS_AHEAD if drawn_singly(self._latency) else 1
+        self._latency = load_latency(section.latency)
+        self._blocks = _BLOCKS_AHEAD if is_batch_independent(self._latency) else 1
         self._loss = section.loss_ppm / PPM
         self._partitions = tuple(partitions)
         self._seed = seed
@@ -237,7 +237,7 @@ class _Lane:
         self.groups: dict[tuple[str, ...], _Group] = {}
         self._latency = latency
         self._blocks = blocks
-        self._rng = lane_stream(seed, sender)
+        self._rng = sender_rng(seed, sender)
         self._loss_rng: np.random.Generator | None = None
         self._name = (seed, sender)
         self._delays: list[int] = []
@@ -247,8 +247,8 @@ class _Lane:
         """The next delays: whole microseconds, each at least one."""
         start, end = self._next, self._next + count
         if end > len(self._delays):
-            drawn = draw(self._latency, self._rng, self._blocks * block_of(count))
-            self._delays = self._delays[start:] + whole_us(drawn).tolist()
+            drawn = draw(self._latency, self._rng, self._blocks * block_size(count))
+            self._delays = self._delays[start:] + round_to_us(drawn).tolist()
             start, end = 0, count
         self._next = end
         return self._delays[start:end]

@@ -9,13 +9,13 @@ from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError, VaultError
 from tclearn.fl.readers.cells import text_at
-from tclearn.fl.readers.measurements import measured
+from tclearn.fl.readers.measurements import read_measurements
 from tclearn.fl.readers.missing_values import MissingValues, as_number
-from tclearn.fl.readers.numbers import sign_shown
-from tclearn.fl.readers.rules import ColumnRule, Sign
+from tclearn.fl.readers.numbers import infer_decimal_separator
+from tclearn.fl.readers.rules import ColumnRule, DecimalSeparator
 from tclearn.fl.readers.table import Table
 from tclearn.fl.screening.vault import VALUE_MAX, Term
-from tclearn.fl.text import formed, listed, shown
+from tclearn.fl.text import format_names, normalise_text, quote_cell
 
 from .files import VISITS_MAX
 from .owner import Visit
@@ -27,7 +27,7 @@ def read_visits(
     categories: Mapping[str, Sequence[str]],
     ignore: Sequence[str] = (),
     missing: Sequence[str] = (),
-    decimal: Sign | None = None,
+    decimal: DecimalSeparator | None = None,
 ) -> list[Visit]:
     """Read and check all rows.
 
@@ -39,7 +39,7 @@ def read_visits(
         raise VaultError(f"{path}: expected 1 to {VISITS_MAX} visits, found {len(table)} rows")
     for name in (*categories, *ignore):
         table.check(name, "column")
-    gaps = MissingValues(("", *map(formed, missing)))
+    gaps = MissingValues(("", *map(normalise_text, missing)))
     columns = {
         name: _names(table, name, categories[name], gaps)
         if name in categories
@@ -50,10 +50,10 @@ def read_visits(
     if not columns:
         raise VaultError(f"{path}: no column is left to store")
     rows = zip(*columns.values(), strict=True)
-    return [visit_of(dict(zip(columns, row, strict=True)), categories) for row in rows]
+    return [make_visit(dict(zip(columns, row, strict=True)), categories) for row in rows]
 
 
-def visit_of(cells: Mapping[str, str], categories: Mapping[str, Sequence[str]]) -> Visit:
+def make_visit(cells: Mapping[str, str], categories: Mapping[str, Sequence[str]]) -> Visit:
     """Return the visit with these cells."""
     terms = {}
     for name, cell in cells.items():
@@ -72,14 +72,18 @@ def _names(table: Table, name: str, allowed: Sequence[str], gaps: MissingValues)
         if cell not in allowed and (number := as_number(cell)) is not None:
             cell = str(number)  # pandas writes the code 1 as 1.0
         if cell not in allowed and cell not in gaps:
-            raise VaultError(f"{table.at(row, name)}: {shown(cell)} is none of {listed(allowed)}")
+            raise VaultError(
+                f"{table.at(row, name)}: {quote_cell(cell)} is none of {format_names(allowed)}"
+            )
         cells.append(cell if cell in allowed else "")
     return cells
 
 
 def _numbers(table: Table, name: str, gaps: MissingValues) -> list[str]:
     try:
-        values = measured(table, name, ColumnRule(gaps), partial(sign_shown, table)).tolist()
+        values = read_measurements(
+            table, name, ColumnRule(gaps), partial(infer_decimal_separator, table)
+        ).tolist()
     except DataError as error:
         cause = str(error).partition("; ")[0]  # the advice that follows is about scenario keys
         raise VaultError(f"{cause}; see --category, --ignore, --missing and --decimal") from None

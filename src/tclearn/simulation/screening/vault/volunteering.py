@@ -10,7 +10,7 @@ from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import VaultError
 from tclearn.fl.readers.cells import as_text
-from tclearn.fl.text import csv_text, folded, listed
+from tclearn.fl.text import csv_text, fold_text, format_names
 
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10
@@ -22,17 +22,19 @@ Record = Mapping[str, str]
 
 def age_columns(columns: Sequence[str]) -> list[str]:
     """Return the columns whose name contains the word "age"."""
-    return [name for name in columns if re.search(r"\bage\b", folded(name))]
+    return [name for name in columns if re.search(r"\bage\b", fold_text(name))]
 
 
-def released(
+def release_records(
     records: Sequence[Record], columns: Sequence[str], ages: Sequence[str], pseudonym: str
 ) -> list[Record]:
     """Keep the agreed columns, with each age replaced by the lower end of its band."""
     stored = sorted({name for record in records for name in record} - {PATIENT})
     for name in columns:
         if name not in stored:
-            raise VaultError(f"cannot release column {name!r}; the vault has {listed(stored)}")
+            raise VaultError(
+                f"cannot release column {name!r}; the vault has {format_names(stored)}"
+            )
 
     def cell(record: Record, name: str) -> str:
         text = record.get(name, "")
@@ -45,11 +47,13 @@ def released(
     return [{PATIENT: pseudonym} | {name: cell(each, name) for name in columns} for each in records]
 
 
-def joined(cohort: Path, own: Sequence[Record]) -> list[Record]:
+def join_cohort(cohort: Path, own: Sequence[Record]) -> list[Record]:
     """Return a cohort's rows, with this person's earlier rows replaced by `own`."""
     table = read_table(cohort, TableSpec(PATIENT))
     if set(table.names) != own[0].keys():
-        raise VaultError(f"{cohort} has the columns {listed(table.names)}; release the same ones")
+        raise VaultError(
+            f"{cohort} has the columns {format_names(table.names)}; release the same ones"
+        )
     cells = zip(*(as_text(each).fill_null("").to_pylist() for each in table.columns), strict=True)
     rows = (dict(zip(table.names, row, strict=True)) for row in cells)
     return [*(row for row in rows if row[PATIENT] != own[0][PATIENT]), *own]
