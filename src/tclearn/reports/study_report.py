@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from tclearn.formatting.humanize import or_dash, percent_of_one, plural, threshold_words
+from tclearn.formatting.humanize import describe_threshold, or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.results import StudyResults
@@ -147,7 +147,7 @@ def _tabulate_thresholds(results: StudyFacts) -> Part:
             *row,
             Span(or_dash(each.located), number=True),
             Span(_format_share(each.located_fraction), number=True),
-            threshold_words(each.interval, provisional=bool(each.provisional)),
+            describe_threshold(each.interval, provisional=bool(each.provisional)),
             Span(str(each.replications), number=True),
             each.provisional or each.note,
         )
