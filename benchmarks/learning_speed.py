@@ -137,7 +137,7 @@ def training(images: Path | None) -> Iterator[Row]:
         shape, classes = data.image_shape, len(data.class_names)
         cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
         layers = partial(convolutions, shape, (8, 16), classes)
-        cnn = describe_net(build_net("cnn", layers, shape, classes))
+        cnn = describe_net(build_net("cnn", layers, shape, (classes,)))
         spent = least(partial(averaged, cnn, cohort, TrainingSpec(1, 32, 0.05), 10, 1), 1)
         yield f"ten rounds of five hospitals, cnn, {data.name}", f"{spent / 1e3:.1f} s"
 
@@ -154,7 +154,7 @@ def of_images(images: Path) -> Iterator[Row]:
     """FedAvg of a cnn beside training on all images."""
     data, how = read_npz(images), TrainingSpec(1, 32, 0.05)
     layers = partial(convolutions, data.image_shape, (8, 16), len(data.class_names))
-    cnn = describe_net(build_net("cnn", layers, data.image_shape, len(data.class_names)))
+    cnn = describe_net(build_net("cnn", layers, data.image_shape, data.output_shape))
     cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
     pooled = stack_samples(cnn, [concatenate_samples([share.train for share in cohort.shares])])
     start, key = flatten(initial_weights(cnn, 1))[None], np.zeros(1, dtype=np.uint64)

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from ..tasks import CLASSIFICATION, Task
 from .dataset import Dataset, Rows, Samples
 from .partition import Partition
 from .preprocessing import DEFAULT_PREPARATION, FittedPreprocessing, Preparation, fit_preprocessing
@@ -42,6 +43,12 @@ class Cohort:
     """Channels, height and width of a sample that is an image; empty where it is none."""
     expert_sets: tuple[Samples, ...] = ()
     """By hospital, the patients on whom only its experts rate models; as a rule none."""
+    task: Task = CLASSIFICATION
+    """What is learned, with its constants from G."""
+    output_shape: tuple[int, ...] = ()
+    """The shape of a model's output for one row."""
+    target_names: tuple[str, ...] = ()
+    """The names of the target columns, or of the labels in a mask."""
 
 
 def split(
@@ -86,17 +93,20 @@ def build_cohort(
     missing = None if ready.columns is None else np.isnan(dataset.measurements).mean(axis=1)
 
     def take(rows: Rows) -> Samples:
-        patients = None if dataset.patients is None else dataset.patients[rows]
         gaps = None if missing is None else missing[rows]
-        return Samples(ready.features(rows), dataset.labels[rows], patients, gaps)
+        return dataset.samples(rows, ready.features(rows), gaps)
 
+    global_set = take(division.global_rows)
     return Cohort(
         dataset.name,
         dataset.class_names,
         ready.names,
-        take(division.global_rows),
+        global_set,
         tuple(Share(take(train), take(local)) for train, local in division.hospitals),
         take(division.test_rows),
         take(division.root_rows),
         dataset.image_shape,
+        task=dataset.task.fit(global_set.truth),
+        output_shape=dataset.output_shape,
+        target_names=dataset.target_names,
     )

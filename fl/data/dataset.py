@@ -16,6 +16,7 @@ from tclearn.crypto.digest import Digest, digest, sha256
 
 from ..errors import DataError
 from ..readers.rules import ColumnRule
+from ..tasks import CLASSIFICATION, Targets, Task
 
 Features = npt.NDArray[np.float32]
 Measurements = npt.NDArray[np.float64]
@@ -36,6 +37,8 @@ class Samples:
     """int64[n], the number of each row's patient; None where the data identify no patients."""
     gaps: Measurements | None = None
     """float64[n], the share of each row that was missing before imputation; None for no gaps."""
+    targets: Targets | None = None
+    """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
 
     def __post_init__(self) -> None:
         features, labels = self.features.view(), self.labels.view()
@@ -49,6 +52,8 @@ class Samples:
                 f"samples are features [n, d] and labels [n], "
                 f"not {list(features.shape)} and {list(labels.shape)}"
             )
+        if self.targets is not None and len(self.targets) != len(labels):
+            raise DataError(f"{len(labels)} samples have {len(self.targets)} targets")
         features.setflags(write=False)
         labels.setflags(write=False)
         object.__setattr__(self, "features", features)
@@ -57,17 +62,25 @@ class Samples:
     def __len__(self) -> int:
         return len(self.labels)
 
+    @property
+    def truth(self) -> Targets:
+        """What a model should predict: the targets, or else the labels."""
+        return self.labels if self.targets is None else self.targets
+
     def take(self, rows: Rows) -> "Samples":
         """Return some of the rows, with their patients."""
         patients = None if self.patients is None else self.patients[rows]
         gaps = None if self.gaps is None else self.gaps[rows]
-        return Samples(self.features[rows], self.labels[rows], patients, gaps)
+        targets = None if self.targets is None else self.targets[rows]
+        return Samples(self.features[rows], self.labels[rows], patients, gaps, targets)
 
 
 def concatenate_samples(sets: Sequence[Samples]) -> Samples:
     """Return the rows of several sets, one after the other."""
     features = np.concatenate([each.features for each in sets])
-    return Samples(features, np.concatenate([each.labels for each in sets]))
+    labels = np.concatenate([each.labels for each in sets])
+    targets = [each.targets for each in sets if each.targets is not None]
+    return Samples(features, labels, targets=np.concatenate(targets) if targets else None)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -108,9 +121,28 @@ class Dataset:
     """How the numeric columns of a table were read, by the number of the column."""
     days: Measurements | None = None
     """float64[n], the day on which each row arrived; None without a column for it."""
+    targets: Targets | None = None
+    """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
+    target_names: tuple[str, ...] = ()
+    """The names of the target columns, or of the labels in a mask."""
+    task: Task = CLASSIFICATION
+    """What is learned from the rows."""
 
     def __len__(self) -> int:
         return len(self.labels)
+
+    @property
+    def output_shape(self) -> tuple[int, ...]:
+        """The shape of a model's output for one row."""
+        if self.targets is None:
+            return (len(self.class_names),)
+        return self.task.output_shape(self.targets)
+
+    def samples(self, rows: Rows, features: Features, gaps: Measurements | None) -> Samples:
+        """Return some rows as samples, given their preprocessed features."""
+        patients = None if self.patients is None else self.patients[rows]
+        targets = None if self.targets is None else self.targets[rows]
+        return Samples(features, self.labels[rows], patients, gaps, targets)
 
     def measured(self, rows: Rows | slice) -> Measurements:
         """Return the measurements of some rows, float64[k, d]."""
@@ -126,10 +158,16 @@ def samples_digest(samples: Samples) -> Digest:
     """Return the commitment to samples: types, shapes and little-endian bytes, in row order."""
     features = np.ascontiguousarray(samples.features, dtype="<f4")
     labels = np.ascontiguousarray(samples.labels, dtype="<i8")
-    return digest(
-        "tclearn/samples/v1",
-        {
-            "features": ["F32", list(features.shape), sha256(features.data)],
-            "labels": ["I64", list(labels.shape), sha256(labels.data)],
-        },
-    )
+    fields = {
+        "features": ["F32", list(features.shape), sha256(features.data)],
+        "labels": ["I64", list(labels.shape), sha256(labels.data)],
+    }
+    if samples.targets is not None:
+        targets = little_endian(samples.targets)
+        fields["targets"] = [targets.dtype.name, list(targets.shape), sha256(targets.data)]
+    return digest("tclearn/samples/v1", fields)
+
+
+def little_endian(values: Targets) -> Targets:
+    """Return an array in the layout that is hashed."""
+    return np.ascontiguousarray(values, dtype=values.dtype.newbyteorder("<"))

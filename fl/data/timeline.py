@@ -10,7 +10,7 @@ import numpy.typing as npt
 from tclearn.crypto.digest import Digest, sha256
 
 from .cohort import Cohort, Share
-from .dataset import Labels, Rows, Samples
+from .dataset import Labels, Rows, Samples, little_endian
 
 NEVER: Final = 2**62
 """The round of a withdrawal that does not happen."""
@@ -69,7 +69,7 @@ class RecordSet:
     @cached_property
     def records(self) -> tuple[tuple[Digest, str], ...]:
         """The digest and the patient of each row."""
-        features, labels = self.samples.features.astype("<f4"), self.samples.labels.astype("<i8")
+        features, labels = self.samples.features.astype("<f4"), little_endian(self.samples.truth)
         rows = zip(features, labels[:, None], self.ids.tolist(), strict=True)
         return tuple((sha256(x.tobytes() + y.tobytes()), patient) for x, y, patient in rows)
 

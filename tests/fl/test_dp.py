@@ -59,7 +59,7 @@ def test_the_gradients_of_a_module_are_clipped_row_by_row_as_well() -> None:
     def make() -> nn.Module:
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
-    spec, known = describe_net(build_net("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
+    spec, known = describe_net(build_net("mlp", make, (6,), (3,))), ModelSpec("mlp", 6, 3, (5,))
     own, flat = samples(9, 6, 3, 1), flatten(initial_weights(spec, 1))
     rows = torch.tensor(own.features), torch.tensor(own.labels)
     found = clipped_sum(spec, flat, *rows, 0.5)
@@ -73,7 +73,7 @@ def test_the_summed_gradient_of_a_patient_is_clipped(clip, as_module):
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
     known = ModelSpec("mlp", 6, 3, (5,))
-    spec = describe_net(build_net("mlp", make, (6,), 3)) if as_module else known
+    spec = describe_net(build_net("mlp", make, (6,), (3,))) if as_module else known
     patients = np.random.default_rng(0).permutation(np.repeat([7, 2, 40, 3, 9], [1, 2, 2, 5, 9]))
     own, flat = samples(len(patients), 6, 3, 1), flatten(initial_weights(spec, 1))
     features, labels = torch.tensor(own.features), torch.tensor(own.labels)

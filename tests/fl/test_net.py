@@ -32,7 +32,7 @@ from tests.support.learning import samples
 pin()
 
 IMAGE = (1, 28, 28)
-CNN = describe_net(build_net("cnn", lambda: convolutions(IMAGE, (8, 16), 2), IMAGE, 2))
+CNN = describe_net(build_net("cnn", lambda: convolutions(IMAGE, (8, 16), 2), IMAGE, (2,)))
 KEYS = np.arange(3, dtype=np.uint64)
 
 
@@ -40,7 +40,7 @@ def test_what_a_module_learns_is_what_the_kernel_makes_of_the_same_layers() -> N
     def make() -> nn.Module:
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
-    spec, known = describe_net(build_net("mlp", make, (6,), 3)), ModelSpec("mlp", 6, 3, (5,))
+    spec, known = describe_net(build_net("mlp", make, (6,), (3,))), ModelSpec("mlp", 6, 3, (5,))
     slices = stack_samples(spec, [samples(count, 6, 3, count) for count in (11, 30, 4)])
     start = flatten(initial_weights(spec, 1)).expand(3, -1)  # both sort bias before weight
     for how in (TrainingSpec(2, 7, 0.1, 0.9), TrainingSpec(2, 7, 0.1, 0.0, 0.5)):
@@ -126,7 +126,7 @@ class Refuses(nn.Module):
 )
 def test_a_module_that_does_not_fit_is_refused_with_one_sentence(make: type, sentence: str) -> None:
     with pytest.raises(SpecError, match=f"^mine:? {sentence}"):
-        build_net("mine", make, (4,), 2)
+        build_net("mine", make, (4,), (2,))
 
 
 class Ordinary(nn.Module):
@@ -145,7 +145,7 @@ class Ordinary(nn.Module):
 
 
 def test_an_ordinary_module_trains_and_is_the_same_wherever_it_is_built():
-    spec, elsewhere = (describe_net(build_net("mine", Ordinary, (6,), 3)) for _ in range(2))
+    spec, elsewhere = (describe_net(build_net("mine", Ordinary, (6,), (3,))) for _ in range(2))
     start = initial_weights(spec, 1)
     assert set(start) == {"first.weight", "first.bias", "second.bias", "head.weight", "head.bias"}
     rows, last_batch_of_one = samples(9, 6, 3, 1), TrainingSpec(1, 8, 0.1)

@@ -368,10 +368,6 @@ def test_a_model_that_says_nothing_or_is_sure_and_wrong_has_the_least_likelihood
     [
         ((-1, 0, "accuracy"), "epsilon_global_ppm is 0 to 1000000, not -1"),
         ((0, 1_000_001, "accuracy"), "epsilon_local_ppm is 0 to 1000000, not 1000001"),
-        (
-            (0, 0, "auc"),
-            "a score is accuracy, .*, class-likelihood, return, not 'auc'",
-        ),
     ],
 )
 def test_thresholds_outside_their_ranges_are_refused(
@@ -421,3 +417,10 @@ def test_models_that_travel_reach_95_percent_and_nine_in_ten_honest_turns_are_ac
     runs = [travel(spec, partition, seed) for seed in range(5)]
     assert sum(accuracy for accuracy, _ in runs) / len(runs) >= 950_000
     assert sum(accepted for _, accepted in runs) >= 45  # of 50 turns
+
+
+def test_a_score_that_the_task_does_not_have_is_refused() -> None:
+    spec = ModelSpec("logistic", 1, 2)
+    samples = Samples(np.zeros((1, 1), np.float32), np.zeros(1, np.int64))
+    with pytest.raises(SpecError, match=r"a score of classification is accuracy, .*, not 'auc'"):
+        evaluate(spec, initial_weights(spec, 0), samples, "auc")

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tclearn.fl.data import Dataset, Division, Preparation, Samples, build_cohort, fit_on_division
+from tclearn.fl.data import Dataset, Division, Preparation, build_cohort, fit_on_division
 from tclearn.fl.data.arrivals import apply_drift, blocks_by_date, blocks_by_rate, first_block
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.expert_sets import expert_rows
@@ -73,10 +73,9 @@ def build_timeline(
         features = ready.features(rows)
         if drift:
             features = apply_drift(features, blocks[rows].astype(np.float64) * drift, direction)
-        whose = None if dataset.patients is None else dataset.patients[rows]
         gaps = np.isnan(dataset.measurements[rows]).mean(axis=1)
         return RecordSet(
-            samples=Samples(features, dataset.labels[rows], whose, gaps),
+            samples=dataset.samples(rows, features, gaps),
             ids=names[rows],
             blocks=blocks[rows],
             withdrawn_from=rounds[rows],

@@ -12,7 +12,7 @@ from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, describe_net
-from tclearn.fl.net import build_net, convolutions
+from tclearn.fl.net import Net, build_net, convolutions
 
 _ALIASES: Final = {
     "inputs": (
@@ -31,34 +31,37 @@ def build_architecture(section: Model, cohort: Cohort) -> ModelSpec:
     Raises:
         MisfitError: It does not fit the data, or is code that the user has not allowed.
     """
-    inputs, classes = cohort.global_set.features.shape[1], len(cohort.class_names)
-    shape = cohort.image_shape or (inputs,)
+    inputs, outputs, task = cohort.global_set.features.shape[1], cohort.output_shape, cohort.task
+    shape, classes = cohort.image_shape or (inputs,), outputs[0]
+    if len(outputs) > 1 and isinstance(section, MlpModel | LogisticModel | CnnModel):
+        what = f"'{section.kind}' cannot give the outputs {list(outputs)} that {task.name} needs"
+        raise MisfitError(("model", "kind"), f"{what}; use unet, or your own module")
     try:
         match section:
             case MlpModel(hidden=hidden, start=start):
-                return ModelSpec("mlp", inputs, classes, hidden, start)
+                return ModelSpec("mlp", inputs, classes, hidden, start, task=task)
             case LogisticModel():
-                return ModelSpec("logistic", inputs, classes)
+                return ModelSpec("logistic", inputs, classes, task=task)
             case CnnModel(channels=channels):
                 if not cohort.image_shape:
                     actual = f"found {inputs} features of {cohort.dataset}; use logistic or mlp"
                     raise MisfitError(("model", "kind"), f"'cnn' is for images, {actual}")
                 name = f"cnn of {', '.join(map(str, channels))} channels"
                 layers = build_net(
-                    name, lambda: convolutions(shape, channels, classes), shape, classes
+                    name, lambda: convolutions(shape, channels, classes), shape, outputs
                 )
-                return describe_net(layers)
+                return describe_net(layers, task)
             case ModuleModel(name=name):
                 plugin = load_plugin(f"{section.file}:{name}", repeatable=False)
-                return _own_spec(plugin, section.arguments, shape, classes)
+                return describe_net(_own_net(plugin, section.arguments, shape, outputs), task)
     except SpecError as error:  # the schema does not know the columns of the data
         raise MisfitError(("model",), str(error)) from None
 
 
-def _own_spec(
-    model: Plugin, arguments: Mapping[str, Any], shape: tuple[int, ...], classes: int
-) -> ModelSpec:
-    """Return the architecture of a user's module.
+def _own_net(
+    model: Plugin, arguments: Mapping[str, Any], shape: tuple[int, ...], outputs: tuple[int, ...]
+) -> Net:
+    """Build a user's module.
 
     Raises:
         OwnCodeError: It is not callable, or fails; with the file and the line.
@@ -66,9 +69,9 @@ def _own_spec(
     """
     if not callable(model.made):
         model.refuse("a class", f"{model.made!r:.60}")
-    make = partial(model.made, **{**_sizes(model.made, shape, classes), **arguments})
+    make = partial(model.made, **{**_sizes(model.made, shape, outputs[0]), **arguments})
     guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
-    return describe_net(build_net(f"{model.place}: {model.name}", make, shape, classes, guard))
+    return build_net(f"{model.place}: {model.name}", make, shape, outputs, guard)
 
 
 def _sizes(make: Callable[..., object], shape: tuple[int, ...], classes: int) -> dict[str, Any]:

@@ -1,0 +1,67 @@
+"""The score and the loss of a model on a set of samples, as its task defines them."""
+
+from collections.abc import Iterator
+from typing import TypeAlias
+
+import numpy as np
+import torch
+
+from .data import Samples
+from .errors import DataError, SpecError
+from .model import ModelSpec, Weights, as_tensors, scores
+from .planning.policy import mean_return
+from .tasks import MILLION, Tallies
+
+Score: TypeAlias = str
+"""The name of one of a task's scores, or `return`: the expected outcome of a policy."""
+
+
+def evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> int:
+    """Return the score in millionths, rounded down.
+
+    Raises:
+        DataError: The samples do not fit this model, or have no such score.
+    """
+    score_ppm = try_evaluate(spec, weights, samples, score)
+    if score_ppm is None:
+        raise DataError(f"{len(samples)} samples are too few, or too alike, for the {score}")
+    return score_ppm
+
+
+def try_evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> int | None:
+    """Like `evaluate`, but return None if the targets of these samples cannot rank models."""
+    if score == "return":
+        as_tensors(spec, samples)  # refuses samples that do not fit the model
+        return int(mean_return(weights, samples) * MILLION)
+    return spec.task.score(score, tally(spec, weights, samples, score))
+
+
+def tally(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> Tallies:
+    """Return what a score needs of each row; `Task.score` takes any selection of these rows."""
+    task = spec.task
+    if score not in task.scores:
+        raise SpecError(f"a score of {task.name} is {', '.join(task.scores)}, not {score!r}")
+    return np.concatenate([task.tally(score, *each) for each in predict(spec, weights, samples)])
+
+
+def loss(spec: ModelSpec, weights: Weights, samples: Samples) -> float:
+    """Return the mean loss, for figures only: never compared, never hashed.
+
+    Raises:
+        DataError: The samples do not fit this model.
+    """
+    return sum(
+        float(spec.task.loss(outputs, truth)) * (len(truth) / len(samples))
+        for outputs, truth in predict(spec, weights, samples)
+    )
+
+
+def predict(
+    spec: ModelSpec, weights: Weights, samples: Samples
+) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
+    """Yield the outputs of each batch of `ModelSpec.evaluation_batch` rows, with their truth."""
+    features, truth = as_tensors(spec, samples)
+    size = spec.evaluation_batch or len(samples)
+    for start in range(0, len(samples), size):
+        rows = slice(start, start + size)
+        yield scores(spec, weights, features[rows]).detach(), truth[rows]

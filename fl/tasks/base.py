@@ -1,0 +1,120 @@
+"""The interface of a task, with the defaults that follow from its loss alone."""
+
+import math
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..errors import DataError
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+MILLION: Final = 1_000_000
+
+Targets: TypeAlias = NDArray[Any]
+"""[n, ...]: what a model should predict for each row."""
+
+Tallies: TypeAlias = NDArray[np.float64]
+"""[n, k]: the few numbers of each row that a score needs."""
+
+
+class Task(ABC):
+    """A kind of prediction.
+
+    Scoring has two steps, so that outputs need not be kept and rows can be resampled: `tally`
+    reduces a batch to a few numbers per row, and `score` reduces any selection of these rows.
+    """
+
+    name: str
+    scores: tuple[str, ...] = ("likelihood",)
+    """The names of its scores; hospitals vote on the first by default."""
+    reported: str = "likelihood"
+    """The score that results report on T."""
+
+    @property
+    def meaning(self) -> str:
+        """What the outputs of a model are, as a phrase."""
+        return f"the outputs of the task {self.name}"
+
+    @abstractmethod
+    def output_shape(self, targets: Targets) -> tuple[int, ...]:
+        """Return the shape of a model's output for one row.
+
+        Raises:
+            DataError: The targets are not those of this task.
+        """
+
+    @abstractmethod
+    def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
+        """Return the mean loss of a batch."""
+
+    def fit(self, targets: Targets) -> "Task":
+        """Return the task with the constants that it takes from the targets of G."""
+        return self
+
+    def strata(self, targets: Targets) -> NDArray[np.int64]:
+        """Return the group of each row, int64[n]; every set gets its share of each group."""
+        return np.zeros(len(targets), np.int64)
+
+    def predict(self, outputs: "Tensor") -> "Tensor":
+        """Convert outputs into what a user reads, such as probabilities."""
+        return outputs
+
+    def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
+        """Return what the score `name` needs of each row; here its loss."""
+        rows = zip(outputs[:, None], targets[:, None], strict=True)
+        return np.array([[float(self.loss(*row))] for row in rows])
+
+    def score(self, name: str, tallies: Tallies) -> int | None:
+        """Return a score in millionths, 0 to 1,000,000; higher is better. Here it is exp(-loss).
+
+        It is None if these rows cannot rank models, which must depend on their targets alone.
+        Otherwise, outputs that are not finite score 0.
+        """
+        if not np.isfinite(tallies).all():
+            return 0
+        return int(math.exp(-max(0.0, float(tallies.mean()))) * MILLION)
+
+    def corrupt(
+        self,
+        targets: Targets,
+        rows: NDArray[np.int64],
+        output_shape: tuple[int, ...],
+        rng: np.random.Generator,
+    ) -> Targets:
+        """Return wrong targets for some rows, as `label-flip` needs; here those of other rows."""
+        return targets[rng.integers(len(targets), size=len(rows))]
+
+
+def as_array(tensor: "Tensor") -> NDArray[np.float64]:
+    """Convert a tensor [n, ...] to float64[n, k]."""
+    return tensor.detach().double().reshape(len(tensor), -1).numpy()
+
+
+def check_columns(task: str, targets: Targets) -> None:
+    """Raise `DataError` unless the targets are finite numbers [n, k]."""
+    if targets.ndim != 2:
+        raise DataError(
+            f"{task} needs one or more numbers per row, found targets {list(targets.shape)}"
+        )
+    check_values(task, "finite targets", targets, np.isfinite(targets))
+
+
+def check_values(task: str, expected: str, values: Targets, valid: NDArray[np.bool_]) -> None:
+    """Raise `DataError` at the first row with a value that is not valid."""
+    if not valid.all():
+        first = np.unravel_index(valid.argmin(), valid.shape)
+        raise DataError(
+            f"{task} needs {expected}, found {values[first]:g} in data row {first[0] + 1}"
+        )
+
+
+def opposite_rows(values: Targets) -> NDArray[np.intp]:
+    """For each of values [n], the row of the opposite rank: the largest for the smallest."""
+    order = np.argsort(values, kind="stable")
+    opposite = np.empty_like(order)
+    opposite[order] = order[::-1]
+    return opposite

@@ -1,0 +1,94 @@
+"""One class per row, learned with the cross-entropy."""
+
+import math
+from fractions import Fraction
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .base import MILLION, Tallies, Targets, Task
+from .ranking import mean_auroc
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+_LEAST_LOG: Final = math.log(1e-12)
+"""A floor, so that one confidently wrong prediction cannot outweigh all others."""
+
+
+class Classification(Task):
+    """The targets are class indices, int64[n].
+
+    Balanced accuracy is the mean over the classes that occur. `likelihood` is the geometric mean of
+    the probability of the true class; it changes even if no prediction does. `class-likelihood` is
+    that of the worst class. `auroc` is the mean of each class against the rest. A row whose outputs
+    are not all finite counts as wrong.
+    """
+
+    name = "classification"
+    scores = ("accuracy", "balanced-accuracy", "likelihood", "class-likelihood", "auroc")
+    reported = "accuracy"
+    meaning = "a logit for each class"
+
+    def __reduce__(self) -> str:
+        return "CLASSIFICATION"  # a copy is the same object
+
+    def output_shape(self, targets: Targets) -> tuple[int, ...]:
+        return (int(targets.max()) + 1,)
+
+    def strata(self, targets: Targets) -> NDArray[np.int64]:
+        return targets
+
+    def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
+        from torch.nn.functional import cross_entropy
+
+        return cross_entropy(outputs, targets)
+
+    def predict(self, outputs: "Tensor") -> "Tensor":
+        return outputs.softmax(dim=1)
+
+    def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
+        if name == "auroc":
+            values = outputs.double().log_softmax(dim=1)
+        elif name.endswith("likelihood"):
+            own = outputs.double().log_softmax(dim=1).gather(1, targets[:, None])
+            values = own.nan_to_num(nan=_LEAST_LOG).clamp(min=_LEAST_LOG)
+        else:
+            values = (outputs.argmax(dim=1) == targets) & outputs.isfinite().all(dim=1)
+        return np.column_stack((targets.numpy(), values.detach().numpy())).astype(np.float64)
+
+    def score(self, name: str, tallies: Tallies) -> int | None:
+        labels, values = tallies[:, 0].astype(np.int64), tallies[:, 1]
+        if name == "accuracy":
+            return int(values.sum()) * MILLION // len(labels)
+        if name == "auroc":
+            return mean_auroc(tallies[:, 1:], labels[:, None] == np.arange(tallies.shape[1] - 1))
+        if name == "likelihood":
+            return _likelihood(values)
+        by_class = [values[labels == label] for label in np.unique(labels)]
+        if name == "class-likelihood":
+            return min(map(_likelihood, by_class))
+        recalls = [Fraction(int(each.sum()), len(each)) for each in by_class]
+        return int(sum(recalls) * MILLION / len(recalls))
+
+    def corrupt(
+        self,
+        targets: Targets,
+        rows: NDArray[np.int64],
+        output_shape: tuple[int, ...],
+        rng: np.random.Generator,
+    ) -> Targets:
+        """Draw one of the other classes."""
+        (count,) = output_shape
+        wrong: Targets = (targets[rows] + rng.integers(1, count, size=len(rows))) % count
+        return wrong
+
+
+def _likelihood(logarithms: NDArray[np.float64]) -> int:
+    import torch  # stored scores were summed in its order
+
+    return int(math.exp(float(torch.tensor(logarithms.copy()).mean())) * MILLION)
+
+
+CLASSIFICATION: Final = Classification()

@@ -1,0 +1,84 @@
+"""Time to an event, with right censoring: Cox's partial likelihood and Harrell's c-index.
+
+Source: Cox, "Regression models and life-tables", 1972, with Breslow's handling of ties.
+"""
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..errors import DataError
+from .base import (
+    MILLION,
+    Tallies,
+    Targets,
+    Task,
+    as_array,
+    check_columns,
+    check_values,
+    opposite_rows,
+)
+from .ranking import concordance
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+PAIRS_MIN: Final = 30
+"""A set with fewer comparable pairs has no score."""
+
+
+@dataclass(frozen=True)
+class Survival(Task):
+    """The targets are float32[n, 2]: the time, and 1 for an event or 0 for censoring."""
+
+    name = "survival"
+    scores = ("c-index",)
+    reported = "c-index"
+    meaning = "the logarithm of the relative hazard: a higher value predicts an earlier event"
+
+    def output_shape(self, targets: Targets) -> tuple[int, ...]:
+        check_columns(self.name, targets)
+        if targets.shape[1] != 2:
+            raise DataError(
+                f"survival needs two targets, the time and then the event, found {targets.shape[1]}"
+            )
+        times, events = targets.T
+        expected = "the time and then the event, which is 0 or 1"
+        check_values(self.name, expected, events, np.isin(events, (0, 1)))
+        check_values(self.name, "times of at least 0", times, times >= 0)
+        return (1,)
+
+    def strata(self, targets: Targets) -> NDArray[np.int64]:
+        return targets[:, 1].astype(np.int64)
+
+    def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
+        """The patients at risk are those of the batch."""
+        from torch import searchsorted
+
+        times, order = targets[:, 0].sort(descending=True, stable=True)
+        risks, events = outputs[order, 0], targets[order, 1].to(outputs.dtype)
+        at_risk = risks.logcumsumexp(0)[searchsorted(-times, -times, right=True) - 1]
+        return ((at_risk - risks) * events).mean()
+
+    def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
+        return np.hstack((as_array(outputs), as_array(targets)))
+
+    def score(self, name: str, tallies: Tallies) -> int | None:
+        risks, times, events = tallies.T
+        halves, pairs = concordance(risks, times, events > 0)
+        if pairs < PAIRS_MIN:
+            return None
+        return halves * MILLION // (2 * pairs) if np.isfinite(risks).all() else 0
+
+    def corrupt(
+        self,
+        targets: Targets,
+        rows: NDArray[np.int64],
+        output_shape: tuple[int, ...],
+        rng: np.random.Generator,
+    ) -> Targets:
+        """Reverse the outcomes: the earliest event is exchanged with the longest survival."""
+        times, events = targets.T
+        return targets[opposite_rows(np.where(events > 0, times, times + times.max()))[rows]]
