@@ -27,6 +27,7 @@ from tclearn.fl.baselines import score_baselines
 from tclearn.fl.data import Cohort, Iid, Samples, breast_cancer, concatenate_samples, split, zkfl_pq
 from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
+from tclearn.fl.learning import learn
 from tclearn.fl.model import (
     ModelSpec,
     as_tensors,
@@ -109,12 +110,13 @@ def averaged(
     spec: ModelSpec, cohort: Cohort, how: TrainingSpec, rounds: int, seed: int
 ) -> torch.Tensor:
     """The model after some rounds of FedAvg among alike hospitals."""
-    slices = stack_samples(spec, [share.train for share in cohort.shares])
-    weights = torch.from_numpy(slices.sizes / slices.sizes.sum()).float()
-    model, count = flatten(initial_weights(spec, seed)), len(slices.sizes)
+    sets = [share.train for share in cohort.shares]
+    sizes = np.array([len(each) for each in sets])
+    weights = torch.from_numpy(sizes / sizes.sum()).float()
+    model, count = flatten(initial_weights(spec, seed)), len(sets)
     for number in range(rounds):
         keys = np.arange(count, dtype=np.uint64) + np.uint64(number * 1000 + seed)
-        model = weights @ train_slices(spec, model.expand(count, -1), slices, keys, how)
+        model = weights @ learn(spec, model.expand(count, -1), sets, keys, how, "accuracy")
     return model
 
 
@@ -156,9 +158,9 @@ def of_images(images: Path) -> Iterator[Row]:
     layers = partial(convolutions, data.image_shape, (8, 16), len(data.class_names))
     cnn = describe_net(build_net("cnn", layers, data.image_shape, data.output_shape))
     cohort = split(data, 5, Iid(), global_ppm=100_000, local_ppm=200_000, seed=1)
-    pooled = stack_samples(cnn, [concatenate_samples([share.train for share in cohort.shares])])
+    pooled = [concatenate_samples([share.train for share in cohort.shares])]
     start, key = flatten(initial_weights(cnn, 1))[None], np.zeros(1, dtype=np.uint64)
-    all_data = train_slices(cnn, start, pooled, key, replace(how, epochs=10))[0]
+    all_data = learn(cnn, start, pooled, key, replace(how, epochs=10), "accuracy")[0]
     apart = area(cnn, averaged(cnn, cohort, how, 10, 1), cohort.test_set)
     apart -= area(cnn, all_data, cohort.test_set)
     yield f"the same of areas under the ROC, cnn, {data.name}", f"{apart:+.3f}"

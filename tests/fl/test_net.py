@@ -9,6 +9,7 @@ from torch import nn
 from tclearn.fl.data import BySite, Preparation, split
 from tclearn.fl.data.scanners import SCANNERS, lesion_odds, scanners
 from tclearn.fl.errors import SpecError
+from tclearn.fl.learning import learn
 from tclearn.fl.model import (
     ModelSpec,
     as_module,
@@ -23,7 +24,6 @@ from tclearn.fl.model import (
 )
 from tclearn.fl.net import build_net, convolutions
 from tclearn.fl.onnx import to_onnx
-from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
@@ -41,21 +41,21 @@ def test_what_a_module_learns_is_what_the_kernel_makes_of_the_same_layers() -> N
         return nn.Sequential(nn.Linear(6, 5), nn.ReLU(), nn.Linear(5, 3))
 
     spec, known = describe_net(build_net("mlp", make, (6,), (3,))), ModelSpec("mlp", 6, 3, (5,))
-    slices = stack_samples(spec, [samples(count, 6, 3, count) for count in (11, 30, 4)])
+    sets = [samples(count, 6, 3, count) for count in (11, 30, 4)]
     start = flatten(initial_weights(spec, 1)).expand(3, -1)  # both sort bias before weight
     for how in (TrainingSpec(2, 7, 0.1, 0.9), TrainingSpec(2, 7, 0.1, 0.0, 0.5)):
-        found = train_slices(spec, start, slices, KEYS, how)
-        torch.testing.assert_close(found, train_slices(known, start, slices, KEYS, how))
+        found = learn(spec, start, sets, KEYS, how, "accuracy")
+        torch.testing.assert_close(found, learn(known, start, sets, KEYS, how, "accuracy"))
 
 
 def test_a_convolution_repeats_itself_whoever_trains_beside_it() -> None:
     assert parameter_count(CNN) == 2866
     sets = [samples(count, 784, 2, count) for count in (20, 9, 31)]
     start, how = flatten(initial_weights(CNN, 1)).expand(3, -1), TrainingSpec(1, 8, 0.05)
-    together = train_slices(CNN, start, stack_samples(CNN, sets), KEYS, how)
+    together = learn(CNN, start, sets, KEYS, how, "accuracy")
     for number, own in enumerate(sets):
         one = slice(number, number + 1)
-        alone = train_slices(CNN, start[one], stack_samples(CNN, [own]), KEYS[one], how)
+        alone = learn(CNN, start[one], [own], KEYS[one], how, "accuracy")
         assert torch.equal(together[number], alone[0])
     weights = unflatten(CNN, together[0])
     assert torch.equal(flatten(from_bytes(CNN, to_bytes(weights))), together[0])
@@ -78,11 +78,11 @@ def test_no_model_finds_more_lesions_than_the_rule_that_knows_how_images_are_mad
     made = split(data, 4, BySite(), global_ppm=100_000, local_ppm=100_000, test_ppm=300_000,
                  seed=1, preparation=how)  # fmt: skip
     base = flatten(initial_weights(CNN, 1))
-    slices = stack_samples(CNN, [share.train for share in made.shares])
+    sets = [share.train for share in made.shares]
     for number in range(8):
         keys = np.arange(4, dtype=np.uint64) + np.uint64(4 * number)
         spec = TrainingSpec(1, 16, 0.05)
-        base = train_slices(CNN, base.expand(4, -1), slices, keys, spec).mean(0)
+        base = learn(CNN, base.expand(4, -1), sets, keys, spec, "accuracy").mean(0)
     reached = evaluate(CNN, unflatten(CNN, base), made.test_set, "accuracy")
     assert 700_000 < reached < 1e6 * best
 
@@ -99,7 +99,17 @@ def test_a_model_in_onnx_scores_as_we_do(spec: ModelSpec) -> None:
 class Batch(nn.Module):
     def __init__(self) -> None:
         super().__init__()
-        self.bn1 = nn.BatchNorm1d(4)
+        self.bn1 = nn.BatchNorm1d(4, momentum=None)
+
+
+class Counts(nn.Linear):
+    def __init__(self):
+        super().__init__(4, 2)
+        self.register_buffer("calls", torch.zeros(()))
+
+    def forward(self, features):
+        self.calls += 1
+        return super().forward(features)
 
 
 class Refuses(nn.Module):
@@ -115,7 +125,8 @@ class Refuses(nn.Module):
 @pytest.mark.parametrize(
     ("make", "sentence"),
     [
-        (Batch, "'bn1.running_mean' is a buffer, which no update carries; use GroupNorm"),
+        (Batch, "'bn1' has momentum=None, which counts batches"),
+        (Counts, "'calls' is a buffer that changes in training"),
         (dict, "expected a torch.nn.Module, found dict"),
         (nn.ReLU, "has no trainable parameters"),
         (lambda: nn.Linear(4, 3), r"expected output \[2, 2\], found \[2, 3\], for input"),
@@ -149,8 +160,7 @@ def test_an_ordinary_module_trains_and_is_the_same_wherever_it_is_built():
     start = initial_weights(spec, 1)
     assert set(start) == {"first.weight", "first.bias", "second.bias", "head.weight", "head.bias"}
     rows, last_batch_of_one = samples(9, 6, 3, 1), TrainingSpec(1, 8, 0.1)
-    stacked = stack_samples(spec, [rows])
-    (trained,) = train_slices(spec, flatten(start)[None], stacked, KEYS[:1], last_batch_of_one)
+    (trained,) = learn(spec, flatten(start)[None], [rows], KEYS[:1], last_batch_of_one, "accuracy")
     assert not trained.equal(flatten(start))
     weights, features = unflatten(spec, trained), torch.tensor(rows.features)
     session = onnxruntime.InferenceSession(to_onnx(as_module(elsewhere, weights), 6, {}))

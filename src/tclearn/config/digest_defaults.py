@@ -6,6 +6,7 @@ from typing import Final, TypeAlias
 from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection
 from .faults import Poison
 from .fields import Section
+from .learning_sections import TrainingSection
 from .notices import Opinion
 from .reviews import ReviewSection
 from .scenario import Scenario
@@ -38,6 +39,14 @@ _LATER: Final = later_keys(
         LabelSection: {"negative": []},
         MissingSection: {"drop_rows": []},
         ColumnsSection: {"dates": {}, "limits": [], "units": {}},
+        TrainingSection: {
+            "baselines": "all",
+            "device": "cpu",
+            "loop": None,
+            "optimizer": "sgd",
+            "steps": None,
+            "weight_decay": "0.0",
+        },
         ProtocolSection: {"read_only_after": None},
         ProofSection: {"adaptive": None},
         ProtectionSection: {"search": None},

@@ -1,11 +1,13 @@
 """The sections of a scenario file on learning: training, combination, privacy, validation."""
 
+import re
 from typing import Annotated, Final, Literal, TypeAlias, get_args
 
 from pydantic import AfterValidator, Field
 
+from .errors import sanitise_input
 from .fields import FractionPpm, Listed, OpenFractionPpm, Section, refusal, yaml_default
-from .plugin_refs import or_plugin
+from .plugin_refs import or_plugin, reference_validator
 
 BuiltInRule: TypeAlias = Literal[
     "mean",
@@ -26,6 +28,12 @@ RuleName: TypeAlias = or_plugin(get_args(BuiltInRule), "a rule")  # type: ignore
 CheckName: TypeAlias = or_plugin(("global", "local"), "a check")  # type: ignore[valid-type]
 
 
+def _known_device(device: str) -> str:
+    if not re.fullmatch(r"cpu|mps|cuda(:(0|[1-9][0-9]?))?", device):
+        raise refusal(f"expected cpu, cuda, cuda:N or mps, found '{sanitise_input(device)}'")
+    return device
+
+
 class TrainingSection(Section):
     """Local training."""
 
@@ -39,17 +47,39 @@ class TrainingSection(Section):
     epochs: Annotated[int, Field(ge=1, le=1000)] = 5
     """Passes over a hospital's rows in one round."""
 
+    steps: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """The number of steps of every hospital in one round; replaces `epochs`."""
+
     batch_size: Annotated[int, Field(ge=1, le=1_000_000)] = 16
     """Rows in one step."""
 
+    optimizer: Literal["sgd", "adam", "adamw"] = "sgd"
+    """The hospitals' optimiser; it starts anew in each round."""
+
     learning_rate: Annotated[float, Field(gt=0, le=100)] = 0.1
-    """The learning rate of SGD."""
+    """The learning rate of the optimiser; Adam usually needs 0.01 or less."""
+
+    weight_decay: Annotated[float, Field(ge=0, le=100)] = 0.0
+    """The weight decay, as in `torch.optim`."""
 
     momentum: Annotated[float, Field(ge=0, lt=1)] = 0.0
     """The momentum of SGD."""
 
     prox: Annotated[float, Field(ge=0, le=1e6)] = 0.0
     """The weight of the proximal term of FedProx."""
+
+    loop: Annotated[str, AfterValidator(reference_validator)] | None = None
+    """A Python file with your own `train(model, round)`, which replaces the built-in loop."""
+
+    device: Annotated[str, AfterValidator(_known_device)] = "cpu"
+    """Where hospitals train: `cpu`, `cuda`, `cuda:N` or `mps`. They always vote on the CPU."""
+
+    baselines: Literal["all", "none"] = "all"
+    """Whether to train without a coalition after the run, for comparison on T."""
+
+    def author_count(self, hospital_count: int) -> int:
+        """Return how many of so many hospitals train in a round."""
+        return 1 if self.scheme == "sequential" else hospital_count
 
 
 class CombinationSection(Section):

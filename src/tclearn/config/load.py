@@ -59,6 +59,7 @@ FILES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
     ("costs",): (PROFILE_SUFFIX,),
     ("model", "file"): (SUFFIX,),
     ("model", "kind"): (SUFFIX,),
+    ("training", "loop"): (SUFFIX,),
     ("protocol", "name"): (SUFFIX,),
     ("combination", "rules", "*"): (SUFFIX,),
     ("validation", "checks", "*"): (SUFFIX,),

@@ -57,6 +57,7 @@ from .sections import (
     ProtocolSection,
     ScreeningSection,
 )
+from .training_checks import problems_in_training
 from .withdrawals import Withdrawals
 
 HOSPITALS_MAX: Final = 1000
@@ -300,6 +301,7 @@ class Scenario(Section):
                 },
             ),
             *(problems_in_screening(self.data, self.model) if self.screening else ()),
+            *problems_in_training(self.training, self.privacy, score=self.validation.score),
             *problems_in_combination(
                 combines=self.combination is not None,
                 admits=self.admission is not None,

@@ -69,12 +69,13 @@ def _measure_test_scores(test_scores: HeldOutScores | None) -> Row:
                 *(f"test_{each}" for each in (*_WITHOUT, "gain")),
             )
         )
+    alone = test_scores.without.get("local_with_global")
     return {
         "test_score": test_scores.coalition,
         "test_recall": min(test_scores.recalls.values()),
         "trigger_rate": test_scores.triggered,
-        **{f"test_{each}": test_scores.without[each] for each in _WITHOUT},
-        "test_gain": test_scores.coalition - test_scores.without["local_with_global"],
+        **{f"test_{each}": test_scores.without.get(each) for each in _WITHOUT},
+        "test_gain": None if alone is None else test_scores.coalition - alone,
     }
 
 

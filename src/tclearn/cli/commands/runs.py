@@ -104,6 +104,7 @@ def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
 def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]:
     """Print rounds above a progress bar as they are decided."""
     from tclearn.reports.console.run import round_line
+    from tclearn.simulation.coalition.baselines import watching_baselines
     from tclearn.simulation.runs.summary_text import secrecy_limit
 
     rounds = scenario.rounds
@@ -119,7 +120,8 @@ def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]
         if limit := secrecy_limit(scenario):
             bar.tell(unsure(limit))
         bar.step("loading torch and the data", total=rounds + 1)
-        yield show
+        with watching_baselines(partial(bar.step, "training the baselines")):
+            yield show
 
 
 @command(commands, "screen --cohort ageing --patients 100", "screen", "screen runs/mine")

@@ -5,18 +5,17 @@ An observer measures this. No hospital has T, and nothing of it is in a message 
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Final
 
 import numpy as np
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.attack import Target, apply_trigger
-from tclearn.fl.baselines import score_baselines
 from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
 from tclearn.fl.validate import Score, evaluate
 
+from .baselines import measure_baselines
 from .bootstrap import Coalition
 
 
@@ -35,7 +34,7 @@ class HeldOutScores:
     last round. Only for linear models with norm proofs."""
     without: Mapping[str, int]
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
-    (`local`, their mean), and on pooled data (`pooled`)."""
+    (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`."""
 
 
 def evaluate_on_test(
@@ -61,7 +60,7 @@ def evaluate_on_test(
         },
         trigger_success(coalition, weights),
         _certify(coalition, weights, updates),
-        _train_baselines_cached(scenario, coalition),
+        measure_baselines(scenario, coalition, reported_score(plan.thresholds.score)),
     )
 
 
@@ -107,31 +106,3 @@ def _relabel_triggered(samples: Samples, target: Target) -> Samples:
     """The samples that a backdoor targets, with the attacker's class."""
     triggered = apply_trigger(samples, target)
     return Samples(triggered.features, np.full(len(triggered), target.label, dtype=np.int64))
-
-
-def train_baselines(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
-    """Train without a coalition, as long as a hospital trains in one."""
-    plan, turns = coalition.plan, scenario.rounds
-    if scenario.training.scheme == "sequential":
-        turns = -(-turns // len(scenario.hospitals))
-    start = from_bytes(plan.model, coalition.first_model.file)
-    score = reported_score(plan.thresholds.score)
-    return score_baselines(plan.model, start, coalition.cohort, plan.training, turns, score)
-
-
-_KNOWN: Final[dict[str, Mapping[str, int]]] = {}
-_KNOWN_MAX: Final = 1000
-
-
-def _train_baselines_cached(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
-    """The same, cached for the replications of a study that share these inputs."""
-    parts = scenario.data, scenario.model, scenario.training
-    key = " ".join(each.model_dump_json() for each in parts)
-    key += f" {scenario.seed} {scenario.rounds} {scenario.hospitals} {scenario.validation.score}"
-    if scenario.withdraw:  # the key would not cover the content of its lists
-        return train_baselines(scenario, coalition)
-    if key not in _KNOWN:
-        if len(_KNOWN) >= _KNOWN_MAX:
-            _KNOWN.clear()
-        _KNOWN[key] = train_baselines(scenario, coalition)
-    return _KNOWN[key]

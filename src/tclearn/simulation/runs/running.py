@@ -118,9 +118,11 @@ def run(
     """
     # torch takes seconds to load, and errors in a scenario should be reported before that.
     from ..coalition.bootstrap import bootstrap
+    from ..coalition.learning.local_training import check_device
 
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
+    check_device(scenario.training)
     beginning = Summary(
         status=RUNNING,
         scenario=scenario.name,

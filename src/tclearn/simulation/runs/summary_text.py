@@ -72,7 +72,7 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         classes = (f"{name} {percent(part)}" for name, part in (facts.test_recalls or {}).items())
         yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
         baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
-        yield "baselines", ", ".join(baselines)
+        yield "baselines", ", ".join(baselines) or "not trained"
     if facts.records is not None:
         yield from record_rows(facts.records)
     if facts.dosing is not None:

@@ -120,8 +120,11 @@ class Aggregation(ABC):
         update = slot.mine.trainer.train(
             number, file, slot.rules, slot.mine.validator.threshold, drawn=drawn
         )
-        needed_us = slot.costs.train_us(slot.mine.data.train_count, slot.scenario.training.epochs)
-        return update, {Work.TRAIN: needed_us}
+        training = slot.plan.training
+        rows, passes = slot.mine.data.train_count, training.epochs
+        if training.steps is not None:
+            rows, passes = min(rows, training.batch_size), training.steps
+        return update, {Work.TRAIN: slot.costs.train_us(rows, passes)}
 
     # For subclasses
 

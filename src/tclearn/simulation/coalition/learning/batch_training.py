@@ -199,8 +199,8 @@ class BatchTraining:
         plan = self._plan
         seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
         keys, every = np.array(seeds, dtype=np.uint64), base.expand(len(instances), -1)
-        score = plan.thresholds.score
-        return list(learn(plan.model, every, sets, keys, plan.training, score) - base)
+        training = replace(plan.training, round_number=self.round_numbers.of(slot))
+        return list(learn(plan.model, every, sets, keys, training, plan.thresholds.score) - base)
 
     def samples(self, instance: str, slot: int, part: Samples | None = None) -> Samples:
         """An instance's training set in a round, or a `part` of it, with its faults applied."""

@@ -123,7 +123,7 @@ class TrainingPlan:
         """The training steps per epoch of a hospital with this many rows."""
         if self.privacy is not None and self.privacy.level != "hospital":
             return 1  # as many as all others
-        return -(-rows // self.training.batch_size)
+        return self.training.steps or -(-rows // self.training.batch_size)
 
     def proven_sum(
         self, base_file: bytes, total: bytes, count: int, bound_step: int

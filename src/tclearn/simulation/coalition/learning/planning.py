@@ -29,6 +29,7 @@ from tclearn.fl.validate import (
 from tclearn.ledger.format.norm import NormRule, derive_proof_params
 
 from .architecture import build_architecture
+from .local_training import make_training_spec
 from .norms import Norm, adaptive_rule, search_rule
 from .plan import TrainingPlan
 from .plugins import load_check, load_rule
@@ -40,13 +41,7 @@ def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
     validation, training = scenario.validation, scenario.training
     model = build_architecture(scenario.model, cohort)
     norm = _norm(scenario, model)
-    how = TrainingSpec(
-        training.epochs,
-        training.batch_size,
-        training.learning_rate,
-        training.momentum,
-        training.prox,
-    )
+    how = make_training_spec(training, model, cohort.shares[0].train)
     return TrainingPlan(
         scenario.seed,
         model,

@@ -58,6 +58,9 @@ def calibrate_privacy(
         return None
     level, sampling, steps = _level(section, cohort), 1.0, 1
     if level != "hospital":
+        if model.net is not None and model.net.statistics:
+            why = "batch normalisation mixes the rows of a batch, so no epsilon would hold"
+            raise MisfitError(("privacy",), f"{why}; use GroupNorm, or the level 'hospital'")
         sampling = section.sampling_ppm / 1_000_000
         steps = step_count(scenario.training.epochs, sampling)
     delta = section.delta or 0.1 / min(len(_row_counts(share.train)) for share in cohort.shares)

@@ -1,0 +1,82 @@
+"""One hospital's data and settings in one round, as a training loop receives them."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import count, islice
+
+import numpy as np
+import torch
+from torch.utils.data import Dataset
+
+from ..data import Samples
+from ..model import ModelSpec
+from ..net import Net
+from .kernel import row_orders
+from .spec import TrainingSpec
+
+Batch = tuple[torch.Tensor, torch.Tensor]
+"""Inputs and targets."""
+
+
+class LocalRound:
+    """The argument `round` of a user's `train(model, round)`."""
+
+    def __init__(
+        self, spec: ModelSpec, net: Net, samples: Samples, training: TrainingSpec, key: int
+    ) -> None:
+        self.number = training.round_number
+        """The round, from 1."""
+        self.learning_rate = training.learning_rate
+        self.epochs = training.epochs
+        self.batch_size = training.batch_size
+        self.device = torch.device(training.device)
+        """The device of the model and of `batches`."""
+        self._spec = spec
+        self._net = net
+        self._samples = samples
+        self._training = training
+        self._key = key
+
+    @property
+    def dataset(self) -> Dataset[Batch]:
+        """The training set on the CPU, for a `DataLoader`."""
+        return _Rows(self, len(self._samples))
+
+    def batches(self) -> Iterator[Batch]:
+        """Yield the shuffled batches of all epochs, or as many as the round has steps."""
+        for rows in islice(self._batch_rows(), self._training.steps):
+            inputs, targets = self.take(rows)
+            yield inputs.to(self.device), targets.to(self.device)
+
+    def loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
+        """Return the task's mean loss of a batch."""
+        return self._spec.task.loss(outputs, targets)
+
+    def take(self, rows: torch.Tensor) -> Batch:
+        """Return a copy of some rows, int64[n], with inputs in the shape that the model takes."""
+        samples, numbers = self._samples, rows.numpy()
+        inputs = torch.tensor(samples.features[numbers]).reshape(-1, *self._net.input_shape)
+        return inputs, torch.tensor(samples.truth[numbers])
+
+    def _batch_rows(self) -> Iterator[torch.Tensor]:
+        size, training, net = len(self._samples), self._training, self._net
+        keys, sizes = np.array([self._key], dtype=np.uint64), np.array([size])
+        # The built-in loop doubles a single row, but two equal rows have no variance.
+        needs_two = not net.takes_one_row and bool(net.statistics or training.loop)
+        drops_last = needs_two and size > 1 and size % self.batch_size == 1
+        for epoch in range(self.epochs) if training.steps is None else count():
+            order = row_orders(keys, sizes, epoch, size)[0]
+            yield from torch.split(order[:-1] if drops_last else order, self.batch_size)
+
+
+@dataclass(frozen=True)
+class _Rows(Dataset[Batch]):
+    local_round: LocalRound
+    size: int
+
+    def __len__(self) -> int:
+        return self.size
+
+    def __getitem__(self, index: int) -> Batch:
+        inputs, targets = self.local_round.take(torch.tensor([int(index)]))
+        return inputs[0], targets[0]
