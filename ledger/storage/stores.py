@@ -14,7 +14,13 @@ from tclearn.crypto.encoding import Value, decode, encode
 from ..errors import BlobError, StoreError
 from .durability import flush_directory, flush_file, replace_file
 from .frames import StoredRecord
-from .segments import CHECKPOINT_FILE, CHECKPOINTS_FOLDER, LedgerWriter, read_records
+from .segments import (
+    CHECKPOINT_FILE,
+    CHECKPOINTS_FOLDER,
+    LedgerWriter,
+    checkpoint_path,
+    read_records,
+)
 
 
 class Blobs(Protocol):
@@ -47,6 +53,10 @@ class LedgerStore(Protocol):
 
     def open(self) -> None:
         """Take the ledger for writing; raises `StoreError` if another writer has it."""
+        ...
+
+    def reopen(self) -> None:
+        """Like `open`, if nobody has written since `close`; the records are not read again."""
         ...
 
     def append(self, payload: bytes) -> None:
@@ -96,6 +106,10 @@ class DiskLedger:
         """Take the lock, and cut off a torn write."""
         self._writer = LedgerWriter(self._directory, durable=False)
 
+    def reopen(self) -> None:
+        """Take the lock again."""
+        self.open() if self._writer is None else self._writer.reopen()
+
     def append(self, payload: bytes) -> None:
         """Write one record."""
         if self._writer is None:
@@ -122,7 +136,7 @@ class DiskLedger:
         The newest one first: a crash never leaves it older than those that are kept.
         """
         self.mark_head(note)
-        self._write_note(self._directory / CHECKPOINTS_FOLDER / f"{size:08d}.note", note)
+        self._write_note(checkpoint_path(self._directory, size), note)
 
     def close(self) -> None:
         """Flush the records and then the checkpoints; release the files and the lock."""
@@ -170,6 +184,10 @@ class MemoryLedger:
         if self._held:
             raise StoreError("another writer has this ledger")
         self._held = True
+
+    def reopen(self) -> None:
+        """Take the ledger again."""
+        self.open()
 
     def append(self, payload: bytes) -> None:
         """Keep one more record."""

@@ -1,5 +1,6 @@
 """Interrupts a run after a number of blocks."""
 
+import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -26,3 +27,13 @@ def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
         yield After(events)
 
     return run(scenario, out, stopping=stopping)
+
+
+def run_with_copy(scenario: Scenario, out: Path, copy: Path, height: int) -> RunResult:
+    """Run to the end; `copy` is what a kill would have left when a height was first recorded."""
+
+    def progress(row) -> None:
+        if row.height == height:
+            shutil.copytree(out, copy)
+
+    return run(scenario, out, progress)

@@ -7,13 +7,15 @@ from typing import Any
 import pytest
 
 import tclearn
-from tclearn.config.load import load
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import library, load
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import resume, run
 from tclearn.simulation.runs.summary import read_summary
-from tests.support.interruption import stopped_after
+from tests.support.interruption import run_with_copy, stopped_after
+from tests.support.places import CAMPAIGN
 
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})
@@ -87,3 +89,27 @@ def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_p
     with pytest.raises(StoreError, match="stopped before its first barrier; run it again"):
         resume(tmp_path)
     assert read_summary(tmp_path).status == "interrupted"
+
+
+QUICK = ("masked-round", "masked-cheat", "consent-withdrawn")
+SHORTER = {"ten-years": ["rounds=12"]}
+
+
+@pytest.mark.parametrize("name", [each.name for each in library()] if CAMPAIGN else QUICK)
+def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, name: str) -> None:
+    try:
+        scenario = load(name, ["ledger.barrier_every=2", *SHORTER.get(name, ())])
+    except ScenarioError as error:
+        if "cannot resume from a barrier" not in str(error):
+            raise
+        pytest.skip("it cannot have barriers")
+    whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", height=3).facts
+    if not (tmp_path / "cut" / "barrier.json").exists():
+        pytest.skip("it stops before its first barrier")
+    resumed = resume(tmp_path / "cut").facts
+    assert resumed.resumed_at == (2,)
+    assert (resumed.replicas, resumed.trace_digest) == (whole.replicas, whole.trace_digest)
+    verdicts = [
+        {key: one.verdict for key, one in each.verdicts.items()} for each in (resumed, whole)
+    ]
+    assert verdicts[0] == verdicts[1]

@@ -2,7 +2,8 @@
 
 At a fixed interval of blocks, all hospitals stop once they hold the same chain. They discard their
 memory and restart over a freshly seeded network. Everything after a barrier thus depends only on
-files and a time, whether or not the program was killed.
+files and a time, whether or not the program was killed. Only the state of each chain stays in
+memory: it follows from the files, and reading them again would cost more at every barrier.
 """
 
 from collections.abc import Sequence, Set
@@ -20,8 +21,7 @@ from ..engine.network import Links
 from ..engine.resume_point import Barrier
 from .hospital.hospital import Hospital
 from .learning.round_numbers import RoundNumbers
-from .monitor.checker import InvariantChecker
-from .monitor.recorder import Recorder
+from .monitor.run_monitor import RunMonitor
 from .state.shared import RunSegment
 
 Hosts = Sequence[tuple[Host, Hospital]]
@@ -40,13 +40,12 @@ def reseed_links(links: Links, barrier: Barrier | None) -> Links:
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
 
 
-def replay_to_monitors(
-    hosts: Hosts, checker: InvariantChecker, recorder: Recorder, rounds: RoundNumbers
-) -> None:
+def replay_to_monitors(hosts: Hosts, monitor: RunMonitor, rounds: RoundNumbers) -> None:
     """Pass the ledgers of a resumed run to its monitors, block by block.
 
     Events that no ledger holds are lost: unrecorded violations, unused updates, and traffic.
     """
+    checker, recorder = monitor.checker, monitor.recorder
     replicas = [(host.instance, member.node, member.replica.blocks()) for host, member in hosts]
     states = {}
     for instance, _, blocks in replicas:
@@ -65,4 +64,6 @@ def replay_to_monitors(
             states[instance] = chain.extend(state, block, value)
         for instance, _, block in read:
             checker.appended(instance, block, block.core.time_us)
+            if monitor.secrecy is not None:
+                monitor.secrecy.appended(block, block.core.time_us)
             recorder.appended(block, block.core.time_us)

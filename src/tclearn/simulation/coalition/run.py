@@ -200,9 +200,7 @@ class _Simulation:
                 adversary.join(host)
             self._clock.call(0, adversary.start)
         if resumed:
-            replay_to_monitors(
-                self._hosts, self._monitor.checker, self._monitor.recorder, self._rounds
-            )
+            replay_to_monitors(self._hosts, self._monitor, self._rounds)
         for host, _ in self._hosts:
             host.begin_again() if resumed else host.join()
 
@@ -224,7 +222,8 @@ class _Simulation:
 
     def _pass_barrier(self, trace: TraceWriter) -> None:
         """Stop all hosts, drop all pending events, and restart from the disks."""
-        for host, _ in self._hosts:
+        for host, hospital in self._hosts:
+            hospital.pause()
             host.halt()
         self._clock.forget()
         self._verifier.forget()

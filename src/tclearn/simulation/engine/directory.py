@@ -18,6 +18,7 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import Evidence, encode_evidence
 from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
+from tclearn.ledger.storage.durability import flush_tree
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 from tclearn.osutil.directories import REMEDY, ResultDirectory
@@ -146,6 +147,8 @@ class RunDirectory(ResultDirectory):
         Raises:
             StoreError: When it cannot be written.
         """
+        with self.writing():
+            flush_tree(self.path / HOSPITALS_FOLDER)
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
 
     def keep_private(
@@ -155,6 +158,11 @@ class RunDirectory(ResultDirectory):
         with self.writing():
             folder = self.path / HOSPITALS_FOLDER / replica_name(instance)
             write_private(folder / name, content, durable=durable)
+
+    def flush(self) -> None:
+        """Put every file of the run on the disk."""
+        with self.writing():
+            flush_tree(self.path)
 
     def forget_barriers(self) -> None:
         """Remove the saved barriers of a finished run."""

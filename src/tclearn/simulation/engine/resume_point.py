@@ -3,42 +3,36 @@
     barrier.json             where the run stood, and the size of every segment then
     barrier/<height>/        what else stood beside the segments: guards, signed heads
 
-Segments only grow, so resuming truncates them. Everything else is restored from its copy. The JSON
-file is replaced last, so it always names a complete copy. A power failure loses only the work after
-the barrier, and a simulation need not flush ledgers or signatures in between. Only ledger files
-are copied, truncated or removed.
+Segments only grow, so resuming truncates them, and removes later checkpoints. Everything else is
+restored from its copy, whose size does not depend on the height. The JSON file is replaced last, so
+it always names a complete copy. A power failure loses only the work after the barrier, and a
+simulation need not flush ledgers or signatures in between. Only ledger files are copied, truncated
+or removed.
 """
 
-import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.storage.durability import replace_file
+from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier, read_barrier
+from tclearn.ledger.storage.durability import flush_directory, flush_tree, replace_file
 from tclearn.ledger.storage.segments import (
+    CHECKPOINT_FILE,
     CHECKPOINTS_FOLDER,
+    checkpoint_path,
     contents,
     is_ledger,
     is_segment,
+    list_checkpoint_files,
+    list_own_files,
 )
+from tclearn.ledger.storage.tail import signed_size
 
-BARRIER_FILE: Final = "barrier.json"
+__all__ = ["Barrier", "forget_barriers", "keep_barrier", "remove_ledger", "restore_barrier"]
+
 BARRIER_FOLDER: Final = "barrier"
-
-
-@dataclass(frozen=True, slots=True)
-class Barrier:
-    """A point between two blocks from which a run can be resumed."""
-
-    height: int
-    """The height of all awaited replicas."""
-    time_us: int
-    """The simulated time."""
-    trace_bytes: int
-    """Size of the trace."""
 
 
 def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
@@ -52,14 +46,9 @@ def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
     try:
         _remove_copy(copy)
         _copy(ledgers, copy)
+        flush_directory(folder)
         sizes = {str(path.relative_to(ledgers)): path.stat().st_size for path in _segments(ledgers)}
-        record = {
-            "height": barrier.height,
-            "time_us": barrier.time_us,
-            "trace_bytes": barrier.trace_bytes,
-            "segments": sizes,
-        }
-        replace_file(run / BARRIER_FILE, json.dumps(record).encode())
+        replace_file(run / BARRIER_FILE, encode_barrier(barrier, sizes))
         for older in folder.iterdir():
             if older != copy:
                 _remove_copy(older)
@@ -73,34 +62,33 @@ def restore_barrier(run: Path, ledgers: Path) -> Barrier:
     Raises:
         StoreError: When there is none, or something of it is missing.
     """
-    if not (run / BARRIER_FILE).exists():
-        raise StoreError(
-            f"{run} cannot be resumed: it was stopped before its first barrier; run it again, "
-            "or set a lower ledger.barrier_every"
-        )
     try:
-        record = json.loads((run / BARRIER_FILE).read_bytes())
-        barrier = Barrier(int(record["height"]), int(record["time_us"]), int(record["trace_bytes"]))
-        sizes = {str(name): int(size) for name, size in record["segments"].items()}
-        copy = run / BARRIER_FOLDER / str(barrier.height)
-        paths = {str(path.relative_to(ledgers)): path for path in _segments(ledgers)}
-        short = [n for n, size in sizes.items() if n not in paths or _size(paths[n]) < size]
-        if short or not copy.is_dir():
-            what = f"{short[0]} is incomplete" if short else f"{copy} is missing"
-            raise StoreError(f"{run} cannot be resumed: {what}")
-        for path in _files(ledgers):
-            if str(path.relative_to(ledgers)) not in sizes:
-                path.unlink()
-        for name, size in sizes.items():
-            if _size(paths[name]) > size:
-                with paths[name].open("r+b") as segment:
-                    segment.truncate(size)
-        _copy(copy, ledgers)
+        barrier, sizes = read_barrier(run)
+        _restore(ledgers, run / BARRIER_FOLDER / str(barrier.height), sizes)
     except OSError as error:
         raise StoreError(f"{run} cannot be resumed: {error.filename}: {error.strerror}") from None
-    except (ValueError, KeyError, TypeError, AttributeError):
-        raise StoreError(f"{run} cannot be resumed: {BARRIER_FILE} is damaged") from None
+    except StoreError as error:
+        raise StoreError(f"{run} cannot be resumed: {error}") from None
     return barrier
+
+
+def _restore(ledgers: Path, copy: Path, sizes: Mapping[str, int]) -> None:
+    flushed = {ledgers / name: size for name, size in sizes.items()}
+    present = set(_segments(ledgers))
+    for path, size in flushed.items():
+        if path not in present or path.stat().st_size < size:
+            raise StoreError(f"{path.relative_to(ledgers)} is incomplete")
+    if not copy.is_dir():
+        raise StoreError(f"{copy} is missing")
+    for directory in _ledgers(ledgers):
+        newest = signed_size([copy / directory.name / CHECKPOINT_FILE])
+        kept = {path for path in list_checkpoint_files(directory) if int(path.stem) <= newest}
+        for path in set(contents(directory).own) - kept - flushed.keys():
+            path.unlink()
+    for path, size in flushed.items():
+        with path.open("r+b") as segment:
+            segment.truncate(size)
+    _copy(copy, ledgers)
 
 
 def forget_barriers(run: Path) -> None:
@@ -135,27 +123,22 @@ def _remove_copy(copy: Path) -> None:
 
 
 def _copy(ledgers: Path, target: Path) -> None:
-    """Copy the files next to the segments, and flush them to disk."""
-    for path in _files(ledgers):
-        if not is_segment(path):
-            copy = target / path.relative_to(ledgers)
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            replace_file(copy, path.read_bytes())
+    """Copy the files that a run may yet replace, and flush them to disk."""
+    target.mkdir(parents=True, exist_ok=True)
+    for directory in _ledgers(ledgers):
+        newest = checkpoint_path(directory, signed_size([directory / CHECKPOINT_FILE]))
+        for path in (*list_own_files(directory), *filter(Path.is_file, [newest])):
+            if not is_segment(path):
+                copy = target / path.relative_to(ledgers)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                replace_file(copy, path.read_bytes(), mode=path.stat().st_mode, durable=False)
+    flush_tree(target)
 
 
 def _segments(ledgers: Path) -> Iterator[Path]:
-    return filter(is_segment, _files(ledgers))
-
-
-def _files(ledgers: Path) -> Iterator[Path]:
-    """Yield the files of the ledgers in a folder."""
     for directory in _ledgers(ledgers):
-        yield from contents(directory).own
+        yield from filter(is_segment, list_own_files(directory))
 
 
 def _ledgers(folder: Path) -> list[Path]:
     return sorted(filter(is_ledger, folder.iterdir()))
-
-
-def _size(path: Path) -> int:
-    return path.stat().st_size

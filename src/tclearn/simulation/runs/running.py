@@ -145,7 +145,8 @@ def run(
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
-            directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets), durable=True)
+            directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets))
+        directory.flush()
         return _execute(directory, scenario, coalition, beginning, progress, stop)
 
 
@@ -225,6 +226,7 @@ def _execute(
             summary = replace(summary, drill=measure_drill(directory, coalition, outcome))
         if scenario.protocol.read_only_after_us is not None:
             summary = replace(summary, read_only=read_only_periods(directory.trace))
+        directory.flush()  # before the summary says that all is there
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED
         if has_ended:

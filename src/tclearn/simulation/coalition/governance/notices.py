@@ -102,8 +102,9 @@ class NoticePool:
         section = shared.scenario.recall
         self.recalls = None if section is None else RecallManager(mine, section)
         """Its recalls, if hospitals examine accepted models."""
-        asks = bool(ordered) or section is not None
-        for block in mine.replica.blocks() if asks and mine.replica.state.height else ():
+        replica = mine.replica
+        recalls_follow = section is not None and replica.state.height > 0
+        for block in replica.blocks() if recalls_follow else replica.notices:
             self.settle(block)
 
     def settle(self, block: Block) -> None:

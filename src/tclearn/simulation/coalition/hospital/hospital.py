@@ -98,6 +98,7 @@ class Hospital:
         self._shared = shared
         self._current: _OpenSlot | None = None
         self._earlier_signature_count = 0
+        self._paused: LiveReplica | None = None
         self._incarnate()
         self.node = self._mine.node
         self.signing = self._mine.signing
@@ -138,8 +139,14 @@ class Hospital:
         self._current = None
         self._mine.close()
 
+    def pause(self) -> None:
+        """Keep the replica over the next stop, which is a barrier's and no crash."""
+        if self._running:
+            self._paused = self.replica
+
     def _incarnate(self) -> None:
-        self._mine = mine = Incarnation(self._config, self._shared)
+        self._mine = mine = Incarnation(self._config, self._shared, self._paused)
+        self._paused = None
         self._cosigning = CosigningExchange(mine)
         self._notices = NoticePool(mine)
         self._reviewing = DataReview(mine, self._notices.keep)

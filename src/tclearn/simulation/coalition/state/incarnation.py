@@ -50,8 +50,13 @@ from .shared import SharedContext
 class Incarnation:
     """One running instance of a hospital."""
 
-    def __init__(self, config: InstanceConfig, shared: SharedContext) -> None:
-        """Open the files of the instance, and continue from their contents."""
+    def __init__(
+        self, config: InstanceConfig, shared: SharedContext, replica: LiveReplica | None = None
+    ) -> None:
+        """Open the files of the instance, and continue from their contents.
+
+        The closed `replica` of the last incarnation saves reading the ledger again.
+        """
         coalition = shared.coalition
         self.config = config
         self.shared = shared
@@ -76,18 +81,22 @@ class Incarnation:
         self.data = self.trainer.data
         self.validator = Validator(self.data)
         with ExitStack() as files:
-            self._open_files(files)
+            self._open_files(files, replica)
             self._restore_threshold()
             self.apply_consent()
             self._follow_epoch()
             self._files = files.pop_all()
 
-    def _open_files(self, files: ExitStack) -> None:
+    def _open_files(self, files: ExitStack, replica: LiveReplica | None) -> None:
         """Open the ledger and the guards; `coalition.barriers` explains why they are not synced."""
         node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
-        store = directory.store(self.config.instance)
         blobs = RecentBlobs(directory.models, self.shared.recent_files)
-        self.replica = LiveReplica(store, blobs, coalition.genesis, coalition.first_model.file)
+        if replica is None:
+            genesis, first = coalition.genesis, coalition.first_model.file
+            replica = LiveReplica(directory.store(self.config.instance), blobs, genesis, first)
+        else:
+            replica.reopen(blobs)
+        self.replica, store = replica, replica.store
         files.callback(self.replica.close)
         chain_id = self.replica.state.chain_id
         keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))

@@ -15,6 +15,7 @@ from tclearn.ledger.format.block import (
 )
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.secure_aggregation.messages import CollectionFiles
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.stores import Blobs, LedgerStore
@@ -41,8 +42,11 @@ class LiveReplica:
         """The log over the exact bytes of the records."""
         self.tried: list[tuple[ModelFile, ModelFile]] = []
         """Each candidate since the first accepted model, with the current model at its time."""
+        self.notices: list[Block] = []
+        """The blocks that decide a notice."""
         self._collected: CollectionFiles | None = None
-        self._store = store
+        self.store = store
+        """The records, with the checkpoints and guards beside them."""
         self.blobs = blobs
         """The files that records name."""
         store.open()
@@ -53,10 +57,19 @@ class LiveReplica:
             store.close()
             raise
 
+    def reopen(self, blobs: Blobs) -> None:
+        """Continue after `close`, in the state that reading all blocks again would give.
+
+        Raises:
+            StoreError: When it cannot be written.
+        """
+        self.blobs = blobs
+        self.store.reopen()
+
     @property
     def cut_bytes(self) -> int:
         """Bytes of an unfinished write that a crash had left, and that opening cut off."""
-        return self._store.cut_bytes
+        return self.store.cut_bytes
 
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Write the next block to disk, with the files that it names.
@@ -96,7 +109,7 @@ class LiveReplica:
             StoreError: When they cannot be read.
             BlobError: When a file is not there.
         """
-        for payload in islice(self._store.payloads(), height + 1, height + 1 + count):
+        for payload in islice(self.store.payloads(), height + 1, height + 1 + count):
             block, _ = decode_block(payload)
             yield payload, tuple(map(self.blobs.get, list_block_files(block)))
 
@@ -106,11 +119,11 @@ class LiveReplica:
         Raises:
             StoreError: When they cannot be read.
         """
-        return (decode_block(payload)[0] for payload in self._store.payloads())
+        return (decode_block(payload)[0] for payload in self.store.payloads())
 
     def _load(self, genesis: Block) -> None:
         """Load the blocks on the disk; if there are none, write the genesis."""
-        payloads = list(self._store.payloads())
+        payloads = list(self.store.payloads())
         if not payloads:
             self._write(encode_block(genesis))
             return
@@ -138,6 +151,8 @@ class LiveReplica:
         body = block.core.body
         if isinstance(body, ModelCandidate) and self.best_score is not None:
             self.tried.append((self.state.model, body.model))
+        if isinstance(body, Notice):
+            self.notices.append(block)
         if state.model != self.state.model:
             self.model = self.file_of(state.model)
         if state.collection is not None and state.collection.value == state.head:
@@ -145,9 +160,9 @@ class LiveReplica:
         self.state, self._collected = state, None
 
     def _write(self, payload: bytes) -> None:
-        self._store.append(payload)
+        self.store.append(payload)
         self.log.append(leaf_hash(payload))
 
     def close(self) -> None:
         """Release the files."""
-        self._store.close()
+        self.store.close()

@@ -1,0 +1,94 @@
+"""Tells the writes that a power failure cost an unfinished run from damage to a ledger.
+
+A run flushes its ledgers at barriers. What it wrote since then may be lost in any order, so a
+checkpoint can outlive its blocks. Anybody can make a run look unfinished, so such a replica is
+incomplete, never valid.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path, PurePath
+from typing import Final
+
+from ..errors import StoreError, Violation
+from ..storage.barrier import Barrier, read_barrier
+from ..storage.segments import checkpoint_path, is_segment
+from .finding import Finding
+from .options import AuditOptions
+from .replica import FINDING_COUNT_MAX, ReplicaAudit
+from .summary import read_summary
+from .target import AuditTarget
+
+_LOST_WRITES: Final = frozenset(
+    {"BAD_MAGIC", "BAD_LENGTH", "BAD_CRC", "ROLLED_BACK", "CHECKPOINT_MALFORMED", "CHECKPOINT_OLD"}
+)
+"""The findings that missing or zeroed bytes can cause."""
+_NO_BARRIER: Final = (
+    "The run is unfinished. A power failure can leave such findings; without a barrier to resume "
+    "from, run it again."
+)
+
+
+def excuse_lost_writes(
+    subject: AuditTarget, replicas: Sequence[ReplicaAudit], options: AuditOptions
+) -> Iterator[str]:
+    """Drop the findings of replicas that only lack writes after the barrier; yield the remedy.
+
+    Nothing is dropped if an anchor or an earlier audit vouches for what the ledgers held.
+    """
+    damaged = [each for each in replicas if _has_only_lost_writes(each)]
+    if not damaged or options.anchor is not None or options.resume:
+        return
+    if not _is_unfinished(subject.root):
+        return
+    try:
+        barrier, sizes = read_barrier(subject.root)
+    except StoreError:
+        yield _NO_BARRIER
+        return
+    excused = [each for each in damaged if _is_whole_up_to(barrier, sizes, each)]
+    for each in excused:
+        each.drop_findings()
+    if excused:
+        yield (
+            f"The run is unfinished, and writes after its barrier at height {barrier.height} are "
+            f"lost in {', '.join(each.name for each in excused)}, as after a power failure. "
+            "`tclearn run RUN --resume` repairs that; then audit again."
+        )
+
+
+def _has_only_lost_writes(replica: ReplicaAudit) -> bool:
+    codes = [each.code for each in replica.findings]
+    return 0 < len(codes) < FINDING_COUNT_MAX and _LOST_WRITES.issuperset(codes)
+
+
+def _is_unfinished(run: Path) -> bool:
+    try:
+        stated = read_summary(run)
+    except Violation:
+        return False
+    return stated is not None and stated.replicas is None
+
+
+def _is_whole_up_to(barrier: Barrier, sizes: Mapping[str, int], replica: ReplicaAudit) -> bool:
+    """Whether a replica has all bytes that its segments had at the barrier, undamaged."""
+    folder = replica.directory
+    flushed = {
+        PurePath(name).name: size
+        for name, size in sizes.items()
+        if PurePath(name).parent.name == folder.name
+    }
+    try:
+        is_short = any((folder / name).stat().st_size < size for name, size in flushed.items())
+    except (OSError, ValueError):
+        return False
+    touched = any(_is_before(barrier, flushed, each) for each in replica.findings)
+    return bool(flushed) and not is_short and not touched
+
+
+def _is_before(barrier: Barrier, flushed: Mapping[str, int], finding: Finding) -> bool:
+    """Whether a finding is about bytes that were written before the barrier."""
+    file, offset = Path(finding.file), finding.offset
+    if is_segment(file):
+        return offset is not None and offset < flushed.get(file.name, 0)
+    newest = checkpoint_path(file.parent.parent, barrier.height + 1)
+    return file.parent == newest.parent and file <= newest
