@@ -24,7 +24,7 @@ from .errors import Violation
 from .format.block import Block, decode_block
 from .format.genesis import Genesis
 from .membership import Membership, membership_at
-from .seal_verification import SealContext, build_seal_context, check_possessions, valid_votes
+from .seal_verification import SealContext, build_seal_context, check_voting_keys, valid_votes
 from .signatures import Verify, check_all, find_signature_error
 from .state import ChainState
 from .storage.frames import StoredRecord, TornTail
@@ -103,6 +103,11 @@ class Keyring:
         return self._founders.chain_id
 
     @property
+    def launch_id(self) -> Digest:
+        """The execution that the signatures belong to."""
+        return self._founders.launch_id
+
+    @property
     def founded(self) -> Genesis:
         """The content of the genesis."""
         return self._founders.genesis
@@ -133,8 +138,7 @@ class Keyring:
         genesis = self._founders.genesis
         try:
             if self._last is self.genesis:
-                proofs = self.genesis.seal.possessions
-                check_all(check_possessions(proofs, genesis.nodes, genesis.run), self._verify)
+                check_all(check_voting_keys(self.genesis, genesis), self._verify)
             else:
                 decided_quorum(self._verify_votes(), self._deciding_last.members.quorum_sets)
         except (CertificateError, Violation):

@@ -28,7 +28,7 @@ from tclearn.crypto.keys.signature import PublicKey
 
 from .errors import Violation
 from .format.attestation import required_attestations
-from .format.block import Block, Core, RecordType
+from .format.block import Block, Core, RecordType, launch_id
 from .format.body import Body, candidate_digest
 from .format.genesis import Genesis
 from .format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice
@@ -54,7 +54,9 @@ class SealContext:
     genesis: Genesis
     """The rules."""
     chain_id: Digest
-    """The chain that every signature names."""
+    """Core hash of the genesis block."""
+    launch_id: Digest
+    """The execution that every signature names."""
     owner: NodeId | None
     """The owner of this replica; if it is a member, its quorum set must be satisfied. None if any
     quorum suffices."""
@@ -67,13 +69,24 @@ def build_seal_context(
 ) -> SealContext:
     """Collect the members that may decide a slot, by default the one after the last block."""
     members = state.members if slot is None else state.trust_at(slot)
-    return SealContext(state.genesis, state.chain_id, owner, members)
+    return SealContext(state.genesis, state.chain_id, state.launch_id, owner, members)
 
 
 def check_genesis(block: Block, genesis: Genesis) -> Iterator[Violation | SignatureCheck]:
     """Yield the violations of a genesis block, and the proofs of possession to verify."""
-    yield from check_possessions(block.seal.possessions, genesis.nodes, genesis.run)
-    yield from check_possessions(block.seal.witness_possessions, genesis.witnesses, genesis.run)
+    yield from check_voting_keys(block, genesis)
+    proofs, scope = block.seal.witness_possessions, _possession_scope(block, genesis)
+    yield from check_possessions(proofs, genesis.witnesses, scope)
+
+
+def check_voting_keys(block: Block, genesis: Genesis) -> Iterator[Violation | SignatureCheck]:
+    """Like `check_genesis`, for the voting keys alone."""
+    scope = _possession_scope(block, genesis)
+    return check_possessions(block.seal.possessions, genesis.nodes, scope)
+
+
+def _possession_scope(block: Block, genesis: Genesis) -> Digest:
+    return launch_id(block) if genesis.format.has_launch else genesis.run
 
 
 def signature_count(block: Block) -> int:
@@ -106,14 +119,14 @@ def check_seal(
 
 
 def check_possessions(
-    seals: Sequence[NodeSeal], keys: Mapping[NodeId, PublicKey], run: Digest
+    seals: Sequence[NodeSeal], keys: Mapping[NodeId, PublicKey], scope: Digest
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield the violations of proofs of possession, and the proofs to verify.
 
     Args:
         seals: The proofs.
         keys: The keys that a genesis names.
-        run: The run that it names.
+        scope: Its launch id; before format 6, its run digest.
     """
     provers = [seal.node for seal in seals]
     if provers != sorted(keys):
@@ -125,7 +138,7 @@ def check_possessions(
         except SignatureError as error:
             yield Violation("BAD_POSSESSION", f"a key that {node} has generated", str(error))
         else:
-            fields = possession_fields(key, run, node)
+            fields = possession_fields(key, scope, node)
             yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, fields, proof)
 
 
@@ -152,7 +165,7 @@ def _check_proposal(
 def _check_attestations(block: Block, context: SealContext) -> Iterator[Violation | SignatureCheck]:
     """Check that exactly the authors of the candidate's content have signed it."""
     core, by = block.core, context.genesis.format
-    needed = required_attestations(core.body, context.chain_id, core.slot, core.prev, by)
+    needed = required_attestations(core.body, context.launch_id, core.slot, core.prev, by)
     authors = [each.node for each in needed]
     signers = [seal.node for seal in block.seal.attestations]
     if authors != signers:
@@ -186,6 +199,8 @@ def _check_verdicts(block: Block, judged: Digest, context: SealContext) -> Itera
             continue
         if seal.candidate not in (judged, NO_CANDIDATE):
             yield Violation("BAD_VERDICT", f"a verdict on {judged.hex()}", seal.candidate.hex())
+        if len(seal.scores) > (most := context.genesis.format.score_count_max):
+            yield Violation("BAD_SCHEMA", f"at most {most} scores", str(len(seal.scores)))
         try:
             check_reason(seal)
         except Violation as violation:
@@ -196,7 +211,7 @@ def _verdict_signatures(block: Block, context: SealContext) -> Iterator[Signatur
     slot, keys, digests = block.core.slot, context.members.nodes, context.members.digests
     for seal in block.seal.verdicts:
         if seal.node in keys:
-            yield _verdict_check(seal, slot, context.chain_id, keys[seal.node], digests[seal.node])
+            yield _verdict_check(seal, slot, context.launch_id, keys[seal.node], digests[seal.node])
 
 
 def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
@@ -251,7 +266,7 @@ def check_votes(
     yield from _check_certificate(block, votes, context)
     for seal in block.seal.votes:
         if (node := seal.node) in votes:
-            signer = context.chain_id, keys[node], digests[node]
+            signer = context.launch_id, keys[node], digests[node]
             yield _statement_check(code, votes[node], node, seal.signature, *signer)
 
 
@@ -330,7 +345,7 @@ def extract_votes(block: Block, value: Digest, context: SealContext) -> dict[Nod
 def signature_check(code: str, signed: Signed[Statement], context: SealContext) -> SignatureCheck:
     """The signature check for a genesis node's statement; it fails with ``code``."""
     node = signed.node
-    signer = context.chain_id, context.members.nodes[node], context.members.digests[node]
+    signer = context.launch_id, context.members.nodes[node], context.members.digests[node]
     return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
 
 
@@ -340,19 +355,19 @@ def _statement_check(
     statement: Statement,
     node: NodeId,
     signature: bytes,
-    chain_id: Digest,
+    launch_id: Digest,
     key: PublicKey,
     quorum_set: Digest,
 ) -> SignatureCheck:
-    label, fields = signing_fields(statement, chain_id, node, quorum_set)
+    label, fields = signing_fields(statement, launch_id, node, quorum_set)
     return SignatureCheck(code, node, key, label, fields, signature)
 
 
 @lru_cache(SEAL_ENTRIES_MAX)  # and the same verdicts
 def _verdict_check(
-    seal: VerdictSeal, slot: int, chain_id: Digest, key: PublicKey, quorum_set: Digest
+    seal: VerdictSeal, slot: int, launch_id: Digest, key: PublicKey, quorum_set: Digest
 ) -> SignatureCheck:
-    label, fields = signing_fields(sealed_verdict(seal, slot), chain_id, seal.node, quorum_set)
+    label, fields = signing_fields(sealed_verdict(seal, slot), launch_id, seal.node, quorum_set)
     return SignatureCheck("BAD_VERDICT_SIGNATURE", seal.node, key, label, fields, seal.signature)
 
 

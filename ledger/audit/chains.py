@@ -20,7 +20,7 @@ from .replica import ReplicaAudit
 
 @dataclass(frozen=True, slots=True)
 class Chain:
-    """The replicas that begin with one genesis."""
+    """The replicas that begin with one genesis and one launch."""
 
     chain_id: Digest
     """Core hash of the genesis."""
@@ -30,6 +30,11 @@ class Chain:
     """Those whose last block is certified by a quorum."""
     reference: ReplicaAudit
     """The replica that the others are compared with: the longest certified one."""
+
+    @property
+    def launch_id(self) -> Digest:
+        """The execution that their signatures belong to."""
+        return self.reference.keys.launch_id
 
     @property
     def genesis(self) -> Block:
@@ -89,9 +94,11 @@ class Chains:
     """The chains of an audit."""
 
     by_id: Mapping[Digest, Chain]
-    """The chains, by genesis."""
+    """The chains, by launch id: two runs of one scenario are never compared."""
     scope: ConvictionScope
     """The hospitals that each of them may convict."""
+    launches: Mapping[str, Digest]
+    """The launch id of each replica of the run, by the name of its folder."""
 
     @property
     def main(self) -> Chain | None:
@@ -99,13 +106,11 @@ class Chains:
 
         This choice convicts no hospital.
         """
-        if self.scope.anchored is not None:
-            return self.by_id.get(self.scope.anchored)
 
         def founders(chain: Chain) -> int:
-            return sum(self.scope.begun.get(node) == chain.chain_id for node in chain.members)
+            return sum(self.launches.get(node) == chain.launch_id for node in chain.members)
 
-        return max(self.by_id.values(), key=founders, default=None)
+        return max(self.counting, key=founders, default=None)
 
     @property
     def counting(self) -> Sequence[Chain]:
@@ -129,11 +134,12 @@ def group_by_genesis(
     groups: dict[Digest, list[ReplicaAudit]] = {}
     for each in (*ours, *copies):
         if each.block_count:
-            groups.setdefault(each.core_hash(0), []).append(each)
+            groups.setdefault(each.keys.launch_id, []).append(each)
     chains = {}
-    for chain_id, replicas in groups.items():
+    for launch_id, replicas in groups.items():
         speaking = [each for each in replicas if each.keys.speaks]
         reference = max(speaking or replicas, key=lambda each: each.block_count)
-        chains[chain_id] = Chain(chain_id, replicas, speaking, reference)
+        chains[launch_id] = Chain(reference.core_hash(0), replicas, speaking, reference)
     begun = {each.directory.name: each.core_hash(0) for each in ours if each.block_count}
-    return Chains(chains, ConvictionScope(begun, anchored))
+    launches = {each.directory.name: each.keys.launch_id for each in ours if each.block_count}
+    return Chains(chains, ConvictionScope(begun, anchored), launches)

@@ -22,6 +22,10 @@ _GENESES = (
     "The replicas begin with {} different genesis blocks. Only an anchor (--anchor) shows which"
     " one is the coalition's."
 )
+_NO_LAUNCH = (
+    "Before format 6, two runs of one scenario sign under one chain id. If a replica given with "
+    "--replica is from another run, honest hospitals can look as if they had signed a fork."
+)
 _WITHHELD = (
     "One chain has evidence against a hospital whose own replica is not on that chain. The "
     "hospital is not proven faulty; an anchor would name it or clear it."
@@ -86,7 +90,7 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
         evidence=evidence,
         forked=bool(other_chains or forks),
         doubts=tuple(files.doubts),
-        notes=(*_list_notes(chains), *files.notes),
+        notes=(*_list_notes(chains, copies=bool(scan.copies)), *files.notes),
     )
 
 
@@ -115,8 +119,11 @@ def _report_equivocations(
     return findings, evidence
 
 
-def _list_notes(chains: Chains) -> Iterator[str]:
-    if chains.scope.anchored is None and len(chains.by_id) > 1:
-        yield _GENESES.format(len(chains.by_id))
+def _list_notes(chains: Chains, *, copies: bool) -> Iterator[str]:
+    chain_ids = {each.chain_id for each in chains.by_id.values()}
+    if chains.scope.anchored is None and len(chain_ids) > 1:
+        yield _GENESES.format(len(chain_ids))
+    if copies and any(not each.founded.format.has_launch for each in chains.counting):
+        yield _NO_LAUNCH
     if chains.scope.withheld:
         yield _WITHHELD

@@ -89,10 +89,9 @@ def _by_name(path: Path) -> tuple[bool, str]:
 
 def _find_faults(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
     """The convictions by a file on its own chain; None if it proves nothing."""
-    chain = chains.by_id.get(chain_of(evidence))
-    if chain is None:
-        return None
-    for history in chain.histories(slot_of(evidence)):
+    launches = (each for each in chains.by_id.values() if each.chain_id == chain_of(evidence))
+    slot = slot_of(evidence)
+    for chain, history in ((each, keys) for each in launches for keys in each.histories(slot)):
         with suppress(Violation):
             conviction = check_evidence(evidence, chain.genesis, history)
             where = conviction.slot, file, chain.reference.name, EvidenceSource.FILE

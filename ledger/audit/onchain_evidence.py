@@ -14,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..errors import BlobError, Violation
 from ..evidence.verify import check_exhibit
-from ..format.block import Block, RecordType
+from ..format.block import Block, RecordType, core_hash
 from ..format.notice import EvidenceNotice
 from ..membership import Membership
 from ..storage.blobs import BlobStore
@@ -71,7 +71,7 @@ class EvidenceRecords:
         core, exhibit, keys = block.core, block.seal.exhibit, replica.keys
         if not isinstance(core.body, EvidenceNotice) or exhibit is None or not keys.speaks:
             return
-        place = keys.chain_id, replica.core_hash(core.height)
+        place = keys.launch_id, replica.core_hash(core.height)
         if place not in self._records:
             accepted = core.type is RecordType.EVIDENCE
             judged_by = keys.genesis, keys.history, replica.name
@@ -94,7 +94,7 @@ class EvidenceRecords:
             store: The store of the evidence files.
             report: Receives the findings about them.
         """
-        for (chain_id, _), record in self._records.items():
+        for record in self._records.values():
             exhibit = _find_exhibit(record, store, report)
             if exhibit is None or not record.accepted:
                 continue
@@ -103,7 +103,7 @@ class EvidenceRecords:
             for node in record.notice.culprits:
                 if proof is EvidenceSource.RECORD or node in record.convinced:
                     fault = RecordedFault(node, code, record.height, file, record.replica, proof)
-                    yield FaultOnChain(chain_id, fault)
+                    yield FaultOnChain(core_hash(record.genesis.core), fault)
 
 
 def _find_exhibit(

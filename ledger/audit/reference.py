@@ -42,15 +42,15 @@ def choose_reference(run: Path) -> Reference:
     geneses = {each: founding for each in directories for founding in _read_genesis(each)}
     if not geneses:
         return Reference(directories[0], ())
-    chain_ids = {each.name: chain_id for each, (chain_id, _) in geneses.items()}
+    launch_ids = {each.name: launch_id for each, (launch_id, _) in geneses.items()}
 
     def founders(directory: Path) -> int:
-        chain_id, genesis = geneses[directory]
-        return sum(chain_ids.get(node) == chain_id for node in genesis.nodes)
+        launch_id, genesis = geneses[directory]
+        return sum(launch_ids.get(node) == launch_id for node in genesis.nodes)
 
     main, _ = geneses[max(geneses, key=founders)]
-    on_it = [each for each in geneses if chain_ids[each.name] == main]
-    others = tuple(name for name, chain_id in chain_ids.items() if chain_id != main)
+    on_it = [each for each in geneses if launch_ids[each.name] == main]
+    others = tuple(name for name, launch_id in launch_ids.items() if launch_id != main)
     return Reference(on_it[0] if len(on_it) == 1 else _choose_longest(on_it), others)
 
 
@@ -81,12 +81,13 @@ def _choose_longest(directories: list[Path]) -> Path:
 
 
 def _read_genesis(directory: Path) -> Iterator[tuple[Digest, Genesis]]:
-    """Yield the genesis of a replica; nothing if it does not begin with one."""
+    """Yield the launch id and genesis of a replica; nothing if it does not begin with one."""
     with suppress(StoreError, Violation):
         record = next(read_records(directory), None)
         if isinstance(record, StoredRecord):
             block, value = decode_block(record.payload)
-            yield value, chain.start(block, value).genesis
+            state = chain.start(block, value)
+            yield state.launch_id, state.genesis
 
 
 def _count_records(directory: Path) -> int:

@@ -239,10 +239,10 @@ def chain_of(evidence: Evidence) -> Digest:
             return evidence.collection.core.chain
 
 
-def attestation_of(update: SignedUpdate) -> Attestation:
-    """The content that the signature of an update covers."""
+def attestation_of(update: SignedUpdate, launch_id: Digest | None = None) -> Attestation:
+    """The content that the author signed in a launch; without one, what all launches share."""
     place = update.slot, update.parent, update.base
-    return update_attestation(update.chain_id, *place, update.entry)
+    return update_attestation(launch_id or update.chain_id, *place, update.entry)
 
 
 def encode_evidence(evidence: Evidence) -> bytes:

@@ -26,9 +26,9 @@ from ..format.collection import (
     answer_fields,
     check_pledge,
 )
-from ..format.genesis import Genesis
 from ..format.norm import NormRule, decode_proof_file, derive_proof_params
-from ..membership import Membership, threshold_of
+from ..membership import threshold_of
+from ..seal_verification import SealContext
 from .files import FalseClaim, FalseOpening, FalseShares, FalseSum, UnmaskingEvidence
 from .seeds import check_pair_seed, check_share, rebuild_dealt_seed
 
@@ -39,14 +39,13 @@ _FUNCTIONAL_LABEL = "tclearn/dispute/v1"
 
 
 def verify_unmasking_evidence(
-    evidence: UnmaskingEvidence, genesis: Genesis, chain_id: Digest, members: Membership
+    evidence: UnmaskingEvidence, context: SealContext
 ) -> tuple[NodeId, str]:
     """Verify evidence about the recovery of a sum.
 
     Args:
         evidence: Untrusted input.
-        chain_id: Core hash of its genesis block.
-        members: The members of the slot, with their keys.
+        context: The chain, and the members of the slot with their keys.
 
     Returns:
         The culprit, and its fault in words.
@@ -54,6 +53,7 @@ def verify_unmasking_evidence(
     Raises:
         Violation: It proves nothing.
     """
+    genesis, chain_id = context.genesis, context.chain_id
     if evidence.collection.core.chain != chain_id:
         expected, actual = chain_id.hex(), evidence.collection.core.chain.hex()
         raise Violation("BAD_CHAIN", f"chain {expected}", actual)
@@ -63,13 +63,13 @@ def verify_unmasking_evidence(
     try:
         match evidence:
             case FalseOpening():
-                return _verify_false_opening(evidence, genesis.norm, members)
+                return _verify_false_opening(evidence, genesis.norm, context)
             case FalseClaim():
-                return _verify_false_claim(evidence, genesis.norm, members)
+                return _verify_false_claim(evidence, genesis.norm, context)
             case FalseSum():
-                return _verify_false_sum(evidence, genesis.norm, members)
+                return _verify_false_sum(evidence, genesis.norm, context)
             case FalseShares():
-                return _verify_false_shares(evidence, members)
+                return _verify_false_shares(evidence, context)
     except (MaskingError, ProofError) as error:
         raise Violation("NO_CONTRADICTION", "a proof and a seed of its slot", str(error)) from None
 
@@ -162,13 +162,13 @@ def _read_vector(data: bytes, count: int, expected: Digest) -> "Words":
 
 
 def _verify_false_opening(
-    evidence: FalseOpening, rule: NormRule, members: Membership
+    evidence: FalseOpening, rule: NormRule, context: SealContext
 ) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import is_proven
 
     answer = evidence.answer
     value, candidate = _read_collection(evidence.collection)
-    _check_answer(answer, evidence.signature, value, evidence.collection, members)
+    _check_answer(answer, evidence.signature, value, evidence.collection, context)
     entry = _find_entry(candidate, answer.node)
     pledge = check_pledge(entry, evidence.pledge, evidence.epoch.members)
     payload = masked_payload(rule, evidence.payload, pledge.payload)
@@ -192,13 +192,13 @@ def _verify_false_opening(
 
 
 def _verify_false_claim(
-    evidence: FalseClaim, rule: NormRule, members: Membership
+    evidence: FalseClaim, rule: NormRule, context: SealContext
 ) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import pair_claim
 
     answer, author, partner = evidence.answer, evidence.author, evidence.partner
     value, candidate = _read_collection(evidence.collection)
-    _check_answer(answer, evidence.signature, value, evidence.collection, members)
+    _check_answer(answer, evidence.signature, value, evidence.collection, context)
     if answer.node not in (author, partner):
         raise Violation("BAD_ANSWER", f"a mask of {answer.node}", f"one of {author} and {partner}")
     function = author_functional(rule, value, _find_entry(candidate, author), evidence.proof)
@@ -213,12 +213,12 @@ def _verify_false_claim(
 
 
 def _verify_false_sum(
-    evidence: FalseSum, rule: NormRule, members: Membership
+    evidence: FalseSum, rule: NormRule, context: SealContext
 ) -> tuple[NodeId, str]:
     from tclearn.crypto.masking import add_words, word_bytes
 
     value, candidate = _read_collection(evidence.collection)
-    proposer = _verify_proposer(evidence.collection, value, members)
+    proposer = _verify_proposer(evidence.collection, value, context)
     pledges, payloads = dict(evidence.pledges), dict(evidence.payloads)
     authors = [entry.author for entry in candidate.updates]
     if sorted(pledges) != authors or sorted(payloads) != authors:
@@ -238,15 +238,15 @@ def _verify_false_sum(
     return proposer, f"{proposer} signed a false sum of the masked updates"
 
 
-def _verify_false_shares(evidence: FalseShares, members: Membership) -> tuple[NodeId, str]:
+def _verify_false_shares(evidence: FalseShares, context: SealContext) -> tuple[NodeId, str]:
     author, epoch = evidence.author, evidence.epoch
     _, candidate = _read_collection(evidence.collection)
-    _check_author(evidence.collection, candidate, author, members)
+    _check_author(evidence.collection, candidate, author, context)
     shares = dict(evidence.shares)
     pledge = check_pledge(_find_entry(candidate, author), evidence.pledge, epoch.members)
     for holder, share in shares.items():
         check_share(epoch.members, author, pledge, holder, evidence.number, share)
-    needed = threshold_of(members)
+    needed = threshold_of(context.members)
     if len(shares) < needed:
         raise Violation("BAD_SEED", f"{needed} shares", str(len(shares)))
     slot = evidence.collection.core.slot
@@ -284,27 +284,27 @@ def _find_entry(candidate: CollectionCandidate, author: NodeId) -> UpdateEntry:
 
 
 def _check_answer(
-    answer: Answer, signature: bytes, value: Digest, block: Block, members: Membership
+    answer: Answer, signature: bytes, value: Digest, block: Block, context: SealContext
 ) -> None:
-    key = members.nodes.get(answer.node)
+    key = context.members.nodes.get(answer.node)
     if key is None or answer.collection != value:
         raise Violation("BAD_ANSWER", "a member's answer about the collection", answer.node)
     try:
-        verify_value(key, ANSWER_LABEL, answer_fields(answer, block.core.chain), signature)
+        verify_value(key, ANSWER_LABEL, answer_fields(answer, context.launch_id), signature)
     except SignatureError as error:
         expected = f"an answer signed by {answer.node}"
         raise Violation("BAD_SIGNATURE", expected, str(error)) from None
 
 
 def _check_author(
-    block: Block, candidate: CollectionCandidate, author: NodeId, members: Membership
+    block: Block, candidate: CollectionCandidate, author: NodeId, context: SealContext
 ) -> None:
     """Check that an author signed its masked update."""
-    core, key = block.core, members.nodes.get(author)
+    core, key = block.core, context.members.nodes.get(author)
     signatures = {seal.node: seal.signature for seal in block.seal.attestations}
     if key is None or author not in signatures:
         raise Violation("BAD_SIGNATURE", f"a masked update signed by {author}", "none")
-    place = core.chain, core.slot, core.prev, candidate.base
+    place = context.launch_id, core.slot, core.prev, candidate.base
     signed = update_attestation(*place, _find_entry(candidate, author))
     try:
         verify_value(key, signed.label, signed.fields, signatures[author])
@@ -313,16 +313,16 @@ def _check_author(
         raise Violation("BAD_SIGNATURE", expected, str(error)) from None
 
 
-def _verify_proposer(block: Block, value: Digest, members: Membership) -> NodeId:
+def _verify_proposer(block: Block, value: Digest, context: SealContext) -> NodeId:
     """The signer of a collection's proposal."""
     proposer, seal, body = block.core.proposer, block.seal.proposal, block.core.body
-    key = None if proposer is None else members.nodes.get(proposer)
+    key = None if proposer is None else context.members.nodes.get(proposer)
     if proposer is None or seal is None or key is None or seal.accepted != value:
         raise Violation("BAD_PROPOSAL", "a collection with its signed proposal", "none")
     assert isinstance(body, CollectionCandidate)  # noqa: S101 - checked by the caller
     proposal = Proposal(block.core.slot, candidate_digest(body), seal.accepted, seal.rejected)
-    digests = members.digests
-    label, fields = signing_fields(proposal, block.core.chain, proposer, digests[proposer])
+    digests = context.members.digests
+    label, fields = signing_fields(proposal, context.launch_id, proposer, digests[proposer])
     try:
         verify_value(key, label, fields, seal.signature)
     except SignatureError as error:

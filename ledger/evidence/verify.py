@@ -26,11 +26,11 @@ from ..format.genesis import KEYS_FROM_SEED
 from ..format.norm import check_committed, check_update_proof
 from ..format.notice import EvidenceNotice, Misconduct
 from ..format.seal import check_vote_kind
-from ..membership import Membership, founding_membership, membership_at, names
+from ..membership import Membership, membership_at, names
 from ..seal_verification import (
     SealContext,
-    check_possessions,
     check_votes,
+    check_voting_keys,
     extract_votes,
     signature_check,
 )
@@ -143,9 +143,7 @@ def check_evidence(
     """
     context = _build_context(genesis, history, slot_of(evidence))
     if isinstance(evidence, UnmaskingEvidence):
-        culprit, why = verify_unmasking_evidence(
-            evidence, context.genesis, context.chain_id, context.members
-        )
+        culprit, why = verify_unmasking_evidence(evidence, context)
         explanation = f"in slot {slot_of(evidence)} {why}{_key_caveat(context)}"
         return Conviction(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
     match evidence:
@@ -163,13 +161,11 @@ def check_evidence(
 
 def _build_context(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
     """The members of the slot in question, with the founders' proofs of possession verified."""
-    value = core_hash(block.core)
-    genesis = chain.start(block, value).genesis
+    state = chain.start(block, core_hash(block.core))
     # A key convicts a node only if the node has proven possession of it.
-    check_all(check_possessions(block.seal.possessions, genesis.nodes, genesis.run))
-    return SealContext(
-        genesis, value, None, membership_at(history or (founding_membership(genesis),), slot)
-    )
+    check_all(check_voting_keys(block, state.genesis))
+    members = membership_at(history or state.memberships, slot)
+    return SealContext(state.genesis, state.chain_id, state.launch_id, None, members)
 
 
 def _key_caveat(context: SealContext) -> str:
@@ -271,7 +267,7 @@ def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
     key = context.members.nodes.get(author)
     if key is None:
         raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", author)
-    signed = attestation_of(evidence)
+    signed = attestation_of(evidence, context.launch_id)
     place = (author, key, signed.label, signed.fields)
     check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
 

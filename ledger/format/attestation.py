@@ -1,7 +1,7 @@
 """The preimages that the authors of a candidate's content sign, shared by writer and audit.
 
 A hospital signs its update, an expert an opinion, a reviewer a score, and a member its own request,
-so the leader cannot forge them. Each covers the chain and the slot, and cannot be replayed.
+so the leader cannot forge them. Each covers the launch and the slot, and cannot be replayed.
 """
 
 from dataclasses import dataclass
@@ -50,23 +50,23 @@ class Attestation:
 
 
 def required_attestations(
-    body: Body, chain_id: Digest, slot: int, parent: Digest, by: Format = CURRENT
+    body: Body, launch_id: Digest, slot: int, parent: Digest, by: Format = CURRENT
 ) -> tuple[Attestation, ...]:
     """The signatures that a candidate needs, sorted by node.
 
     Args:
         body: The candidate.
-        chain_id: Core hash of the genesis block.
+        launch_id: See `ledger.format.launch`.
         parent: Core hash of the block before.
         by: The format of the ledger.
     """
-    place: list[Value] = [chain_id, slot] if by.notices_name_slot else [chain_id]
+    place: list[Value] = [launch_id, slot] if by.notices_name_slot else [launch_id]
     match body:
         case ModelCandidate(collection=bytes()):
             return ()  # they signed them for the collection
         case ModelCandidate() | CollectionCandidate():
             return tuple(
-                update_attestation(chain_id, slot, parent, body.base, entry)
+                update_attestation(launch_id, slot, parent, body.base, entry)
                 for entry in body.updates
             )
         case OpinionNotice():
@@ -96,15 +96,15 @@ def required_attestations(
 
 
 def update_attestation(
-    chain_id: Digest, slot: int, parent: Digest, base: Digest, entry: UpdateEntry
+    launch_id: Digest, slot: int, parent: Digest, base: Digest, entry: UpdateEntry
 ) -> Attestation:
-    """The content that a hospital signs with an update: chain, round, base, digest, weight.
+    """The content that a hospital signs with an update: launch, round, base, digest, weight.
 
     With a proof it also signs the proof file and the proof's context, so that an invalid proof
     alone convicts its author.
     """
     fields: list[Value] = [
-        chain_id,
+        launch_id,
         slot,
         entry.author,
         base,

@@ -141,8 +141,8 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     return pledge
 
 
-def answer_fields(answer: Answer, chain_id: Digest) -> list[Value]:
+def answer_fields(answer: Answer, launch_id: Digest) -> list[Value]:
     """The fields of an answer that its author signs, under `ANSWER_LABEL`."""
     own: list[Value] = [[name, values] for name, values in answer.own]
     others: list[Value] = [[name, values] for name, values in answer.others]
-    return [chain_id, answer.collection, answer.node, own, others]
+    return [launch_id, answer.collection, answer.node, own, others]

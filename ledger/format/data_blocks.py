@@ -65,6 +65,10 @@ class FirstBlocks:
     """The coalition's calendar, if it has one."""
     random_salts: bool = False
     """Whether the hospitals draw their salts at random; otherwise they derive from the seed."""
+    withdrawals: Mapping[NodeId, Digest] | None = None
+    """By hospital, a keyed digest of its withdrawal lists, also if it has none. From format 6."""
+    sets: Digest | None = None
+    """A keyed digest of all records that will ever arrive, as prepared. From format 6."""
 
 
 def rounded_count(count: int) -> int:

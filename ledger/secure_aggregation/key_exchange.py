@@ -80,11 +80,11 @@ class KeyMessage(WireMessage):
         return 3 * DIGEST_SIZE + len(self.card.key) + ciphertexts + held + len(self.signature)
 
 
-def card_fields(card: KeyCard, chain_id: Digest) -> list[Value]:
+def card_fields(card: KeyCard, launch_id: Digest) -> list[Value]:
     """The fields of a card that its owner signs, under `CARD_LABEL`."""
     ciphertexts: list[Value] = [[node, each] for node, each in card.sealed]
     held: list[Value] = [list(each) for each in card.held]
-    return [chain_id, card.slot, card.node, card.key, card.part, ciphertexts, held]
+    return [launch_id, card.slot, card.node, card.key, card.part, ciphertexts, held]
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,30 +11,22 @@ import pytest
 from tclearn.config import provenance
 from tclearn.config.provenance import PACKAGES, environment, sources
 from tclearn.crypto.digest import sha256
-from tclearn.ledger.errors import Violation
-from tclearn.ledger.evidence.verify import ForkEvidence, check_evidence
 from tests.support.engine import MADE_BY, run
 
 OTHERS = {
+    "the same program": MADE_BY,
     "another processor": replace(MADE_BY, environment={"test": "1", "processor": "DEFAULT"}),
     "other sources": replace(MADE_BY, sources=sha256(b"after a commit")),
 }
 
 
-def test_honest_runs_that_may_differ_convict_nobody(tmp_path: Path) -> None:
-    """Their hospitals have the same keys and sign for other blocks in the same slot."""
+def test_the_program_changes_the_launch_but_neither_chain_nor_trace(tmp_path: Path) -> None:
     first = run(tmp_path / "first", rounds=1)
-    genesis, decided = list(first.blocks("hospital-1"))[:2]
     for name, made_by in OTHERS.items():
         other = run(tmp_path / name, rounds=1, made_by=made_by)
-        assert other.coalition.chain_id != first.coalition.chain_id, name
-        elsewhere = list(other.blocks("hospital-1"))[1]
-        with pytest.raises(Violation, match="BAD_CHAIN"):
-            check_evidence(ForkEvidence(decided, elsewhere), genesis)
-        # No lot depends on what runs a simulation: it takes the same course.
-        assert other.outcome.time_us == first.outcome.time_us, name
-    again = run(tmp_path / "again", rounds=1)
-    assert again.outcome.trace_digest == first.outcome.trace_digest
+        assert other.outcome.chain_head == first.outcome.chain_head, name
+        assert other.outcome.trace_digest == first.outcome.trace_digest, name
+        assert other.coalition.launch_id != first.coalition.launch_id, name
 
 
 @pytest.fixture

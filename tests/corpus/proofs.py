@@ -233,7 +233,7 @@ def signed(forge: Forge, evidence: FalseProof, by: NodeId | None = None) -> Fals
     """The same with the signature of its author, or of somebody else."""
     entry = evidence.entry
     said = update_attestation(
-        evidence.chain_id, evidence.slot, evidence.parent, evidence.base, entry
+        forge.launch_id(evidence.chain_id), evidence.slot, evidence.parent, evidence.base, entry
     )
     signature = sign_value(forge.keys[by or entry.author], said.label, said.fields)
     return replace(evidence, signature=signature)

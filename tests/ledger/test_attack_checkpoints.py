@@ -268,7 +268,7 @@ def test_a_genesis_without_possessions_is_not_proven(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...], capsys: pytest.CaptureFixture[str]
 ) -> None:
     scene = staged(tmp_path, forge, blocks)
-    found = proven(scene, [replace(blocks[0], seal=Seal())], 0, capsys)
+    found = proven(scene, [replace(blocks[0], seal=Seal(launch=forge.launch))], 0, capsys)
     assert found["reason"].startswith("BAD_POSSESSION")
 
 

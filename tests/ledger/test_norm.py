@@ -409,7 +409,7 @@ def unproven_signature(evidence: FalseProof) -> FalseProof:
     """The author has signed the update without the proof."""
     bare = replace(evidence.entry, proof=None)
     said = update_attestation(
-        evidence.chain_id, evidence.slot, evidence.parent, evidence.base, bare
+        coalition().launch_id(), evidence.slot, evidence.parent, evidence.base, bare
     )
     key = coalition().keys[evidence.entry.author]
     return replace(evidence, signature=sign_value(key, said.label, said.fields))

@@ -35,7 +35,7 @@ def made() -> tuple[Forge, Block, TwoUpdates]:
 def signed(update: SignedUpdate, by: NodeId | None = None, **changes: object) -> SignedUpdate:
     """Another update, signed by its author or in its name."""
     other = replace(update, **changes)  # type: ignore[arg-type]  # fields of any type
-    said = attestation_of(other)
+    said = attestation_of(other, made()[0].launch_id(other.chain_id))
     key = made()[0].keys[by or other.entry.author]
     return replace(other, signature=sign_value(key, said.label, said.fields))
 

@@ -1,7 +1,6 @@
 """Ledgers of every format that a release wrote: random sound ones are read back and are valid."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -22,9 +21,7 @@ from tclearn.ledger.format.block import (
     core_hash,
     decode_block,
     encode_block,
-    founding_core,
 )
-from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, OpinionNotice, QualityNotice, membership
 from tclearn.ledger.format.versions import CURRENT, FORMATS
 from tclearn.ledger.state import ChainState
@@ -140,6 +137,9 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     payload: Any = decode(encode_block(forge.genesis()))
     core: Any = decode(payload["core"])
     for name, value in changes.items():
+        if name == "writer":
+            payload["seal"]["launch"]["environment"]["tclearn"] = value
+            continue
         place = core["body"] if name.startswith("body_") else core
         place[name.removeprefix("body_")] = value
     return encode({**payload, "core": encode(core)})
@@ -149,14 +149,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 6}, "format 6: get a newer tclearn"),
+        ({"version": 7}, "format 7: get a newer tclearn"),
         (
-            {"version": 6, "body_environment": {"tclearn": "0.3.0"}},
-            "format 6: get tclearn 0.3.0 or a later one",
+            {"version": 7, "writer": "0.4.0"},
+            "format 7: get tclearn 0.4.0 or a later one",
         ),
         (
-            {"version": 6, "body": ["another", "form"]},
-            "format 6: get a newer tclearn",
+            {"version": 7, "body": ["another", "form"]},
+            "format 7: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (
@@ -181,14 +181,27 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         decode_block(_relabelled(Forge(), version=4, **later))
 
 
+@pytest.mark.parametrize(
+    ("number", "changes", "message"),
+    [
+        (5, {"body_semantics": 1}, "without features of format 6"),
+        (5, {"body_frozen": bytes(32)}, "without features of format 6"),
+        (5, {"body_data": {"blocks": {"sets": bytes(32)}}}, "without features of format 6"),
+        (5, {"version": 6, "body_semantics": 1}, "without environment"),
+        (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),
+    ],
+)
+def test_formats_5_and_6_do_not_mix(number: int, changes: dict[str, Any], message: str) -> None:
+    with pytest.raises(Violation, match=message):
+        decode_block(_relabelled(Forge(format=FORMATS[number]), **changes))
+
+
 @pytest.mark.parametrize("mark", ["another", "a6157697b80ae6f6"])
 def test_a_broken_ledger_is_judged_with_the_mark_of_the_release_alone(
     tmp_path: Path, mark: str
 ) -> None:
-    forge = Forge(round_count=1)
-    genesis = forge.founding.body
-    assert isinstance(genesis, Genesis)
-    forge.founded = founding_core(replace(genesis, unreleased=mark))
+    forge = Forge(round_count=1, format=FORMATS[5])
+    forge.founded = decode_block(_relabelled(forge, body_unreleased=mark))[0].core
     blocks = forge.blocks()
     run = whole(tmp_path, forge, blocks)
     for number in range(2):

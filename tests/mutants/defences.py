@@ -241,7 +241,7 @@ _NEW_KEYS = (
     Defence(
         "somebody else shows a key in the name of a member, and reads what is sealed to it",
         "src/tclearn/simulation/coalition/wire/verifier.py",
-        "self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)",
+        "self.check_fields(key, CARD_LABEL, card_fields(card, self._launch_id), signature)",
         "pass",
         _EPOCHS + "broken_cards_come_first_and_change_nothing",
     ),
@@ -367,7 +367,7 @@ _JUDGEMENT = (
     Defence(
         "a false answer under the name of an honest member",
         "ledger/evidence/opening.py",
-        "verify_value(key, ANSWER_LABEL, answer_fields(answer, block.core.chain), signature)",
+        "verify_value(key, ANSWER_LABEL, answer_fields(answer, context.launch_id), signature)",
         "pass",
         _OPENING + "nobody_is_framed_by_an_answer_that_it_did_not_sign",
     ),

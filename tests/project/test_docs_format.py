@@ -108,6 +108,7 @@ class Reader:
     owner: str
     genesis: dict[str, Any] | None = None
     chain: bytes = ZEROS
+    launch: bytes = ZEROS
     head: bytes = ZEROS
     height: int = -1
     time_us: int = 0
@@ -128,9 +129,9 @@ class Reader:
         assert outer.keys() == {"core", "seal"}
         core = decoded(outer["core"])
         core_hash = hashlib.sha256(b"tclearn/core/v1\0" + outer["core"]).digest()
-        assert core["version"] == 5
+        assert core["version"] == 6
         if self.genesis is None:
-            self.found(core, core_hash)
+            self.found(core, core_hash, outer["seal"]["launch"])
             self._check_possessions(outer["seal"])
         else:
             self._check_chain(core)
@@ -142,7 +143,7 @@ class Reader:
         self.head, self.height, self.time_us = core_hash, core["height"], core["time_us"]
         return core, core_hash
 
-    def found(self, core: dict[str, Any], core_hash: bytes) -> None:
+    def found(self, core: dict[str, Any], core_hash: bytes, launch: dict[str, Any]) -> None:
         assert core["type"] == "genesis"
         assert core["height"] == core["slot"] == core["time_us"] == 0
         assert core["chain"] == core["prev"] == ZEROS
@@ -154,7 +155,10 @@ class Reader:
         assert list(core["body"]["quorum_sets"]) == self.nodes
         assert all(sorted_set(each) == each for each in core["body"]["quorum_sets"].values())
         assert core["body"]["protocol"] in ("majority", "authority", "scp", "pbft")
-        environment = core["body"]["environment"]
+        assert core["body"]["semantics"] >= 1
+        assert launch.keys() == {"nonce", "sources", "environment"}
+        self.launch = digest("tclearn/launch/v1", [core_hash, launch])
+        environment = launch["environment"]
         assert all(type(text) is str for pair in environment.items() for text in pair)
         rule = core["body"]["norm"]
         if rule is not None:
@@ -168,7 +172,7 @@ class Reader:
         assert [each["node"] for each in seal["possessions"]] == self.nodes
         for node, proof in zip(self.genesis["nodes"], seal["possessions"], strict=True):
             name, algorithm, voting_key, _ = node
-            said = ["tclearn/pop/v1", self.genesis["run"], name, algorithm, voting_key]
+            said = ["tclearn/pop/v1", self.launch, name, algorithm, voting_key]
             verify(voting_key, said, proof["signature"])
 
     @property
@@ -268,12 +272,12 @@ class Reader:
             proposal = seal["proposal"]
             assert proposal["rejected" if rejected else "accepted"] == core_hash
             values = [judged, proposal["accepted"], proposal["rejected"]]
-            said = ["tclearn/block/v1", self.chain, slot, leader, *values]
+            said = ["tclearn/block/v1", self.launch, slot, leader, *values]
             verify(self.key(leader), said, proposal["signature"])
         for each in seal["verdicts"]:
             node = each["node"]
             words = [each["candidate"], each["accept"], each["reason"], each["scores"]]
-            said = ["tclearn/verdict/v1", self.chain, slot, node, *words]
+            said = ["tclearn/verdict/v1", self.launch, slot, node, *words]
             verify(self.key(node), said, each["signature"])
         if candidate is not None:
             judges = {
@@ -293,7 +297,7 @@ class Reader:
             node = vote["node"]
             sets = digest("tclearn/quorum-set/v1", sorted_set(self.quorum_set(node)))
             body = voted(vote, core_hash, self.genesis["protocol"])
-            said = signed_text(self.chain, slot, node, sets, body)
+            said = signed_text(self.launch, slot, node, sets, body)
             verify(self.key(node), said, vote["signature"])
         words = {vote["node"]: vote.get("said", ["vote"]) for vote in votes}
         # Each number at which a certificate could hold is the lower end of one vote.
@@ -315,23 +319,23 @@ class Reader:
     ) -> Iterator[tuple[str, list[Any]]]:
         match body["kind"]:
             case "model":
-                place = self.chain, core["slot"], core["prev"], body["base"]
+                place = self.launch, core["slot"], core["prev"], body["base"]
                 for row in body["updates"]:
                     yield row[0], update_text(*place, row)
             case "opinion":
                 words = [body["expert"], body["model"], body["rating"], body["text"]]
-                yield body["expert"], ["tclearn/opinion/v1", self.chain, core["slot"], *words]
+                yield body["expert"], ["tclearn/opinion/v1", self.launch, core["slot"], *words]
             case "roll-back":
                 words = [body["author"], body["height"], body["model"], body["reason"]]
-                yield body["author"], ["tclearn/roll-back/v1", self.chain, core["slot"], *words]
+                yield body["author"], ["tclearn/roll-back/v1", self.launch, core["slot"], *words]
             case "quality":
                 for reviewer, score in body["reviews"]:
                     words = [reviewer, body["owner"], body["data"], score]
-                    yield reviewer, ["tclearn/quality/v1", self.chain, core["slot"], *words]
+                    yield reviewer, ["tclearn/quality/v1", self.launch, core["slot"], *words]
             case "membership" if body["action"] != "quarantine":
                 words = [body["node"], body["action"], body["subject"], body["reason"]]
                 words += [body["remaining"]] if "remaining" in body else []
-                yield body["node"], ["tclearn/membership/v1", self.chain, core["slot"], *words]
+                yield body["node"], ["tclearn/membership/v1", self.launch, core["slot"], *words]
 
     def _quorum(self, members: set[str], sets: dict[str, Any] | None = None) -> set[str]:
         sets = sets or self.sets
@@ -417,14 +421,14 @@ def body_of(said: dict[str, Any]) -> list[Any]:
     return [[] if value is None else value for value in body]
 
 
-def signed_text(chain: bytes, slot: int, node: str, sets: bytes, body: list[Any]) -> list[Any]:
-    return ["tclearn/statement/v1", chain, slot, node, sets, body]
+def signed_text(launch: bytes, slot: int, node: str, sets: bytes, body: list[Any]) -> list[Any]:
+    return ["tclearn/statement/v1", launch, slot, node, sets, body]
 
 
-def update_text(chain: bytes, slot: int, parent: bytes, base: bytes, row: list[Any]) -> list[Any]:
+def update_text(launch: bytes, slot: int, parent: bytes, base: bytes, row: list[Any]) -> list[Any]:
     """What the author of an update signs."""
     author, update, count, *proof = row
-    words = [chain, slot, author, base, update, count]
+    words = [launch, slot, author, base, update, count]
     if proof:
         return ["tclearn/proven-update/v1", *words, parent, *proof]
     return ["tclearn/update/v1", *words]
@@ -502,11 +506,19 @@ def test_a_reader_written_from_the_page_reads_a_ledger_with_proofs(tmp_path: Pat
             assert decoded(content).keys() == {"commitment", "proof"}
 
 
+LAUNCH = decoded(bytes.fromhex(VECTORS["launch"]["encoded"]))
+
+
+def launch_of(chain: bytes) -> bytes:
+    """The launch id of a chain of the vectors."""
+    return digest("tclearn/launch/v1", [chain, LAUNCH])
+
+
 def founded(example: dict[str, Any]) -> Reader:
     """A reader that has taken in the genesis of an example."""
     core = bytes.fromhex(example["genesis"])
     reader = Reader("h1")
-    reader.found(decoded(core), hashlib.sha256(b"tclearn/core/v1\0" + core).digest())
+    reader.found(decoded(core), hashlib.sha256(b"tclearn/core/v1\0" + core).digest(), LAUNCH)
     return reader
 
 
@@ -638,6 +650,8 @@ def test_the_frame_example_follows_from_the_page() -> None:
 def test_the_digests_follow_from_the_page() -> None:
     stated = VECTORS["digest"]
     assert digest(stated["label"], stated["value"]).hex() == stated["digest"]
+    chain = bytes.fromhex(VECTORS["records"][0]["core_hash"])
+    assert launch_of(chain).hex() == VECTORS["launch"]["id"]
     for example in VECTORS["quorum_sets"]:
         value = decoded(bytes.fromhex(example["encoded"]))
         assert sorted_set(value) == value
@@ -718,7 +732,7 @@ def test_the_files_of_evidence_follow_from_the_page() -> None:
     for each in pair:
         node, said = each["node"], each["statement"]
         sets = digest("tclearn/quorum-set/v1", sorted_set(genesis["quorum_sets"][node]))
-        text = signed_text(chain, said["slot"], node, sets, body_of(said))
+        text = signed_text(launch_of(chain), said["slot"], node, sets, body_of(said))
         (key,) = (key for name, _, key, _ in genesis["nodes"] if name == node)
         verify(key, text, each["signature"])
     about = [chain, "h3", *sorted(encoded(each["statement"]) for each in pair)]
@@ -746,7 +760,7 @@ def test_the_evidence_of_a_false_proof_follows_from_the_page() -> None:
     author = found["update"][0]
     chain, slot, parent, base = (found[name] for name in ("chain", "slot", "parent", "base"))
     assert found["update"][3] == hashlib.sha256(found["file"]).digest()
-    said = update_text(chain, slot, parent, base, found["update"])
+    said = update_text(reader.launch, slot, parent, base, found["update"])
     verify(reader.key(author), said, found["signature"])
     about = [chain, slot, parent, base, found["update"]]
     assert digest("tclearn/evidence/v1", about).hex() == example["subject"]
@@ -762,7 +776,7 @@ def test_the_evidence_of_too_many_rows_follows_from_the_page() -> None:
     assert count > committed
     words = [found[name] for name in ("chain", "slot", "parent", "base", "update")]
     (key,) = (key for name, _, key, _ in genesis["nodes"] if name == author)
-    verify(key, update_text(*words), found["signature"])
+    verify(key, update_text(launch_of(words[0]), *words[1:]), found["signature"])
     assert digest("tclearn/evidence/v1", words).hex() == example["subject"]
 
 
@@ -777,7 +791,7 @@ def test_the_evidence_of_two_updates_follows_from_the_page() -> None:
         words = [each[name] for name in ("chain", "slot", "parent", "base", "update")]
         (key,) = (key for name, _, key, _ in genesis["nodes"] if name == each["update"][0])
         texts.append(update_text(*words))
-        verify(key, texts[-1], each["signature"])
+        verify(key, update_text(launch_of(words[0]), *words[1:]), each["signature"])
     about = [found["first"]["chain"], found["first"]["update"][0], *sorted(map(encoded, texts))]
     assert digest("tclearn/evidence/v1", about).hex() == example["subject"]
 

@@ -65,6 +65,7 @@ from tclearn.ledger.format.genesis import (
     Genesis,
     Member,
 )
+from tclearn.ledger.format.launch import Launch, derive_launch_id
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import (
     NormRule,
@@ -89,6 +90,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter
 
 SECOND_US = 1_000_000
+LAUNCH = Launch(sha256(b"nonce"), sha256(b"sources"), {"forge": "1"})
 
 Ballots = Callable[[NodeId, int, Digest], Statement]
 """What a node says to decide a value in a slot."""
@@ -140,9 +142,14 @@ def in_format(core: Core, wanted: Format) -> Core:
     """A core as a ledger of another format has it, read back from its bytes."""
     if wanted is CURRENT:
         return core
-    payload: Any = decode(encode_block(Block(core, Seal(exhibit=sha256(b"no file")))))
+    payload: Any = decode(
+        encode_block(Block(core, Seal(exhibit=sha256(b"no file"), launch=LAUNCH)))
+    )
     value: Any = decode(payload["core"])
     value["version"] = wanted.number
+    if isinstance(core.body, Genesis):
+        del value["body"]["semantics"]
+        value["body"]["environment"] = payload["seal"].pop("launch")["environment"]
     if wanted.number == 1 and isinstance(core.body, Genesis):
         value["body"]["environment"] = digest("test/environment", [])
         data = value["body"]["data"]
@@ -176,6 +183,7 @@ class Forge:
     quorum_set: Callable[[Sequence[NodeId]], QuorumSet] = two_thirds_of
     label: str = "forge"
     format: Format = CURRENT
+    launch: Launch = LAUNCH
     nodes: tuple[NodeId, ...] = ()
     keys: dict[NodeId, PrivateKey] = field(default_factory=dict)
     witness_keys: dict[NodeId, PrivateKey] = field(default_factory=dict)
@@ -250,7 +258,7 @@ class Forge:
             norm=self.norm,
             keys=KEYS_FROM_SEED,
             scenario=digest("test/scenario", self.label),
-            environment={"forge": "1"},
+            semantics=1,
             data=DataCommitments(
                 digest("test/global", []),
                 tuple(
@@ -262,14 +270,20 @@ class Forge:
         )
         return in_format(founding_core(genesis), self.format)
 
+    def launch_id(self, chain_id: Digest | None = None) -> Digest:
+        """What its signatures cover on a chain, by default its own."""
+        launch = self.launch if self.format.has_launch else None
+        return derive_launch_id(chain_id or core_hash(self.founding), launch)
+
     def genesis(self) -> Block:
+        launch = self.launch if self.format.has_launch else None
+        scope = self.run if launch is None else self.launch_id()
         voting, witness = (
-            tuple(
-                NodeSeal(node, prove_possession(key, self.run, node)) for node, key in keys.items()
-            )
+            tuple(NodeSeal(node, prove_possession(key, scope, node)) for node, key in keys.items())
             for keys in (self.keys, self.witness_keys)
         )
-        return Block(self.founding, Seal(possessions=voting, witness_possessions=witness))
+        seal = Seal(possessions=voting, witness_possessions=witness, launch=launch)
+        return Block(self.founding, seal)
 
     def core(self, state: ChainState, record_type: RecordType, candidate: Candidate | None) -> Core:
         height = state.height + 1
@@ -375,7 +389,9 @@ class Forge:
         known = self.brought if new else self.keys
         attested = tuple(
             NodeSeal(each.node, sign_value(known[each.node], each.label, each.fields))
-            for each in required_attestations(found, core.chain, core.slot, core.prev, self.format)
+            for each in required_attestations(
+                found, self.launch_id(core.chain), core.slot, core.prev, self.format
+            )
             if each.node in known
         )
         verdicts = tuple(
@@ -415,7 +431,7 @@ class Forge:
 
     def sign(self, node: NodeId, statement: Statement, chain_id: Digest) -> bytes:
         quorum_set = quorum_set_digest(self.quorum_sets[node])
-        label, fields = signing_fields(statement, chain_id, node, quorum_set)
+        label, fields = signing_fields(statement, self.launch_id(chain_id), node, quorum_set)
         return sign_value(self.keys[node], label, fields)
 
     def blocks(self) -> list[Block]:

@@ -76,7 +76,7 @@ def another_key(case: Rewritten) -> None:
 
     def signed(value: Digest) -> Signed[Vote]:
         vote = Vote(3, value)
-        label, fields = signing_fields(vote, chain_id, victim, quorum_set)
+        label, fields = signing_fields(vote, state.launch_id, victim, quorum_set)
         return Signed(vote, victim, sign_value(forge.brought[victim], label, fields))
 
     case.accuse(Equivocation(chain_id, signed(sha256(b"a")), signed(sha256(b"b"))))  # type: ignore[arg-type]

@@ -17,7 +17,7 @@ from tclearn.ledger.evidence.verify import (
     encode_evidence,
     evidence_subject,
 )
-from tclearn.ledger.format.block import Block, core_hash
+from tclearn.ledger.format.block import Block, core_hash, launch_id
 from tclearn.ledger.format.body import Candidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import (
@@ -40,6 +40,7 @@ class Court:
         self.genesis = genesis
         self.keys = founded(parse(SMALL, "small.yaml")).keys  # of the seed alone
         self.chain_id = core_hash(genesis.core)
+        self.launch_id = launch_id(genesis)
         body = genesis.core.body
         assert isinstance(body, Genesis)
         self.quorum_sets = body.quorum_sets
@@ -47,7 +48,7 @@ class Court:
 
     def signed(self, node: NodeId, statement: Statement, by: NodeId | None = None) -> Any:
         digest = quorum_set_digest(self.quorum_sets[node])
-        label, fields = signing_fields(statement, self.chain_id, node, digest)
+        label, fields = signing_fields(statement, self.launch_id, node, digest)
         signature = sign_value(self.keys[by or node], label, fields)
         return Signed(statement, node, signature)
 

@@ -188,7 +188,7 @@ class Coalition:
 
     def signed(self, answer: Answer, signer: NodeId | None = None) -> AnswerMessage:
         """An answer as it is sent, signed by its node or by another."""
-        fields = answer_fields(answer, self.block.core.chain)
+        fields = answer_fields(answer, self.forge.launch_id())
         signature = sign_value(self.forge.keys[signer or answer.node], ANSWER_LABEL, fields)
         return AnswerMessage(SLOT + 1, answer, signature)
 

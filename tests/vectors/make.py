@@ -59,11 +59,19 @@ from tclearn.ledger.evidence.verify import (
     evidence_subject,
 )
 from tclearn.ledger.format.attestation import required_attestations, update_attestation
-from tclearn.ledger.format.block import Block, RecordType, core_hash, core_value, encode_block
+from tclearn.ledger.format.block import (
+    Block,
+    RecordType,
+    core_hash,
+    core_value,
+    encode_block,
+    launch_id,
+)
 from tclearn.ledger.format.body import CANDIDATE, Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import Pledge
 from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.launch import LAUNCH
 from tclearn.ledger.format.norm import ProofFile, encode_proof_file
 from tclearn.ledger.format.notice import (
     Action,
@@ -240,7 +248,7 @@ def signed_update(forge: Forge, block: Block, **changes: Any) -> SignedUpdate:
     assert isinstance(core.body, ModelCandidate)
     entry = replace(core.body.updates[0], **changes)
     place = core.slot, core.prev, core.body.base
-    signed = update_attestation(core.chain, *place, entry)
+    signed = update_attestation(forge.launch_id(core.chain), *place, entry)
     signature = sign_value(forge.keys[entry.author], signed.label, signed.fields)
     return SignedUpdate(core.chain, *place, entry, signature)
 
@@ -370,9 +378,7 @@ def certificates() -> list[dict[str, Any]]:
 def preimages(forge: Forge, chain: Sequence[Block]) -> Iterator[dict[str, Any]]:
     """One of each kind of signed statement, with an Ed25519 signature."""
     genesis, model = chain[0], chain[1]
-    chain_id = core_hash(genesis.core)
-    run = genesis.core.body
-    assert isinstance(run, Genesis)
+    launch = launch_id(genesis)
     first = forge.nodes[0]
     key = forge.keys[first]
 
@@ -401,21 +407,21 @@ def preimages(forge: Forge, chain: Sequence[Block]) -> Iterator[dict[str, Any]]:
         *((kind_of(each), each) for each in protocol_statements(accepted, rejected, quorum_set)),
     ]
     for what, statement in statements:
-        yield entry(what, first, *signing_fields(statement, chain_id, first, quorum_set))
+        yield entry(what, first, *signing_fields(statement, launch, first, quorum_set))
     for block in chain[1:]:
         body = block.core.body
-        for each in required_attestations(body, chain_id, block.core.slot, block.core.prev)[:1]:
+        for each in required_attestations(body, launch, block.core.slot, block.core.prev)[:1]:
             if block.core.type.value != "rejected":
                 yield entry(each.label.split("/")[1], each.node, each.label, each.fields)
     # The keys of a coalition follow from its label, so these are the same.
     core = proven_block(Forge(norm=small_rule())).core
     assert core.body is not None
     assert not isinstance(core.body, Genesis)
-    signed = required_attestations(core.body, core.chain, core.slot, core.prev)[0]
+    signed = required_attestations(core.body, forge.launch_id(core.chain), core.slot, core.prev)[0]
     yield entry("update with a proof", signed.node, signed.label, signed.fields)
-    fields: list[Value] = [run.run, first, key.algorithm, key.public_key.raw]
+    fields: list[Value] = [launch, first, key.algorithm, key.public_key.raw]
     possession = entry("possession of a voting key", first, POSSESSION_LABEL, fields)
-    assert possession["signature"] == prove_possession(key, run.run, first).hex()
+    assert possession["signature"] == prove_possession(key, launch, first).hex()
     yield possession
 
 
@@ -445,6 +451,10 @@ def document() -> dict[str, Any]:
                 for each in read_tensors(tensors)
             ],
             "digest": tensor_digest(tensors).hex(),
+        },
+        "launch": {
+            "encoded": encode(LAUNCH.write(forge.launch)).hex(),
+            "id": launch_id(chain[0]).hex(),
         },
         "records": records(chain),
         "preimages": list(preimages(forge, chain)),

@@ -6,7 +6,8 @@ its predecessor in the new terms.
 
     v1   tclearn 0.1.0, commit 3c210e3
     v4   tclearn 0.1.0, commit a3abdcc
-    v5   tclearn 0.2.0, commit 2fae1ed4; what is written now
+    v5   tclearn 0.2.0, commit 2fae1ed4
+    v6   what is written now
 
 Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
 """
@@ -19,21 +20,25 @@ from .format import Format
 from .v1 import FORMAT_1
 from .v4 import FORMAT_4
 from .v5 import FORMAT_5, RELEASE_MARK
+from .v6 import FORMAT_6
 
-CURRENT = FORMAT_5
+CURRENT = FORMAT_6
 """The format that is written."""
-FORMATS: Mapping[int, Format] = {each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5)}
+FORMATS: Mapping[int, Format] = {
+    each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6)
+}
 """The formats that are read, by number."""
 
 OTHER_DRAFT = "a draft, written by an unreleased version of tclearn"
 """The description of a draft ledger, which only the commit that wrote it can audit."""
 
 
-def detect_format(core: Mapping[str, Any]) -> Format:
+def detect_format(core: Mapping[str, Any], writer: str | None = None) -> Format:
     """The format of a record.
 
     Args:
         core: The map of its core, as it was decoded.
+        writer: The version of tclearn that its seal names.
 
     Raises:
         Violation: ``BAD_VERSION``: no release up to this one wrote such a record. The message names
@@ -44,7 +49,7 @@ def detect_format(core: Mapping[str, Any]) -> Format:
         return FORMATS[number]
     supported = ", ".join(map(str, FORMATS))
     expected = f"a ledger of format {supported}, which this tclearn reads"
-    raise Violation("BAD_VERSION", expected, _describe_writer(number, core))
+    raise Violation("BAD_VERSION", expected, _describe_writer(number, writer))
 
 
 def is_released(unreleased: str | None) -> bool:
@@ -63,20 +68,19 @@ def check_draft(core: Any) -> None:
         raise Violation("BAD_VERSION", "a released format", OTHER_DRAFT)
 
 
-def _describe_writer(number: object, core: Mapping[str, Any]) -> str:
+def _describe_writer(number: object, writer: str | None) -> str:
     """The version that wrote a record of an unknown format, as far as it is known."""
     if type(number) is not int:
         return f"version {number!r}"[:80]
     if 0 < number < CURRENT.number:
         return f"format {number}, written by an unreleased version of tclearn"
-    return f"format {number}: {_suggest_version(core)}"
+    advice = "a newer tclearn" if writer is None else f"tclearn {writer} or a later one"
+    return f"format {number}: get {advice}"
 
 
-def _suggest_version(core: Mapping[str, Any]) -> str:
-    """Every genesis names the tclearn that wrote it, in its environment."""
-    place: Any = core
-    for name in ("body", "environment", "tclearn"):
+def find_writer(seal: Any) -> str | None:
+    """The version of tclearn in the launch of a decoded seal; later formats keep it there."""
+    place = seal
+    for name in ("launch", "environment", "tclearn"):
         place = place.get(name) if type(place) is dict else None
-    if type(place) is not str or not place.isprintable():
-        return "get a newer tclearn"
-    return f"get tclearn {place[:40]} or a later one"
+    return place[:40] if type(place) is str and place.isprintable() else None

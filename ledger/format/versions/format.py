@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from tclearn.consensus.leaders import leader_of
+from tclearn.consensus.statements import SCORE_COUNT_MAX
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
@@ -34,3 +35,11 @@ class Format:
     rejection_clears_count: bool = True
     """Whether a rejected quarantine clears the count that led to it, and only a model's proposer is
     responsible for it. Otherwise every rejected model counts against its only author."""
+    has_launch: bool = True
+    """Whether the genesis seal has a launch; otherwise the genesis has the environment."""
+    verdicts_state_thresholds: bool = True
+    """Whether a verdict on a model signs the thresholds that it applied."""
+    score_count_max: int = SCORE_COUNT_MAX
+    """Scores that one verdict may state."""
+    keys_records: bool = True
+    """Whether record digests are keyed, so that a hospital's list of records confirms no guess."""

@@ -1,11 +1,43 @@
-"""Format 5, which tclearn 0.2.0 wrote at commit 2fae1ed4."""
+"""Format 5, which tclearn 0.2.0 wrote at commit 2fae1ed4.
 
+launch            none: signatures cover the chain id, which covers sources and environment
+semantics         always 1
+commitments       none to frozen weights, withdrawal lists or later records
+record digests    not keyed
+verdicts          without thresholds, and with at most 16 scores
+"""
+
+from dataclasses import replace
 from typing import Final
 
-from .format import Format
+from ..scalars import schema_violation
+from .format import Map
+from .v6 import FORMAT_6
 
 RELEASE_MARK: Final = "a6157697b80ae6f6"
 """The value of ``unreleased`` in every genesis of 0.2.0, which was released with the mark of its
 last draft. It means format 5 for ever; any other value is that of an earlier draft."""
 
-FORMAT_5 = Format(5)
+
+def _upgrade(core: Map) -> Map:
+    """Refuse a genesis that 0.2.0 could not read, and state its semantics."""
+    body = core.get("body")
+    if type(body) is not dict or "nodes" not in body:
+        return core
+    later = body.keys() & {"semantics", "frozen"}
+    if type(data := body.get("data")) is dict and type(blocks := data.get("blocks")) is dict:
+        later |= blocks.keys() & {"withdrawals", "sets"}
+    if later:
+        raise schema_violation("a genesis without features of format 6", min(later))
+    return {**core, "body": {**body, "semantics": 1}}
+
+
+FORMAT_5 = replace(
+    FORMAT_6,
+    number=5,
+    as_now=_upgrade,
+    has_launch=False,
+    verdicts_state_thresholds=False,
+    score_count_max=16,
+    keys_records=False,
+)

@@ -82,6 +82,20 @@ def listed_ids(withdrawal: Withdrawal, column: str | None) -> Iterator[tuple[str
             yield f"entry {number}", canonical_id(patient)
 
 
+def withdrawal_lists(scenario: Scenario) -> dict[str, list[list[str]]]:
+    """By hospital, the sorted ids of each of its lists, in the order of the scenario.
+
+    Raises:
+        DataError: A list cannot be read.
+    """
+    lists: dict[str, list[list[str]]] = {}
+    for each in scenario.withdraw:
+        if each.fraction_ppm is None:
+            ids = {patient for _, patient in listed_ids(each, scenario.data.patient)}
+            lists.setdefault(str(each.hospital), []).append(sorted(ids))
+    return lists
+
+
 def _find_listed(scenario: Scenario, number: int, index: PatientIndex, home: int | None) -> Rows:
     """The patients of a list. Where several sites use an id, it means the hospital's own."""
     patients_by_id: dict[str, list[int]] = {}

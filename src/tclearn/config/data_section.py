@@ -24,6 +24,7 @@ from .fields import (
     refusal,
     yaml_default,
 )
+from .semantics import FIRST_SEMANTICS, SEMANTICS
 
 DATA_SETS: Final = (
     "ageing",
@@ -282,6 +283,11 @@ class DataSection(Section):
     """Whether hospitals draw the salts of their commitments to records from the operating system,
     and destroy them after each round. Two runs then have different hashes. By default the salts
     derive from the seed and the data."""
+
+    semantics: Annotated[int, Field(ge=FIRST_SEMANTICS, le=SEMANTICS)] = SEMANTICS
+    """The number of the rules by which data are prepared, and models trained and validated. A
+    release raises it when it corrects a result. Runs store it, so that audits repeat their rules.
+    """
 
     @property
     def files(self) -> Mapping[str, Path]:

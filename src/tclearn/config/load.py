@@ -207,8 +207,26 @@ def scenario_digest(scenario: Scenario) -> Digest:
     Raises:
         ScenarioError: A file of the scenario cannot be read.
     """
-    fields = canonical(scenario.model_dump(mode="python"))
-    del fields["data"]["sha256"]
+    return digest(DIGEST_LABEL, _identifying_fields(scenario))
+
+
+def committed_scenario_digest(scenario: Scenario, ledger_format: int) -> Digest:
+    """Return the digest of a scenario as a genesis states it, from ledger format 4 on.
+
+    Raises:
+        ScenarioError: A file of the scenario cannot be read.
+    """
+    fields = _identifying_fields(scenario)
+    if ledger_format == 4 and not fields["protocol"]["arguments"]:
+        del fields["protocol"]["arguments"]
+    if ledger_format >= 6:  # these change no result
+        del fields["description"], fields["expect"]
+    return digest(DIGEST_LABEL, fields)
+
+
+def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
+    fields: dict[str, Any] = canonical(scenario.model_dump(mode="python"))
+    del fields["data"]["sha256"], fields["data"]["semantics"]
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):
@@ -219,11 +237,11 @@ def scenario_digest(scenario: Scenario) -> Digest:
         section = at(fields, path[:-1])
         _, name = file_part(section[path[-1]])
         section[path[-1]] = ["sha256", file_digest, *([name[1:]] if name else [])]
-    return digest(DIGEST_LABEL, fields)
+    return fields
 
 
 def _drop_ids(fields: dict[str, Any], scenario: Scenario) -> None:
-    """Ids are short enough to guess from a digest. The salted roots of the genesis bind them."""
+    """Ids are short enough to guess from a digest. Keyed digests in the genesis bind them."""
     for section, withdrawal in zip(fields["withdraw"], scenario.withdraw, strict=True):
         if withdrawal.fraction_ppm is None:
             del section["patients"]

@@ -1,7 +1,7 @@
 """The environment that determines a result's bytes: sources, libraries and processor.
 
 Equal environments promise equal results; different ones promise nothing and are not a fault. A run
-commits to its environment in the genesis, and a study in its identity.
+states its environment in its launch, and a study in its identity.
 """
 
 import os

@@ -18,7 +18,7 @@ import pytest
 
 from tclearn.analysis.replay import ReplayReport, audit_by_replay
 from tclearn.config.load import load, parse, resolved_yaml
-from tclearn.config.provenance import Provenance, environment, provenance, sources
+from tclearn.config.provenance import Provenance, environment, provenance
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, sha256
@@ -106,9 +106,14 @@ def twins(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def operator() -> "Operator":
-    scenario = parse(SMALL, "small.yaml")
-    return Operator(RunInputs(scenario, bootstrap(scenario)))
+def operator(small: Path) -> "Operator":
+    return operator_of(small)
+
+
+def operator_of(run: Path) -> "Operator":
+    scenario = load(run / "scenario.yaml")
+    coalition = replace(bootstrap(scenario), genesis=blocks_of(run, names(run)[0])[0])
+    return Operator(RunInputs(scenario, coalition))
 
 
 @pytest.fixture
@@ -159,7 +164,7 @@ class Operator:
     def sign(self, node: NodeId, statement: Statement) -> bytes:
         coalition = self.inputs.coalition
         quorum_set = coalition.quorum_set_digests[node]
-        label, fields = signing_fields(statement, coalition.chain_id, node, quorum_set)
+        label, fields = signing_fields(statement, coalition.launch_id, node, quorum_set)
         return sign_value(coalition.keys[node], label, fields)
 
     def verdict(self, slot: int, seal: VerdictSeal) -> VerdictSeal:
@@ -364,8 +369,7 @@ def test_a_verdict_on_no_candidate_is_a_rejection_at_the_deadline(
     twins: Path, tmp_path: Path
 ) -> None:
     run = Path(shutil.copytree(twins, tmp_path / "run"))
-    scenario = load(run / "scenario.yaml")
-    operator = Operator(RunInputs(scenario, bootstrap(scenario)))
+    operator = operator_of(run)
     name, height, seal = next(
         (name, height, seal)
         for name in names(run)
@@ -583,7 +587,7 @@ CHANGES: list[tuple[Callable[[Genesis], Genesis], str, str]] = [
         "a first model of tensors ",
     ),
     (
-        lambda genesis: replace(genesis, scenario=ZERO, run=run_digest(ZERO, sources())),
+        lambda genesis: replace(genesis, scenario=ZERO, run=run_digest(ZERO, 1)),
         "SCENARIO_DIFFERS",
         "the scenario of digest ",
     ),

@@ -3,6 +3,7 @@
 import gc
 import json
 from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -13,8 +14,11 @@ from tclearn.config.load import load, parse, resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.protocols.scp.predicates import Pledge
 from tclearn.ledger.audit import Judgement, audit_run
+from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.format.block import Block
+from tclearn.ledger.storage.segments import segment_path
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.monitor import checker
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
@@ -55,9 +59,11 @@ def played(
         if row.height == until:
             raise Killed
 
-    return simulate(
-        chosen, bootstrap(chosen, MADE_BY), directory, progress, lambda: None, barrier=barrier
-    )
+    coalition = bootstrap(chosen, MADE_BY)
+    if barrier is not None:
+        genesis = read_genesis_file(segment_path(undisputed_replica(directory.path), 0))
+        coalition = replace(coalition, genesis=genesis)
+    return simulate(chosen, coalition, directory, progress, lambda: None, barrier=barrier)
 
 
 def test_a_run_that_was_killed_ends_as_if_it_had_not_been(tmp_path: Path) -> None:

@@ -11,7 +11,6 @@ import pytest
 from ruamel.yaml import YAML
 
 from tclearn.config.load import parse
-from tclearn.config.provenance import Provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import Suite, kem_key
 from tclearn.crypto.digest import Digest, sha256
@@ -76,12 +75,12 @@ def opened_with(found: Run, keys: Sequence[bytes]) -> set[str]:
     return names
 
 
-def test_no_two_runs_have_the_same_secrets() -> None:
-    """Not even runs of one scenario: a mask that served twice would give updates away."""
+def test_no_two_scenarios_have_the_same_secrets() -> None:
+    """Not even with one seed: a mask that served twice would give updates away."""
     load = YAML(typ="safe").load
-    scenario = parse(json.dumps({**load(SMALL), **load(HIDDEN)}), "small.yaml")
-    made_by = [Provenance({}, sha256(sources)) for sources in (b"1", b"2")]
-    secrets = [each for by in made_by for each in founded(scenario, by).first_secrets.values()]
+    fields = {**load(SMALL), **load(HIDDEN)}
+    scenarios = [parse(json.dumps({**fields, "rounds": count}), "small.yaml") for count in (2, 3)]
+    secrets = [each for one in scenarios for each in founded(one).first_secrets.values()]
     assert len(set(secrets)) == len(secrets) == 10
 
 

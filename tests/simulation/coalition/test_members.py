@@ -79,14 +79,14 @@ def test_a_change_that_too_many_oppose_is_turned_down_and_asked_for_no_more(
 
 
 def stolen(
-    said: MembershipNotice, turn: int, chain_id: Digest
+    said: MembershipNotice, turn: int, launch_id: Digest
 ) -> tuple[MembershipNotice, NodeSeal]:
     """The same with a thief's key in the place of the one that it brings, signed by the thief."""
     thief = private_key(Algorithm.ED25519, sha256(b"thief"))
     assert said.member is not None
     keys = replace(said.member, voting_key=thief.public_key)
     asked = membership(said.action, said.node, "", keys)
-    (needed,) = required_attestations(asked, chain_id, turn, chain_id)
+    (needed,) = required_attestations(asked, launch_id, turn, launch_id)
     return asked, NodeSeal(said.node, sign_value(thief, needed.label, needed.fields))
 
 
@@ -98,8 +98,8 @@ def test_a_forged_notice_that_comes_first_keeps_no_place_of_a_true_one(tmp_path:
             return [message]
         said, seal = message.notice, replace(message.seal, signature=bytes(64))
         if isinstance(said, MembershipNotice) and said.member:
-            chain_id = host.payload.replica.state.chain_id  # type: ignore[attr-defined]
-            said, seal = stolen(said, message.turn, chain_id)
+            launch_id = host.payload.replica.state.launch_id  # type: ignore[attr-defined]
+            said, seal = stolen(said, message.turn, launch_id)
         return [replace(message, notice=said, seal=seal), message]
 
     asked = [notice("join", H5, 1), notice("replace", H2, 2), notice("leave", H1, 3)]

@@ -237,7 +237,7 @@ def stolen(court: Court) -> Matter:
     """Somebody gives a hospital his own key in the place of a lost one, and signs for it."""
     thief, checkpoints = private_key(Algorithm.ED25519, sha256(b"thief")), court.witnesses[H2]
     notice = membership(Action.REPLACE, H2, "", Member(H2, thief.public_key, checkpoints))
-    (needed,) = required_attestations(notice, court.chain_id, 1, court.chain_id)
+    (needed,) = required_attestations(notice, court.launch_id, 1, court.chain_id)
     return notice, b"", (NodeSeal(H2, sign_value(thief, needed.label, needed.fields)),)
 
 

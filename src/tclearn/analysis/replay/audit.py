@@ -14,7 +14,7 @@ from tclearn.ledger.audit.consent import NEED_DATA
 from tclearn.ledger.audit.finding import worst
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import replica_directories
-from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.block import Block
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
@@ -31,7 +31,7 @@ class ChainReplicas:
 
     chain_id: Digest
     """Core hash of the genesis."""
-    genesis: Genesis
+    genesis: Block
     replicas: list[Path] = field(default_factory=list)
     """Their folders."""
 
@@ -82,7 +82,6 @@ def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplica
     """Group the replicas of a run by their genesis, the group of the reference replica first."""
     groups: dict[Digest, ChainReplicas] = {}
     reference = choose_reference(run).directory
-    main: Digest | None = None
     for directory in replica_directories(run):
         match next(walk(directory), None):
             case None:
@@ -90,13 +89,10 @@ def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplica
             case BrokenBlock(violation=violation):
                 reason = f"its genesis is invalid ({violation.code})"
                 tally.leave(f"{directory.name}: not replayed: {reason}")
-            case ChainStep(after=state):
-                group = groups.setdefault(
-                    state.chain_id, ChainReplicas(state.chain_id, state.genesis)
-                )
+            case ChainStep(block=block, after=state):
+                group = groups.setdefault(state.launch_id, ChainReplicas(state.chain_id, block))
                 group.replicas.append(directory)
-                main = state.chain_id if directory == reference else main
-    return sorted(groups.values(), key=lambda each: each.chain_id != main)
+    return sorted(groups.values(), key=lambda each: reference not in each.replicas)
 
 
 def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:

@@ -104,7 +104,7 @@ def _updates(
         if state.collection is None and isinstance(body, ModelCandidate | CollectionCandidate):
             for entry, seal in zip(body.updates, step.block.seal.attestations, strict=False):
                 try:
-                    Verifier(state.chain_id).check_update(state, body.base, entry, seal.signature)
+                    Verifier(state.launch_id).check_update(state, body.base, entry, seal.signature)
                 except SignatureError:
                     return  # a finding of level L2
                 yield step, state, entry

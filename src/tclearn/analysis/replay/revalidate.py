@@ -41,6 +41,7 @@ from tclearn.simulation.coalition.hospital.validation import (
     SUM_REASON,
 )
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.judge import stated_scores
 from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
@@ -227,7 +228,7 @@ class _Replica:
                 if not is_sum:
                     return None if is_sum is None else Assessment(accept=False, reason=SUM_REASON)
                 validation = self._cache.validation(seal.node, body, bar)
-                return _assessment(self._cache.guarded(validation, body, before))
+                return _assessment(self._cache.guarded(validation, body, before), before)
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
@@ -281,6 +282,8 @@ class _Replica:
         return str(path.relative_to(self._run))
 
 
-def _assessment(validation: Validation) -> Assessment:
-    scores = tuple(sorted(validation.scores.items()))
+def _assessment(validation: Validation, before: ChainState) -> Assessment:
+    with_thresholds = before.genesis.format.verdicts_state_thresholds
+    stated = stated_scores(validation) if with_thresholds else validation.scores
+    scores = tuple(sorted(stated.items()))
     return Assessment(validation.accept, validation.reason.value, scores)

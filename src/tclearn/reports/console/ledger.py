@@ -17,6 +17,7 @@ from tclearn.ledger.format.body import Candidate, candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.launch import LAUNCH
 from tclearn.ledger.format.notice import (
     EvidenceNotice,
     MembershipNotice,
@@ -106,13 +107,16 @@ def _row(entry: Entry) -> dict[str, Any]:
 
 def _whole(entry: Entry) -> dict[str, Any]:
     """All fields of a block, with digests and signatures in hexadecimal."""
-    seal = entry.block.seal
+    seal, core = entry.block.seal, _plain(core_value(entry.block.core))
+    if seal.launch is not None:  # where programs written for earlier formats look for them
+        core["body"] |= {"environment": dict(seal.launch.environment), "unreleased": None}
     return {
         "core_hash": entry.core_hash.hex(),
         "file": entry.record.file.name,
         "offset": entry.record.offset,
         "size_bytes": len(entry.record.payload),
-        "core": _plain(core_value(entry.block.core)),
+        "core": core,
+        "launch": None if seal.launch is None else _plain(LAUNCH.write(seal.launch)),
         "verdicts": [
             {
                 "node": each.node,

@@ -3,11 +3,14 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from secrets import token_bytes
+from typing import cast
 
+from tclearn.config.consent import withdrawal_lists
 from tclearn.config.data import cohort_seed, load_timeline, split_cohort
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent, hospital_of
-from tclearn.config.load import check_code, scenario_digest
+from tclearn.config.load import check_code, committed_scenario_digest
 from tclearn.config.notices import Opinion
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
@@ -16,15 +19,16 @@ from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
-from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.crypto.keys.possession import prove_possession
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
 from tclearn.fl.attack import Target
 from tclearn.fl.candidate import Candidate
 from tclearn.fl.data import Cohort, samples_digest
+from tclearn.fl.frozen import frozen_digest
 from tclearn.fl.training.numerics import pin
-from tclearn.ledger.format.block import Block, core_hash, founding_core
+from tclearn.ledger.format.block import Block, core_hash, founding_core, launch_id
 from tclearn.ledger.format.genesis import (
     KEYS_FROM_SEED,
     DataCommitment,
@@ -33,10 +37,12 @@ from tclearn.ledger.format.genesis import (
     Member,
     run_digest,
 )
+from tclearn.ledger.format.launch import Launch
 from tclearn.ledger.format.protection import EpochRule
 from tclearn.ledger.format.review import ReviewRule
 from tclearn.ledger.format.seal import NodeSeal, Seal
-from tclearn.ledger.format.versions.v5 import RELEASE_MARK
+from tclearn.ledger.format.versions import CURRENT
+from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
 from .costs import CostProfile, load_profile
@@ -45,7 +51,6 @@ from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
 from .learning.local_data import LocalData
-from .learning.norms import Norm
 from .learning.plan import TrainingPlan
 from .learning.planning import make_first_model, make_training_plan
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
@@ -108,16 +113,32 @@ class Coalition:
         """Core hash of the genesis block."""
         return core_hash(self.genesis.core)
 
+    @property
+    def launch_id(self) -> Digest:
+        """The value that binds every signature to this execution."""
+        return launch_id(self.genesis)
+
+    @property
+    def founded(self) -> Genesis:
+        """The content of the genesis block."""
+        return cast("Genesis", self.genesis.core.body)
+
 
 def bootstrap(
     scenario: Scenario,
     made_by: Provenance | None = None,
     secrets: Mapping[NodeId, SaltSecrets] | None = None,
+    *,
+    recorded: Genesis | None = None,
 ) -> Coalition:
-    """Found the coalition of a scenario.
+    """Found the coalition of a scenario, with a new launch.
 
-    `made_by` replaces the provenance in the genesis, so that tests can compare digests across
-    commits. With `data.random_salts`, `secrets` are those of an earlier run; by default new ones.
+    Args:
+        scenario: The scenario.
+        made_by: The provenance that the launch states; by default that of this process.
+        secrets: With `data.random_salts`, those of an earlier run; by default new ones.
+        recorded: The genesis of a stored run of this scenario. Commitments to data and secrets
+            are then computed as in its format.
 
     Raises:
         DataError: When the data cannot be read or scaled.
@@ -127,7 +148,7 @@ def bootstrap(
     check_code(scenario)
     pin()
     costs = load_profile(scenario.costs)
-    cohort, data = _load_data(scenario, secrets)
+    cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
     plan = make_training_plan(scenario, cohort)
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
@@ -136,18 +157,17 @@ def bootstrap(
     keys = {node: voting_key(scenario, node) for node in nodes}
     witness_keys = {node: witness_key(scenario, node) for node in nodes}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
-    norm, by = plan.norm, made_by or provenance()
     genesis = _make_genesis(
         scenario,
-        by,
         {node: keys[node] for node in scenario.founders},
         {node: witness_keys[node] for node in scenario.founders},
         quorum_sets,
         cohort,
         first_model,
-        norm,
+        plan,
         _commit_to_data(scenario, cohort) if data is None else data.founding(),
     )
+    run = (recorded or genesis).run
     return Coalition(
         nodes=nodes,
         keys=keys,
@@ -159,11 +179,11 @@ def bootstrap(
         cohort=cohort,
         plan=plan,
         first_model=first_model,
-        genesis=genesis,
+        genesis=_launch(genesis, made_by or provenance(), keys, witness_keys),
         costs=costs,
         poisonings=poisonings,
-        first_secrets=derive_first_secrets(scenario, by, nodes),
-        sum_keys=derive_sum_keys(scenario, by, nodes, quorum_sets, norm),
+        first_secrets=derive_first_secrets(scenario, run, nodes),
+        sum_keys=derive_sum_keys(scenario, run, nodes, quorum_sets, plan.norm),
         data=data,
         reported=tuple(reported_targets(scenario.recall, cohort)),
         answers=_read_answer_files(scenario),
@@ -171,7 +191,7 @@ def bootstrap(
 
 
 def _load_data(
-    scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None
+    scenario: Scenario, secrets: Mapping[NodeId, SaltSecrets] | None, ledger_format: Format
 ) -> tuple[Cohort, CommittedData | None]:
     if not scenario.keeps_blocks:
         return split_cohort(scenario), None
@@ -179,7 +199,8 @@ def _load_data(
     timeline = load_timeline(scenario, seed)
     if scenario.data.random_salts and secrets is None:
         secrets = draw_secrets(scenario.hospitals)
-    data = CommittedData(timeline, scenario.hospitals, seed, secrets)
+    lists, keyed = withdrawal_lists(scenario), ledger_format.keys_records
+    data = CommittedData(timeline, scenario.hospitals, seed, secrets, lists=lists, keyed=keyed)
     return timeline.cohort_at(scenario.rounds), data
 
 
@@ -216,19 +237,17 @@ def _epoch_rule(scenario: Scenario) -> EpochRule | None:
 
 def _make_genesis(
     scenario: Scenario,
-    made_by: Provenance,
     keys: Mapping[NodeId, PrivateKey],
     witness_keys: Mapping[NodeId, PrivateKey],
     quorum_sets: Mapping[NodeId, QuorumSet],
     cohort: Cohort,
     first_model: Candidate,
-    norm: Norm | None,
+    plan: TrainingPlan,
     data: DataCommitments,
-) -> Block:
-    scenario_hash = scenario_digest(scenario)
-    run = run_digest(scenario_hash, made_by.sources)
-    genesis = Genesis(
-        run=run,
+) -> Genesis:
+    scenario_hash = committed_scenario_digest(scenario, CURRENT.number)
+    return Genesis(
+        run=run_digest(scenario_hash, scenario.data.semantics),
         members=tuple(
             Member(node, key.public_key, witness_keys[node].public_key)
             for node, key in sorted(keys.items())
@@ -238,23 +257,34 @@ def _make_genesis(
         rule=scenario.protocol.rule,
         round_count=scenario.rounds,
         quarantine_after=scenario.protocol.quarantine_after,
-        norm=None if norm is None else norm.rule,
+        norm=None if plan.norm is None else plan.norm.rule,
         keys=KEYS_FROM_SEED,
         scenario=scenario_hash,
-        environment=made_by.environment,
+        semantics=scenario.data.semantics,
         data=data,
         model=model_file(first_model),
         epochs=_epoch_rule(scenario),
         review=_review_rule(scenario, cohort),
-        unreleased=RELEASE_MARK,
+        frozen=frozen_digest(plan.model),
     )
-    core = founding_core(genesis)
+
+
+def _launch(
+    genesis: Genesis,
+    made_by: Provenance,
+    keys: Mapping[NodeId, PrivateKey],
+    witness_keys: Mapping[NodeId, PrivateKey],
+) -> Block:
+    """The genesis block of a new execution, with the founders' proofs of possession."""
+    launch = Launch(Digest(token_bytes(DIGEST_SIZE)), made_by.sources, made_by.environment)
+    unsigned = Block(founding_core(genesis), Seal(launch=launch))
+    scope = launch_id(unsigned)
+    voting, witness = (
+        tuple(NodeSeal(node, prove_possession(each[node], scope, node)) for node in genesis.nodes)
+        for each in (keys, witness_keys)
+    )
     return Block(
-        core,
-        Seal(
-            possessions=_prove_possessions(keys, run),
-            witness_possessions=_prove_possessions(witness_keys, run),
-        ),
+        unsigned.core, Seal(possessions=voting, witness_possessions=witness, launch=launch)
     )
 
 
@@ -272,12 +302,6 @@ def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
         raise MisfitError(("review", "images"), f"expected 'sums' with 'withdraw': {reason}")
     conflicts = {owner: tuple(sorted(others)) for owner, others in section.conflicts.items()}
     return ReviewRule(section.reviewers, section.every, conflicts)
-
-
-def _prove_possessions(keys: Mapping[NodeId, PrivateKey], run: Digest) -> tuple[NodeSeal, ...]:
-    return tuple(
-        NodeSeal(node, prove_possession(key, run, node)) for node, key in sorted(keys.items())
-    )
 
 
 def files_key(scenario: Scenario, coalition: Coalition) -> Digest:

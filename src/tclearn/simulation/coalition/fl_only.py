@@ -36,6 +36,7 @@ from .bootstrap import Coalition, make_batch_training, make_trainer
 from .evaluation import evaluate_on_test
 from .hospital.validation import REFUSALS_MAX, judge_end
 from .learning.candidates import admit_updates, average_updates, model_candidate
+from .learning.judge import stated_scores
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
 from .learning.prover import Prover
@@ -194,7 +195,7 @@ class _Run:
         measured = self._plan.measure(candidate.file, candidate.claim)
         for node, validator in self._validators.items():
             validation = validator.judge(measured)
-            scores = tuple(sorted((*validation.scores.items(), *refused)))
+            scores = tuple(sorted((*stated_scores(validation).items(), *refused)))
             yield node, Validated(slot, name, validation.accept, validation.reason.value, scores)
 
     def _decide(self, body: Body | None, judged: Mapping[NodeId, Validated]) -> None:

@@ -8,9 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.load import scenario_digest
 from tclearn.config.notices import Replace, Rotate
-from tclearn.config.provenance import Provenance
 from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet
@@ -20,28 +18,24 @@ from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic.threshold import check_flooding
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key
-from tclearn.ledger.format.genesis import (
-    WITNESS_ALGORITHM,
-    run_digest,
-)
+from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 
 from .learning.norms import Norm
 from .wire.joint_key import ATTEMPTS_MAX, SumKeys, compute_flooding_bits, make_sum_keys, packing_of
 
 
 def derive_first_secrets(
-    scenario: Scenario, made_by: Provenance, nodes: tuple[NodeId, ...]
+    scenario: Scenario, run: Digest, nodes: tuple[NodeId, ...]
 ) -> Mapping[NodeId, Digest]:
-    """Each hospital's secret for all later keys; no two runs have the same."""
+    """Each hospital's secret for all later keys; no two scenarios have the same."""
     if not scenario.makes_keys:
         return {}
-    run = run_digest(scenario_digest(scenario), made_by.sources)
     return {node: digest("tclearn/first-secret/v1", [scenario.seed, run, node]) for node in nodes}
 
 
 def derive_sum_keys(
     scenario: Scenario,
-    made_by: Provenance,
+    run: Digest,
     nodes: tuple[NodeId, ...],
     quorum_sets: Mapping[NodeId, QuorumSet],
     norm: Norm | None,
@@ -50,7 +44,6 @@ def derive_sum_keys(
     section = scenario.protection
     if section is None or norm is None or not section.encrypts:
         return {}
-    run = run_digest(scenario_digest(scenario), made_by.sources)
     # More than half, also under an authority or if the first hospital trusts few others.
     quorum = max(quorum_sets[nodes[0]].threshold, len(nodes) // 2 + 1)
     packing = packing_of(norm.rule)

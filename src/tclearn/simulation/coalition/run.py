@@ -111,7 +111,7 @@ class _Simulation:
         self._scenario, self._coalition, self._directory = scenario, coalition, directory
         self._follower = follower
         self._rounds = RoundNumbers()
-        self._verifier = Verifier(coalition.chain_id)
+        self._verifier = Verifier(coalition.launch_id)
         self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
         self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, reseed_links(plan.links, barrier))

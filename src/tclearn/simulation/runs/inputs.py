@@ -4,23 +4,21 @@ Versions are compared first. Another version of this program may parse a scenari
 other libraries may give other scores, so a difference is a fault only if the versions are equal.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.load import scenario_digest
+from tclearn.config.load import committed_scenario_digest
 from tclearn.config.network_files import check_files
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import CryptoError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger import chain
 from tclearn.ledger.errors import StoreError, Violation
-from tclearn.ledger.format.genesis import Genesis, run_digest
-from tclearn.ledger.format.model import ModelFile
+from tclearn.ledger.format.block import Block, core_hash, written_by
 from tclearn.ledger.format.versions import CURRENT
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
@@ -28,6 +26,7 @@ from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_sa
 from ..coalition.bootstrap import Coalition, bootstrap
 from ..coalition.learning.judge import Judge
 from ..engine.directory import SCENARIO_FILE
+from .commitments import find_differences
 from .recorded import locate_run_data, read_run_scenario
 
 SCENARIO_DIFFERS = "SCENARIO_DIFFERS"
@@ -53,12 +52,12 @@ class RunInputs:
         return {node: Judge(self.coalition.plan, share.local) for node, share in shares}
 
 
-def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple[Violation, ...]:
+def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs | tuple[Violation, ...]:
     """Read the scenario of a run and rebuild its coalition; `data` is a moved data file.
 
     Returns:
         The inputs, or what the genesis names otherwise: ``SCENARIO_DIFFERS``, ``DATA_DIFFERS``,
-        ``MODEL_DIFFERS``.
+        ``WITHDRAWALS_DIFFER``, ``MODEL_DIFFERS``, ``FROZEN_DIFFERS``.
 
     Raises:
         IncomparableError: When a file is missing or unusable, or the versions here are not those
@@ -66,21 +65,25 @@ def rebuild(run: Path, genesis: Genesis, data: Path | None) -> RunInputs | tuple
         ScenarioError: `data` is not the data set of the run.
     """
     scenario = _read_scenario(run)
-    _check_comparable(genesis, provenance())
+    genesis = chain.start(block, core_hash(block.core)).genesis
+    _check_comparable(block, provenance())
     try:
-        stated = scenario_digest(scenario)
+        stated = committed_scenario_digest(scenario, genesis.format.number)
         if stated != genesis.scenario:
             expected = f"the scenario of digest {genesis.scenario.hex()} that the genesis names"
             actual = f"one of {stated.hex()}, with the files that it names"
             return (Violation(SCENARIO_DIFFERS, expected, actual),)
     except ScenarioError as error:
         raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
+    if scenario.data.semantics != genesis.semantics:
+        expected = f"data.semantics {genesis.semantics}, as in the genesis"
+        return (Violation(SCENARIO_DIFFERS, expected, str(scenario.data.semantics)),)
     scenario = _with_files(run, scenario, data)
     try:
-        coalition = bootstrap(scenario, secrets=_salt_secrets(run, scenario))
+        coalition = bootstrap(scenario, secrets=_salt_secrets(run, scenario), recorded=genesis)
     except (ScenarioError, FlError, CryptoError) as error:
         raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
-    return tuple(_differences(coalition, genesis)) or RunInputs(scenario, coalition)
+    return tuple(find_differences(coalition.founded, genesis)) or RunInputs(scenario, coalition)
 
 
 def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets] | None:
@@ -93,24 +96,6 @@ def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets]
         raise IncomparableError(f"random salts need each hospital's own folder: {error}") from None
 
 
-def _differences(coalition: Coalition, genesis: Genesis) -> Iterator[Violation]:
-    """Yield the differences in data and first model between the genesis and a rebuilt one."""
-    rebuilt = chain.start(coalition.genesis, coalition.chain_id).genesis
-    ours, recorded = _data_commitments(rebuilt), _data_commitments(genesis)
-    for what in sorted(ours.keys() | recorded.keys()):
-        expected, stated = ours.get(what), recorded.get(what)
-        if expected != stated:
-            yield Violation(
-                "DATA_DIFFERS", _describe_data(what, expected), _describe_data(what, stated)
-            )
-    if ours == recorded and rebuilt.data.blocks != genesis.data.blocks:
-        yield Violation("DATA_DIFFERS", "the first blocks of these data", "others")
-    if rebuilt.model != genesis.model:
-        yield Violation(
-            "MODEL_DIFFERS", _describe_model(rebuilt.model), _describe_model(genesis.model)
-        )
-
-
 def _read_scenario(run: Path) -> Scenario:
     if not (run / SCENARIO_FILE).is_file():
         raise IncomparableError(f"the run has no {SCENARIO_FILE}")
@@ -121,13 +106,14 @@ def _read_scenario(run: Path) -> Scenario:
         raise IncomparableError(f"the scenario cannot be read: {first}") from None
 
 
-def _check_comparable(genesis: Genesis, here: Provenance) -> None:
+def _check_comparable(block: Block, here: Provenance) -> None:
     """Check that this installation has the versions and sources that made the run.
 
     Raises:
         IncomparableError: Other versions, kernels or sources may give other scores and models.
     """
-    ours, theirs = here.environment, genesis.environment
+    state = chain.start(block, core_hash(block.core))
+    genesis, ours, theirs = state.genesis, here.environment, state.environment
     differing = [
         f"{name} {theirs.get(name, 'missing')} there and {ours.get(name, 'missing')} here"
         for name in sorted(theirs.keys() | ours.keys())
@@ -135,7 +121,7 @@ def _check_comparable(genesis: Genesis, here: Provenance) -> None:
     ]
     if genesis.format is not CURRENT:
         differing = [f"ledger format {genesis.format.number} there and {CURRENT.number} here"]
-    if not differing and run_digest(genesis.scenario, here.sources) != genesis.run:
+    if not differing and not written_by(block, here.sources):
         differing = ["other sources of tclearn"]
     if differing:
         raise IncomparableError(
@@ -155,18 +141,3 @@ def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
         wanted = ", ".join(f"{files[site].name}, SHA-256 {each}" for site, each in digests.items())
         raise IncomparableError(f"the data were not found ({wanted}); give their path with --data")
     return with_files
-
-
-def _data_commitments(genesis: Genesis) -> dict[str, Digest]:
-    """The commitments to data, by what they are of."""
-    train = {f"training samples of {each.node}": each.train for each in genesis.data.hospitals}
-    local = {f"L of {each.node}": each.local for each in genesis.data.hospitals}
-    return {"G": genesis.data.global_set, **train, **local}
-
-
-def _describe_data(what: str, commitment: Digest | None) -> str:
-    return f"no {what}" if commitment is None else f"{what} of digest {commitment.hex()}"
-
-
-def _describe_model(model: ModelFile) -> str:
-    return f"a first model of tensors {model.tensors.hex()} in a file of {model.file.hex()}"

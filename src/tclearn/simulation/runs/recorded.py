@@ -25,6 +25,7 @@ from tclearn.config.load import (
 from tclearn.config.plugin_refs import file_part
 from tclearn.config.plugins import read_content
 from tclearn.config.scenario import Scenario
+from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.config.yaml_loader import as_yaml, dotted
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.storage.blobs import file_digest
@@ -89,10 +90,11 @@ def read_run_scenario(run: Path) -> Scenario:
     inputs = (run / INPUTS_FOLDER).resolve()
     # A run spells out every default, and format 1 had no test set.
     is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
-    if is_format_1:
-        scenario = validate_document(
-            parse_document(text, name, run, _format_1_settings(scenario, inputs))
-        )
+    settings = _format_1_settings(scenario, inputs) if is_format_1 else []
+    if "semantics" not in scenario.data.model_fields_set:
+        settings.append(f"data.semantics={FIRST_SEMANTICS}")
+    if settings:
+        scenario = validate_document(parse_document(text, name, run, settings))
     for path, file in iter_files(scenario):
         where = f"{document.place(path)}: {dotted(path)}"
         if is_data(path) and not is_format_1:

@@ -1,12 +1,12 @@
 """Checks whether an interrupted run can be resumed here, and finds its inputs."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
-from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
 
 from ..adversaries import expand_faults
@@ -26,9 +26,7 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
     """
     if read_summary(run).status == Ending.FINISHED:
         raise StoreError(f"{run} has finished; there is nothing to resume")
-    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
-    if not isinstance(genesis, Genesis):
-        raise StoreError(f"{run} contains no genesis")
+    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0))
     try:
         inputs = rebuild(run, genesis, data)
     except IncomparableError as error:
@@ -41,7 +39,8 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
             "number of blocks for runs that may be stopped"
         )
     _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
-    return inputs
+    # The run keeps its launch, or its signatures would no longer verify.
+    return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis))
 
 
 def _check_replicas(run: Path, names: set[str]) -> None:

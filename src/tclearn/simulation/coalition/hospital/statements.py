@@ -48,13 +48,13 @@ class StatementExchange:
         with_draft: bool = True,
     ) -> StatementMessage:
         """The message that carries a statement, measured once for all receivers."""
-        slot, chain_id = self._slot, self._slot.state.chain_id
+        slot, launch_id = self._slot, self._slot.state.launch_id
         quorum_set = slot.state.members.digests.get(signed.node, _ABSENT)
         available = tuple(slot.signed[each] for each in supporting if each in slot.signed)
         draft = slot.draft_of(signed.statement) if with_draft else None
         size_bytes = 0 if draft is None else draft.size_bytes
         for each in (signed, *available):
-            _, fields = signing_fields(each.statement, chain_id, each.node, quorum_set)
+            _, fields = signing_fields(each.statement, launch_id, each.node, quorum_set)
             size_bytes += len(encode(fields)) + len(each.signature)
         return StatementMessage(signed, draft, size_bytes, available, again)
 

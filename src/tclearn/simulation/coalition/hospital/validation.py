@@ -21,6 +21,7 @@ from tclearn.ledger.state import ChainState
 from ..aggregation.epochs import matches_own_keys
 from ..governance.notices import NoticePool, notice_topic
 from ..learning.candidates import admit_updates, claim_of
+from ..learning.judge import stated_scores
 from ..learning.triggers import refuse_backdoor
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
@@ -38,7 +39,7 @@ PENDING_REASON = "evidence"
 """Reason of a verdict on an end while this hospital holds evidence that is not on the ledger."""
 PACKETS_REASON = "packets"
 """Reason of a verdict on a collection that this hospital could not help to unmask."""
-REFUSALS_MAX = SCORE_COUNT_MAX - 4
+REFUSALS_MAX = SCORE_COUNT_MAX - 6
 """The limit on refused updates that a verdict names, in addition to its scores."""
 SUM_REASON = "sum"
 """Reason of a verdict on a model that is not its base plus the mean of the proven updates."""
@@ -85,7 +86,7 @@ def _judge_model(
         return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
     result = slot.mine.validator.validate(draft.file, claim_of(candidate))
     result = refuse_backdoor(result, slot.plan, draft.file, slot.state.triggers)
-    scores = tuple(sorted({**result.scores, **refused}.items()))
+    scores = tuple(sorted({**stated_scores(result), **refused}.items()))
     answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
     return slot.costs.validate_us(slot.mine.data.validate_count), answer
 

@@ -6,12 +6,14 @@ therefore find the same ones. `salts` supplies the roots.
 
 import math
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest, digest
+from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples, Share
 from tclearn.fl.data.dataset import Rows
@@ -36,7 +38,7 @@ from tclearn.ledger.storage.record_list import RecordList
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
 from .plan import TrainingPlan
-from .salts import RandomSalts, Records, Salts, SeedSalts
+from .salts import RandomSalts, Records, Salts, SeedSalts, keyed_records, sets_digest
 
 FileOf = Callable[[ModelFile], bytes]
 """Reads a model that the chain names."""
@@ -54,15 +56,26 @@ class CommittedData:
         hospitals: Sequence[NodeId],
         seed: int,
         secrets: Mapping[NodeId, SaltSecrets] | None = None,
+        *,
+        lists: Mapping[str, Sequence[Sequence[str]]] | None = None,
+        keyed: bool = True,
     ) -> None:
-        """Take the hospitals' `secrets` if salts are random; otherwise they derive from `seed`."""
+        """Take the hospitals' `secrets` if salts are random; otherwise they derive from `seed`.
+
+        Args:
+            lists: By hospital, the ids of each of its withdrawal lists.
+            keyed: False for a ledger before format 6, which has no keyed digests.
+        """
+        self._lists, self._keyed = lists or {}, keyed
+        self._records: dict[RecordSet, Records] = {}
         self.timeline = timeline
         self._train = dict(zip(hospitals, timeline.train, strict=True))
         self._local = dict(zip(hospitals, timeline.local, strict=True))
-        sets = (*timeline.train, *timeline.local, timeline.global_set)
+        shared = timeline.global_set, timeline.test_set
+        self._sets = (*timeline.train, *timeline.local, *shared, *timeline.experts)
         self._experts = dict(zip(hospitals, timeline.experts, strict=bool(timeline.experts)))
         self._random = None if secrets is None else RandomSalts(secrets, self._train, self._local)
-        self._salts: Salts = self._random or SeedSalts(sets, seed)
+        self._salts: Salts = self._random or SeedSalts(self._sets, seed, keyed=keyed)
         self._scores: dict[tuple[Samples, Digest], int] = {}
 
     # Sets
@@ -151,6 +164,13 @@ class CommittedData:
         )
         year = calendar.rounds_per_year if calendar else None
         first = FirstBlocks(blocks, global_block, year, random_salts=self._random is not None)
+        if self._keyed:
+            shared = self._salts.secret(self.timeline.global_set)
+            first = replace(
+                first,
+                withdrawals={node: self._commit_to_lists(node) for node in self._train},
+                sets=digest("tclearn/sets/v1", [shared, sets_digest(self._sets)]),
+            )
         return DataCommitments(global_block.root, hospitals, first)
 
     def statement(self, node: NodeId, state: ChainState) -> DataStatement:
@@ -167,7 +187,7 @@ class CommittedData:
     def records(self, node: NodeId, state: ChainState) -> Records:
         """The records that a hospital may train on in the next round."""
         train = self._train[node]
-        return _list_records(train, train.rows(*_position(node, state)))
+        return self._list_records(train, train.rows(*_position(node, state)))
 
     def root(self, node: NodeId, state: ChainState) -> Digest:
         """The commitment to them."""
@@ -195,6 +215,19 @@ class CommittedData:
         self.root(node, state)
         return self.secrets[node]
 
+    def _commit_to_lists(self, node: NodeId) -> Digest:
+        lists: list[Value] = [[*ids] for ids in self._lists.get(node, ())]
+        return digest("tclearn/withdrawals/v1", [self._salts.secret(self._train[node]), lists])
+
+    def _list_records(self, records: RecordSet, rows: Rows) -> Records:
+        if records not in self._records:
+            secret = self._salts.secret(records)
+            self._records[records] = (
+                keyed_records(records, secret) if self._keyed else records.records
+            )
+        listed = self._records[records]
+        return tuple(listed[row] for row in rows.tolist())
+
     def _arrived_rows(self, records: RecordSet, number: int) -> Rows:
         """The rows of a block, without the patients who withdrew before it arrived."""
         calendar = self.timeline.calendar
@@ -205,7 +238,7 @@ class CommittedData:
         rows = self._arrived_rows(records, number)
         return DataBlock(
             number=number,
-            root=self._salts.block_root(records, number, _list_records(records, rows)),
+            root=self._salts.block_root(records, number, self._list_records(records, rows)),
             rows=rounded_count(len(rows)),
             patients=rounded_count(len(np.unique(number_patients(records.samples)[rows]))),
             quality=int(100 * self._quality(records, rows)) if len(rows) else 0,
@@ -217,10 +250,6 @@ class CommittedData:
         if len(sides) == 2 and sides[0] == sides[1] >= _IMAGE_SIDE_MIN:
             return image_quality(records.samples.features[rows].reshape(-1, math.prod(sides)))
         return float(records.filled[rows].mean())
-
-
-def _list_records(records: RecordSet, rows: Rows) -> Records:
-    return tuple(records.records[row] for row in rows.tolist())
 
 
 def _holdings(state: ChainState) -> DataCommitmentState:

@@ -14,11 +14,18 @@ from tclearn.fl.validate import (
     evaluate,
     judge,
 )
+from tclearn.ledger.format.verdict_scores import THRESHOLDS
 
 from .plan import TrainingPlan
 
 FIRST_THRESHOLD = AcceptanceThreshold(0, 0)
 """The threshold before a model was accepted: any sound candidate may be the first."""
+
+
+def stated_scores(validation: Validation) -> dict[str, int]:
+    """The scores that a verdict signs: the measurements, and the thresholds applied to them."""
+    minima = {THRESHOLDS[name]: least for name, least in validation.minima.items()}
+    return {**validation.scores, **minima}
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +55,7 @@ class Judge:
         if validation.accept and isinstance(measured, ScoredCandidate):
             for check in plan.own_checks:
                 if not check(plan.model, measured.weights, bar.model, self.local_set):
-                    return Validation(Reason.OWN_CHECK, validation.scores)
+                    return replace(validation, reason=Reason.OWN_CHECK)
         return validation
 
     def threshold_after(

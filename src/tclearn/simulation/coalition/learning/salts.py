@@ -4,12 +4,14 @@ Source: docs/records.md.
 """
 
 import hashlib
+import hmac
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Protocol
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
+from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import samples_digest
 from tclearn.fl.data.timeline import RecordSet
@@ -22,6 +24,10 @@ Records = tuple[tuple[Digest, str], ...]
 
 class Salts(Protocol):
     """The source of the salts of all hospitals."""
+
+    def secret(self, records: RecordSet) -> Digest:
+        """The secret of a set's owner. It lasts the whole run, and no withdrawal changes it."""
+        ...
 
     def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
         """The root of a block of a set."""
@@ -37,10 +43,26 @@ class Salts(Protocol):
 
 
 class SeedSalts:
-    """Salts that can be computed from the seed and all records of a set."""
+    """Salts that can be computed from the seed and all records of all sets.
 
-    def __init__(self, sets: Sequence[RecordSet], seed: int) -> None:
-        self._secrets = {each: _derived_secret(each, seed) for each in sets}
+    The seed alone, which is public, reveals nothing.
+    """
+
+    def __init__(self, sets: Sequence[RecordSet], seed: int, *, keyed: bool = True) -> None:
+        """Unless `keyed`, the salts of a set depend on no other set, as before format 6."""
+        everything = sets_digest(sets)
+        self._keys = {
+            each: digest("tclearn/set-secret/v1", [seed, everything, number])
+            for number, each in enumerate(sets)
+        }
+        self._secrets = {
+            each: _salt_source(each, seed, key if keyed else samples_digest(each.samples))
+            for each, key in self._keys.items()
+        }
+
+    def secret(self, records: RecordSet) -> Digest:
+        """The secret of a set."""
+        return self._keys[records]
 
     def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
         """The root of a block of a set."""
@@ -72,14 +94,16 @@ class RandomSalts:
         self._owners = {each: node for sets in (train, local) for node, each in sets.items()}
         self._local_sets = frozenset(local.values())
 
-    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of a block of a set. A set without an owner is G."""
+    def secret(self, records: RecordSet) -> Digest:
+        """The secret of a set's owner. A set without an owner is G."""
         if (owner := self._owners.get(records)) is None:
-            secret = next(iter(self.kept.values())).global_blocks
-        else:
-            secret = self.kept[owner].own_blocks
+            return next(iter(self.kept.values())).global_blocks
+        return self.kept[owner].own_blocks
+
+    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
+        """The root of a block of a set."""
         purpose = f"{'local ' if records in self._local_sets else ''}block {number}"
-        return salted_root(listed, _salts(secret, purpose, len(listed)))
+        return salted_root(listed, _salts(self.secret(records), purpose, len(listed)))
 
     def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
         """The root of the records of a training set in a round."""
@@ -115,10 +139,29 @@ def _random_secret() -> Digest:
     return Digest(secrets.token_bytes(DIGEST_SIZE))
 
 
-def _derived_secret(records: RecordSet, seed: int) -> Digest:
-    """It depends on every record of the set: the seed alone, which is public, reveals nothing."""
+def sets_digest(sets: Sequence[RecordSet]) -> Digest:
+    """The digest of all records of some sets and of their arrival, whoever withdraws."""
+    rows: list[Value] = [
+        [samples_digest(each.samples), sha256(each.blocks.astype("<i8").tobytes())] for each in sets
+    ]
+    return digest("tclearn/record-sets/v1", rows)
+
+
+def keyed_records(records: RecordSet, secret: Digest) -> Records:
+    """The records of a set, with digests that confirm no guess without its owner's secret.
+
+    Each covers the row number, so that equal records have different digests.
+    """
+    key = digest("tclearn/record-key/v1", secret)
+    return tuple(
+        (Digest(hmac.digest(key, row.to_bytes(8, "little") + record, "sha256")), patient)
+        for row, (record, patient) in enumerate(records.records)
+    )
+
+
+def _salt_source(records: RecordSet, seed: int, secret: Digest) -> Digest:
     withdrawals = sha256(records.withdrawn_from.astype("<i8").tobytes())
-    return digest("tclearn/record-salts/v1", [seed, samples_digest(records.samples), withdrawals])
+    return digest("tclearn/record-salts/v1", [seed, secret, withdrawals])
 
 
 def _salts(secret: Digest, purpose: str, count: int) -> bytes:

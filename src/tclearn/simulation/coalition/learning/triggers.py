@@ -1,6 +1,7 @@
 """Triggers of recalled backdoors, and the check that keeps them out of later models."""
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from tclearn.fl.attack import Target
 from tclearn.fl.backdoor_detection import trigger_effect
@@ -48,5 +49,5 @@ def refuse_backdoor(
         and triggers
         and responds_to_triggers(plan, from_bytes(plan.model, file), triggers)
     ):
-        return Validation(Reason.BACKDOOR, validation.scores)
+        return replace(validation, reason=Reason.BACKDOOR)
     return validation

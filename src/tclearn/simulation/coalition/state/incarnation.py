@@ -101,7 +101,7 @@ class Incarnation:
         chain_id = self.replica.state.chain_id
         keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
         signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
-        self.signer = Signer(node, keys, chain_id, signed)
+        self.signer = Signer(node, keys, coalition.launch_id, signed)
         files.callback(self.signer.close)
         witness_key = coalition.witness_keys[node]
         self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)

@@ -34,16 +34,16 @@ _NO_QUORUM_SET = Digest(b"")
 
 
 class Signer:
-    """Signs for one node on one chain, and writes each statement to disk before it is sent."""
+    """Signs for one node in one launch, and writes each statement to disk before it is sent."""
 
     def __init__(
-        self, node: NodeId, keys: Sequence[PrivateKey], chain_id: Digest, state: SignState
+        self, node: NodeId, keys: Sequence[PrivateKey], launch_id: Digest, state: SignState
     ) -> None:
         """Take the voting keys in the order of their use, and start with the first."""
         self._node = node
         self._keys = keys
         self._key = keys[0]
-        self._chain_id = chain_id
+        self._launch_id = launch_id
         self._quorum_set = _NO_QUORUM_SET
         self._state = state
 
@@ -70,7 +70,7 @@ class Signer:
         Raises:
             StoreError: When it cannot be kept; it is not signed then.
         """
-        (needed,) = required_attestations(notice, self._chain_id, slot, NO_PARENT)
+        (needed,) = required_attestations(notice, self._launch_id, slot, NO_PARENT)
         # Of itself it says one thing in a slot, and one of the data of each other member.
         kind = f"review {notice.owner}" if isinstance(notice, QualityNotice) else "notice"
         try:
@@ -132,7 +132,7 @@ class Signer:
             SimulationError: When this node signed another one in this round.
             StoreError: When it cannot be kept; it is not signed then.
         """
-        needed = update_attestation(self._chain_id, slot, parent, base, entry)
+        needed = update_attestation(self._launch_id, slot, parent, base, entry)
         try:
             return self._release(slot, "update", needed.label, needed.fields)
         except ConflictError as error:
@@ -147,14 +147,14 @@ class Signer:
         """
         try:
             return self._release(
-                slot, "answer", ANSWER_LABEL, answer_fields(answer, self._chain_id)
+                slot, "answer", ANSWER_LABEL, answer_fields(answer, self._launch_id)
             )
         except ConflictError as error:
             raise self._conflict(error) from None
 
     def sign_card(self, card: KeyCard) -> bytes:
         """Sign this node's card of a key exchange; it need not be stored."""
-        return sign_value(self._key, CARD_LABEL, card_fields(card, self._chain_id))
+        return sign_value(self._key, CARD_LABEL, card_fields(card, self._launch_id))
 
     def sign_payload(self, slot: int, base: Digest, entry: UpdateEntry, payload: bytes) -> bytes:
         """Sign an encrypted update for the key-share holders.
@@ -162,7 +162,7 @@ class Signer:
         It is not stored. After a crash the same update has other ciphertexts, which is harmless:
         holders decrypt only one sum per slot.
         """
-        fields = term_fields(self._chain_id, self._node, slot, base, entry.update, sha256(payload))
+        fields = term_fields(self._launch_id, self._node, slot, base, entry.update, sha256(payload))
         return sign_value(self._key, TERM_LABEL, fields)
 
     def sign_request(self, request: SumRequest, name: Digest) -> bytes:
@@ -172,7 +172,7 @@ class Signer:
             SimulationError: When it asked for something else before.
             StoreError: When it cannot be kept; it is not signed then.
         """
-        fields = request_fields(self._chain_id, request, name)
+        fields = request_fields(self._launch_id, request, name)
         try:
             return self._release(request.slot, f"request {request.attempt}", REQUEST_LABEL, fields)
         except ConflictError as error:
@@ -184,7 +184,7 @@ class Signer:
         Raises:
             StoreError: When it cannot be kept; it is not signed then.
         """
-        fields = part_fields(self._chain_id, self._node, request, name, sha256(partial))
+        fields = part_fields(self._launch_id, self._node, request, name, sha256(partial))
         try:
             return self._release(request.slot, f"part {request.attempt}", PART_LABEL, fields)
         except ConflictError:
@@ -214,7 +214,7 @@ class Signer:
         )
 
     def _fields(self, statement: Statement) -> tuple[str, list[Value]]:
-        return signing_fields(statement, self._chain_id, self._node, self._quorum_set)
+        return signing_fields(statement, self._launch_id, self._node, self._quorum_set)
 
     def _conflict(self, error: ConflictError) -> SimulationError:
         return SimulationError(f"{self._node} was asked to contradict itself: {error}")

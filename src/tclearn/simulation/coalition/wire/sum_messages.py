@@ -92,21 +92,21 @@ def sum_name(payloads: Sequence[tuple[NodeId, Digest]]) -> Digest:
 
 
 def term_fields(
-    chain_id: Digest, author: NodeId, slot: int, base: Digest, update: Digest, payload: Digest
+    launch_id: Digest, author: NodeId, slot: int, base: Digest, update: Digest, payload: Digest
 ) -> list[Value]:
     """The fields that an author signs: the update's place, its entry and its ciphertexts."""
-    return [chain_id, author, slot, base, update, payload]
+    return [launch_id, author, slot, base, update, payload]
 
 
-def request_fields(chain_id: Digest, request: SumRequest, name: Digest) -> list[Value]:
+def request_fields(launch_id: Digest, request: SumRequest, name: Digest) -> list[Value]:
     """The fields that a leader signs: the sum, and the holders that decrypt it."""
     asked: list[Value] = [request.slot, request.attempt, list(request.responders)]
-    return [chain_id, request.author, *asked, name]
+    return [launch_id, request.author, *asked, name]
 
 
 def part_fields(
-    chain_id: Digest, holder: NodeId, request: SumRequest, name: Digest, partial: Digest
+    launch_id: Digest, holder: NodeId, request: SumRequest, name: Digest, partial: Digest
 ) -> list[Value]:
     """The fields that a holder signs: the sum, its holders, and the decryption share."""
     asked: list[Value] = [request.slot, request.attempt, list(request.responders)]
-    return [chain_id, holder, *asked, name, partial]
+    return [launch_id, holder, *asked, name, partial]

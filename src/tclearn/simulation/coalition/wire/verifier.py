@@ -58,10 +58,10 @@ def key_of(node: NodeId, members: Membership) -> PublicKey:
 
 
 class Verifier:
-    """Checks the signatures of other nodes on one chain."""
+    """Checks the signatures of other nodes in one launch."""
 
-    def __init__(self, chain_id: Digest) -> None:
-        self._chain_id = chain_id
+    def __init__(self, launch_id: Digest) -> None:
+        self._launch_id = launch_id
         self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
         """The statements that passed `check`, with their keys: all receivers get the same object.
         """
@@ -85,7 +85,7 @@ class Verifier:
         by = (signed, key, members.digests[node])
         if self._sound.get(id(signed)) == by:  # the entry holds its object, so the id is its own
             return
-        label, fields = signing_fields(statement, self._chain_id, node, members.digests[node])
+        label, fields = signing_fields(statement, self._launch_id, node, members.digests[node])
         self.check_fields(key, label, fields, signed.signature)
         check_recordable(statement)
         if isinstance(statement, Verdict):
@@ -103,7 +103,7 @@ class Verifier:
             SignatureError: When the author is no member or did not sign this.
         """
         key = key_of(entry.author, state.members)
-        needed = update_attestation(self._chain_id, state.height + 1, state.head, base, entry)
+        needed = update_attestation(self._launch_id, state.height + 1, state.head, base, entry)
         self.check_fields(key, needed.label, needed.fields, signature)
 
     def check_notice(
@@ -114,7 +114,7 @@ class Verifier:
         Raises:
             SignatureError: Somebody did not, or is no member.
         """
-        needed = required_attestations(notice, self._chain_id, slot, NO_PARENT)
+        needed = required_attestations(notice, self._launch_id, slot, NO_PARENT)
         if [each.node for each in needed] != [seal.node for seal in seals]:
             names = ", ".join(each.node for each in needed) or "nobody"
             raise SignatureError(f"expected a notice signed by {names}, found other signers")
@@ -128,7 +128,7 @@ class Verifier:
         Raises:
             SignatureError: When its node is no member or did not sign this.
         """
-        fields = answer_fields(answer, self._chain_id)
+        fields = answer_fields(answer, self._launch_id)
         key = key_of(answer.node, members)
         self.check_fields(key, ANSWER_LABEL, fields, signature)
 
@@ -139,7 +139,7 @@ class Verifier:
             SignatureError: When its node is no member or did not sign this.
         """
         key = key_of(card.node, members)
-        self.check_fields(key, CARD_LABEL, card_fields(card, self._chain_id), signature)
+        self.check_fields(key, CARD_LABEL, card_fields(card, self._launch_id), signature)
 
     def check_payload(
         self, slot: int, base: Digest, term: SumTerm, payload: Digest, members: Membership
@@ -149,7 +149,7 @@ class Verifier:
         Raises:
             SignatureError: When it is no member or did not sign this.
         """
-        fields = term_fields(self._chain_id, term.author, slot, base, term.update, payload)
+        fields = term_fields(self._launch_id, term.author, slot, base, term.update, payload)
         self.check_fields(key_of(term.author, members), TERM_LABEL, fields, term.signature)
 
     def check_request(
@@ -160,7 +160,7 @@ class Verifier:
         Raises:
             SignatureError: Somebody did not, or is no member.
         """
-        fields = request_fields(self._chain_id, request, name)
+        fields = request_fields(self._launch_id, request, name)
         key, base = key_of(request.author, state.members), state.model.tensors
         self.check_fields(key, REQUEST_LABEL, fields, request.signature)
         for term, payload in zip(request.terms, payloads, strict=True):
@@ -175,7 +175,7 @@ class Verifier:
             SignatureError: When its author is no member or did not sign this.
         """
         author, partial = message.author, sha256(message.partial)
-        fields = part_fields(self._chain_id, author, request, name, partial)
+        fields = part_fields(self._launch_id, author, request, name, partial)
         self.check_fields(key_of(author, members), PART_LABEL, fields, message.signature)
 
     def check_proof(

@@ -1,0 +1,24 @@
+"""The digest of the tensors that a model needs besides its weights, such as pretrained layers."""
+
+import torch
+
+from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.crypto.encoding import Value
+
+from .model import ModelSpec
+
+
+def frozen_digest(spec: ModelSpec) -> Digest | None:
+    """Return the digest of the frozen parameters and constant buffers; None if there are none."""
+    if spec.net is None:
+        return None
+    module, weights = spec.net.module, dict(spec.net.shapes)
+    tensors = dict((*module.named_parameters(), *module.named_buffers()))
+    rows = [_describe(name, tensors[name]) for name in sorted(tensors.keys() - weights.keys())]
+    return digest("tclearn/frozen/v1", rows) if rows else None
+
+
+def _describe(name: str, tensor: torch.Tensor) -> Value:
+    raw = tensor.detach().to_dense().cpu().flatten().contiguous().view(torch.uint8)
+    dtype = str(tensor.dtype).removeprefix("torch.")
+    return [name, dtype, [*tensor.shape], sha256(raw.numpy().tobytes())]

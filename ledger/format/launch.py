@@ -1,0 +1,43 @@
+"""The launch: what tells one execution of a scenario from another.
+
+Two executions have the same chain id and keys, but may compute other blocks, for example after a
+library was upgraded. Every signature therefore covers the launch, and signatures of two launches
+never combine into evidence. The launch is in the seal of the genesis, so core hashes repeat.
+
+Source: docs/ledger-format.md.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Annotated, Final
+
+from tclearn.crypto.digest import Digest, digest
+
+from .codec import codec
+
+ENVIRONMENT_COUNT_MAX: Final = 64
+"""Libraries and kernels that an environment names."""
+
+Environment = Annotated[Mapping[str, str], range(ENVIRONMENT_COUNT_MAX + 1)]
+"""The versions and kernels that can change a score or a model, by name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Launch:
+    """One execution of a scenario. A resumed run keeps it."""
+
+    nonce: Digest
+    """Random bytes."""
+    sources: Digest
+    """The digest of tclearn's sources."""
+    environment: Environment
+
+
+LAUNCH = codec(Launch)
+
+
+def derive_launch_id(chain_id: Digest, launch: Launch | None) -> Digest:
+    """The value that binds every signature to one execution; the chain id before format 6."""
+    if launch is None:
+        return chain_id
+    return digest("tclearn/launch/v1", [chain_id, LAUNCH.write(launch)])

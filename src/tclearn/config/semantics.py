@@ -1,0 +1,13 @@
+"""The number of the rules by which results are computed.
+
+It covers how data are read, divided and prepared, honest training, and validation. A release that
+changes one of these results raises the number once, and keeps the earlier branch for stored runs.
+Code reads the number of its run from `data.semantics` of the scenario.
+"""
+
+from typing import Final
+
+FIRST_SEMANTICS: Final = 1
+"""That of ledger formats 4 and 5."""
+SEMANTICS: Final = 1
+"""That of new runs."""
