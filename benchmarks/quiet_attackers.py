@@ -32,7 +32,7 @@ from tclearn.simulation.coalition.bootstrap import (
     make_batch_training,
     make_trainer,
 )
-from tclearn.simulation.coalition.learning.candidates import apply_total
+from tclearn.simulation.coalition.learning.candidates import make_candidate
 from tclearn.simulation.coalition.learning.prover import Prover
 from tclearn.simulation.coalition.learning.validator import Validator
 
@@ -84,7 +84,9 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
             total = np.array(list(sent.values())).sum(0)
             padding = ((0, 0), (0, params.payload - params.width), (0, 0))
             payload = encode_payload(np.pad(commitment.place(params, total), padding))
-            aggregate = apply_total(plan, model, payload, len(sent), step)
+            aggregate = make_candidate(
+                plan, plan.proven_sum(model, payload, len(sent), step, retry=False)
+            )
             measured = plan.measure(aggregate.file, aggregate.claim)
             if accepted := sum(each.judge(measured).accept for each in validators) >= quorum:
                 model = aggregate.file

@@ -42,8 +42,10 @@ _LATER: Final = later_keys(
         TrainingSection: {
             "baselines": "all",
             "device": "cpu",
+            "fraction": 1_000_000,
             "loop": None,
             "optimizer": "sgd",
+            "server": None,
             "steps": None,
             "weight_decay": "0.0",
         },

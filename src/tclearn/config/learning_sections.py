@@ -34,11 +34,41 @@ def _known_device(device: str) -> str:
     return device
 
 
+def _above_zero(fraction_ppm: int) -> int:
+    if not fraction_ppm:
+        raise refusal("expected more than 0 %: somebody has to train")
+    return fraction_ppm
+
+
+class ServerSection(Section):
+    """FedAdam: the aggregate of a round is the gradient of a step of Adam."""
+
+    learning_rate: Annotated[float, Field(gt=0, le=100)] = 0.03
+    """The learning rate of that step."""
+
+    beta1: Annotated[float, Field(ge=0, lt=1)] = 0.9
+    """The decay of the first moment."""
+
+    beta2: Annotated[float, Field(ge=0, lt=1)] = 0.99
+    """The decay of the second moment."""
+
+    tau: Annotated[float, Field(gt=0, le=100)] = 0.001
+    """Added to the root of the second moment; a larger one adapts less."""
+
+
 class TrainingSection(Section):
     """Local training."""
 
     scheme: Literal["sequential", "fedavg"] = "sequential"
     """Whether only the round's leader trains, or all train and their updates are aggregated."""
+
+    fraction_ppm: Annotated[FractionPpm, AfterValidator(_above_zero)] = Field(
+        default=yaml_default("100 %"), alias="fraction"
+    )
+    """The share of hospitals that is drawn to train in a `fedavg` round, rounded up. All vote."""
+
+    server: ServerSection | None = None
+    """FedAdam; needs `fedavg`, and `proof` or `combination`. Off if absent."""
 
     pipeline: bool = False
     """Whether to train on an accepted candidate before it is decided; the work is lost if the
@@ -77,9 +107,14 @@ class TrainingSection(Section):
     baselines: Literal["all", "none"] = "all"
     """Whether to train without a coalition after the run, for comparison on T."""
 
-    def author_count(self, hospital_count: int) -> int:
-        """Return how many of so many hospitals train in a round."""
-        return 1 if self.scheme == "sequential" else hospital_count
+    @property
+    def is_sampled(self) -> bool:
+        """Whether only a fraction of the hospitals trains in a `fedavg` round."""
+        return self.fraction_ppm < 1_000_000
+
+    def sample_size(self, hospital_count: int) -> int:
+        """Return how many of so many hospitals `fraction` draws."""
+        return -(-hospital_count * self.fraction_ppm // 1_000_000)
 
 
 class CombinationSection(Section):

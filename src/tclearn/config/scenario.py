@@ -57,7 +57,7 @@ from .sections import (
     ProtocolSection,
     ScreeningSection,
 )
-from .training_checks import problems_in_training
+from .training_checks import problems_in_rounds, problems_in_training
 from .withdrawals import Withdrawals
 
 HOSPITALS_MAX: Final = 1000
@@ -302,6 +302,12 @@ class Scenario(Section):
             ),
             *(problems_in_screening(self.data, self.model) if self.screening else ()),
             *problems_in_training(self.training, self.privacy, score=self.validation.score),
+            *problems_in_rounds(
+                self.training,
+                self.combination,
+                proven=self.proof is not None,
+                hidden=self._fault_context().secure_aggregation,
+            ),
             *problems_in_combination(
                 combines=self.combination is not None,
                 admits=self.admission is not None,

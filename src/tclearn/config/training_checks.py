@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from .checks import Problem
-from .learning_sections import PrivacySection, TrainingSection
+from .learning_sections import CombinationSection, PrivacySection, TrainingSection
 
 _BEYOND_PLAIN_SGD = ("optimizer", "weight_decay", "steps", "loop", "device")
 
@@ -23,6 +23,26 @@ def problems_in_training(
         elif privacy is not None and privacy.level != "hospital":
             why = "the privacy of patients or records has its own loop, DP-SGD on the CPU"
             yield ("training", key), f"{why}; remove it, or use the privacy level 'hospital'"
+
+
+def problems_in_rounds(
+    training: TrainingSection,
+    combination: CombinationSection | None,
+    *,
+    proven: bool,
+    hidden: bool,
+) -> Iterator[Problem]:
+    """Check FedAdam and the sampling of hospitals; `hidden` is whether only sums are revealed."""
+    if training.scheme != "fedavg":
+        for key, is_used in (("fraction", training.is_sampled), ("server", training.server)):
+            if is_used:
+                yield ("training", key), f"requires the scheme 'fedavg', found '{training.scheme}'"
+    elif training.server is not None and not proven and combination is None:
+        why = "without proof or combination nobody recomputes a leader's moments"
+        yield ("training", "server"), f"{why}; add proof, or combination: {{rules: [mean]}}"
+    if training.is_sampled and hidden:
+        why = "secure aggregation hides an update only in the sum of most hospitals"
+        yield ("training", "fraction"), f"{why}; remove one of the two"
 
 
 def _changed(training: TrainingSection, keys: Iterable[str]) -> list[str]:

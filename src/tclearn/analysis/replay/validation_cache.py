@@ -97,7 +97,9 @@ class ValidationCache:
         if self._plan.norm is None or candidate.total is None:
             return True
         file, total = self._blobs.get(before.model.file), self._blobs.get(candidate.total)
-        expected = self._plan.proven_sum(file, total, len(candidate.updates), before.bound_step)
+        expected = self._plan.proven_sum(
+            file, total, len(candidate.updates), before.bound_step, retry=not before.is_new
+        )
         return expected == self._file(candidate)
 
     def has_false_direction(self, before: ChainState, candidate: CollectionCandidate) -> bool:

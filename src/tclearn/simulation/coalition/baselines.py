@@ -63,7 +63,8 @@ def _train(scenario: Scenario, coalition: "Coalition", score: "Score") -> Mappin
     from tclearn.fl.model import from_bytes
 
     plan, count = coalition.plan, len(scenario.hospitals)
-    turns = -(-scenario.rounds * scenario.training.author_count(count) // count)
+    authors = scenario.training.sample_size(count) if scenario.training.scheme == "fedavg" else 1
+    turns = -(-scenario.rounds * authors // count)
     start = from_bytes(plan.model, coalition.first_model.file)
     return score_baselines(
         plan.model, start, coalition.cohort, plan.training, turns, score, _PROGRESS.get()

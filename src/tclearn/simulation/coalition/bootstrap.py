@@ -318,7 +318,9 @@ def make_batch_training(
         node = NodeId(hospital_of(instance))
         share = coalition.cohort.shares[scenario.hospitals.index(node)]
         jobs[instance] = TrainingJob(share.train, coalition.poisonings.get(node, ()))
-    together = scenario.training.scheme == "fedavg"
+    poisonings = (each for job in jobs.values() for each in job.poisonings)
+    needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
+    together = scenario.training.scheme == "fedavg" and needs_all
     return BatchTraining(coalition.plan, jobs, rounds or RoundNumbers(), together=together)
 
 

@@ -86,6 +86,8 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
     plan, norm = coalition.plan, coalition.plan.norm
     if norm is None or not plan.model.is_linear or not updates:
         return {}
+    if plan.server is not None:  # the norm bound does not limit FedAdam's step
+        return {}
     bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
     return {
         faulty: certified_share(

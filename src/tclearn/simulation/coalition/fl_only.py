@@ -37,6 +37,7 @@ from .evaluation import evaluate_on_test
 from .hospital.validation import REFUSALS_MAX, judge_end
 from .learning.candidates import admit_updates, average_updates, model_candidate
 from .learning.judge import stated_scores
+from .learning.participation import sample_authors
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
 from .learning.prover import Prover
@@ -155,6 +156,8 @@ class _Run:
         authors = sorted(self._trainers.keys() - state.excluded)
         if scheme == "sequential":
             authors = [each for each in authors if each == leader]
+        else:
+            authors = sorted(sample_authors(self._scenario, authors, slot))
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
@@ -185,7 +188,7 @@ class _Run:
     ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
         plan = self._trainers[leader].data.plan
         if plan.combination is not None:
-            return admit_updates(plan, self.model, updates)
+            return admit_updates(plan, self.model, updates, self.state)
         return average_updates(plan, self.model, updates), [UpdateStatus.ADMITTED] * len(updates)
 
     def _judge(

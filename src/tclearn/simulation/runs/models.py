@@ -28,7 +28,7 @@ class RecordedModel:
     """The model that a run's ledger records, and the chain that says so."""
 
     file: bytes
-    """The weights."""
+    """The weights, without the moments of FedAdam."""
     height: int
     """Where it was accepted; 0 for the first model."""
     chain: ChainState
@@ -53,6 +53,8 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
         ReportError: The ledger does not reach the height, or is broken.
         StoreError: There is no ledger.
     """
+    from tclearn.fl.model import without_moments
+
     replica = undisputed_replica(run)
     state: ChainState | None = None
     accepted = 0
@@ -67,7 +69,8 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
     if state is None or (height is not None and state.height < height):
         reached = "is empty" if state is None else f"ends at height {state.height}"
         raise ReportError(f"{replica} {reached}; give a height that it has")
-    return RecordedModel(BlobStore(run / BLOBS_FOLDER).get(state.model.file), accepted, state)
+    file = BlobStore(run / BLOBS_FOLDER).get(state.model.file)
+    return RecordedModel(without_moments(file), accepted, state)
 
 
 def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "PreprocessingModel":

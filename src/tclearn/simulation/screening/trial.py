@@ -21,7 +21,15 @@ from tclearn.config.rng import stream
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.data.dataset import Features, Labels, Rows
-from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, logits, read_model_spec
+from tclearn.fl.model import (
+    ModelSpec,
+    Weights,
+    as_tensors,
+    from_bytes,
+    logits,
+    read_model_spec,
+    without_moments,
+)
 from tclearn.fl.screening.encrypted import (
     ScorerShape,
     decrypt_score,
@@ -50,6 +58,7 @@ def screen_test_set(
         raise ScenarioError(
             "there is no test set T to screen; give data.test_fraction, such as 20%"
         )
+    file = without_moments(file)
     spec = read_model_spec(file)
     rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features
     patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])

@@ -61,7 +61,7 @@ class ClearAggregation(Aggregation):
             total, model = b"", average_updates(plan, slot.model, _updates(parts))
         else:
             total = add_payloads(self._rule, [part.payload for part in parts])
-            model = apply_total(plan, slot.model, total, len(parts), slot.state.bound_step)
+            model = apply_total(plan, slot.model, total, len(parts), slot.state)
         return self._propose_model(negate_weights(plan, model) if framed else model, parts, total)
 
     def _plants_backdoor(self, part: Contribution) -> bool:
@@ -79,7 +79,7 @@ class ClearAggregation(Aggregation):
     def _admit(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the aggregate of the admitted updates, if any, and attach all for checking."""
         slot = self._slot
-        model, statuses = admit_updates(slot.plan, slot.model, _updates(parts))
+        model, statuses = admit_updates(slot.plan, slot.model, _updates(parts), slot.state)
         if model is None:
             return ()
         pairs = zip(parts, statuses, strict=True)

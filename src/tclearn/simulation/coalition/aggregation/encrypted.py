@@ -189,9 +189,7 @@ class EncryptedAggregation(Aggregation):
         self._sum = None
         self._suspect(opening)
         slot = self._slot
-        candidate = apply_total(
-            slot.plan, slot.model, total, len(opening.parts), slot.state.bound_step
-        )
+        candidate = apply_total(slot.plan, slot.model, total, len(opening.parts), slot.state)
         return self._propose_model(candidate, opening.parts, total)
 
     def _suspect(self, opening: SumOpening) -> None:

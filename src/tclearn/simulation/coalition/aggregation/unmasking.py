@@ -96,7 +96,7 @@ class Unmasking:
         if total is None:
             motion = slot.mine.evidence.next_motion(slot.state) if self._reported else None
             return () if motion is None else slot.propose(*motion)
-        model = apply_total(slot.plan, slot.model, total, len(updates), slot.state.bound_step)
+        model = apply_total(slot.plan, slot.model, total, len(updates), slot.state)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
         candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
         candidate = replace(candidate, collection=self._collection.value)

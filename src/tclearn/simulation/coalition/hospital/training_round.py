@@ -4,12 +4,14 @@ With `training.pipeline`, the next round's training starts as soon as this hospi
 candidate. The work is discarded if the coalition decides otherwise.
 """
 
+from collections.abc import Set
 from typing import Final
 
 from tclearn.consensus.messages import Validated
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.poisoner_search import SearchStage
 
@@ -18,6 +20,7 @@ from ..aggregation.base import Aggregation, Contribution
 from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
 from ..aggregation.masked import MaskedAggregation
+from ..learning.participation import sample_authors
 from ..state.memory import Training
 from ..state.slot import Slot
 from ..wire.handlers import handles
@@ -54,13 +57,15 @@ class TrainingRound:
         if slot.leads and (resumed := self.aggregation.resume()):
             slot.proposed = True
             return resumed
-        self._awaited_count = len(self.aggregation.authors)
+        self._awaited_count = len(self._authors(slot.number))
         if slot.node in slot.state.excluded:
             return ()  # it leads only if all are excluded, and then only to end the ledger
         if not self.aggregation.has_keys or not slot.state.search.admits(slot.node):
             return self._wait() if slot.leads else ()
         if not slot.leads and not self._averages:
             return ()
+        if self._is_left_out(slot.node, slot.number):
+            return (self._aggregate_if_complete() or self._wait()) if slot.leads else ()
         base, ahead = slot.state.model.tensors, self._memory.training
         if (
             ahead is not None
@@ -87,7 +92,7 @@ class TrainingRound:
         begun = training is not None and training.slot >= number
         ends = state.round_count + 1 >= slot.scenario.rounds
         has_turn = self._averages or state.leader_at(number) == slot.node
-        idle = slot.node in state.excluded or not has_turn
+        idle = slot.node in state.excluded or not has_turn or self._is_left_out(slot.node, number)
         if begun or ends or idle or not isinstance(draft.candidate, ModelCandidate):
             return ()
         return self._train(number, tensor_digest(draft.file), draft.file)
@@ -103,6 +108,13 @@ class TrainingRound:
         if key == _PATIENCE:
             return self._aggregate()
         return self.aggregation.due(key)
+
+    def _authors(self, number: int) -> Set[NodeId]:
+        return sample_authors(self._slot.scenario, self.aggregation.authors, number)
+
+    def _is_left_out(self, node: NodeId, number: int) -> bool:
+        """Whether `training.fraction` gives a hospital no turn in a slot."""
+        return self._slot.scenario.training.is_sampled and node not in self._authors(number)
 
     # As an author
 
@@ -140,12 +152,17 @@ class TrainingRound:
     @handles(UpdateMessage)
     def _receive(self, _: str, message: UpdateMessage) -> Effects:
         check_update(self._slot, message)
+        if self._is_left_out(message.entry.author, self._slot.number):
+            raise Violation("BAD_AUTHOR", "an author who was drawn", message.entry.author)
         contribution = self.aggregation.check(message)
         self._slot.mine.evidence.compare_updates(message, self._slot.state.head)
         return self._collect(contribution)
 
     def _collect(self, contribution: Contribution) -> Effects:
         self._received.setdefault(contribution.entry.author, contribution)
+        return self._aggregate_if_complete()
+
+    def _aggregate_if_complete(self) -> Effects:
         if self._averages:
             complete = len(self._received) >= self._awaited_count
         else:

@@ -78,8 +78,9 @@ def _judge_model(
     slot: Slot, name: Digest, candidate: ModelCandidate, draft: Draft
 ) -> tuple[int, Validated]:
     """Check that a model is the aggregate of its updates, then validate it on G and L."""
-    count, bound_step = len(candidate.updates), slot.state.bound_step
-    if slot.plan.proven_sum(slot.model, draft.total, count, bound_step) not in (None, draft.file):
+    count, bound_step, retry = len(candidate.updates), slot.state.bound_step, not slot.state.is_new
+    expected = slot.plan.proven_sum(slot.model, draft.total, count, bound_step, retry=retry)
+    if expected not in (None, draft.file):
         return 1, Validated(slot.number, name, accept=False, reason=SUM_REASON, scores=())
     refused = _recheck_admission(slot, candidate, draft)
     if refused is None:
@@ -119,7 +120,7 @@ def _recheck_admission(
     ]
     if not updates:
         return None
-    aggregate, statuses = admit_updates(slot.plan, slot.model, updates)
+    aggregate, statuses = admit_updates(slot.plan, slot.model, updates, slot.state)
     entries = [each.entry for each in draft.submitted]
     admitted = [
         entry

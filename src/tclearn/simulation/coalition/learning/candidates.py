@@ -7,11 +7,12 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.aggregation.mean import fedavg
 from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
-from tclearn.fl.model import from_bytes, to_bytes
-from tclearn.fl.update import Update, apply
+from tclearn.fl.model import read_with_moments, to_bytes
+from tclearn.fl.update import Update
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import NormRule, short_count_in
+from tclearn.ledger.state import ChainState
 
 from .plan import TrainingPlan
 
@@ -23,32 +24,32 @@ def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
 
 def average_updates(plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]) -> Candidate:
     """Return the base plus the mean of unproven updates, weighted by rows."""
-    base = from_bytes(plan.model, base_file)
-    return make_candidate(plan, to_bytes(apply(plan.model, base, fedavg(updates))))
+    return make_candidate(plan, plan.advance(base_file, fedavg(updates), retry=False))
 
 
 def apply_total(
-    plan: TrainingPlan, base_file: bytes, total: bytes, count: int, bound_step: int
+    plan: TrainingPlan, base_file: bytes, total: bytes, count: int, state: ChainState
 ) -> Candidate:
-    """Return the base plus the mean of `count` proven updates, from the file of their sum."""
-    file = plan.proven_sum(base_file, total, count, bound_step)
+    """Return the candidate after `state`, from the file of the sum of `count` proven updates."""
+    file = plan.proven_sum(base_file, total, count, state.bound_step, retry=not state.is_new)
     if file is None:
         raise SimulationError("expected hidden updates to be proven")
     return make_candidate(plan, file)
 
 
 def admit_updates(
-    plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]
+    plan: TrainingPlan, base_file: bytes, updates: Sequence[Update], state: ChainState
 ) -> tuple[Candidate | None, tuple[UpdateStatus, ...]]:
     """Return the aggregate of a round's admitted updates, if any, and the status of each."""
-    file, statuses = plan.step(base_file, updates)
+    file, statuses = plan.step(base_file, updates, retry=not state.is_new)
     return (make_candidate(plan, file) if file else None), statuses
 
 
 def negate_weights(plan: TrainingPlan, candidate: Candidate) -> Candidate:
     """Return the proposal of a malicious leader: the candidate with every weight negated."""
-    weights = from_bytes(plan.model, candidate.file)
-    return make_candidate(plan, to_bytes({name: -each for name, each in weights.items()}))
+    weights, moments = read_with_moments(plan.model, candidate.file)
+    negated = {name: -each for name, each in weights.items()}
+    return make_candidate(plan, to_bytes({**negated, **moments}))
 
 
 def model_file(candidate: Candidate) -> ModelFile:

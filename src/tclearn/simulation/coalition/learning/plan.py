@@ -12,6 +12,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.direction import descent_direction
 from tclearn.fl.dp import Privacy
 from tclearn.fl.errors import WeightsError
+from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import ModelSpec, flatten, from_bytes, to_bytes
 from tclearn.fl.round import Combination, step
 from tclearn.fl.training.spec import TrainingSpec
@@ -75,6 +76,8 @@ class TrainingPlan:
     """The differential privacy of updates; None if they are not noised."""
     own_checks: tuple[OwnCheck, ...] = ()
     """The user's own checks of candidates."""
+    server: FedAdam | None = None
+    """The step that is taken with an aggregate; None adds it to the model."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -83,7 +86,7 @@ class TrainingPlan:
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last results of `on_g`, by file."""
-    _sums: dict[tuple[bytes, bytes, int, int], bytes] = field(
+    _sums: dict[tuple[bytes, bytes, int, int, bool], bytes] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last result of `proven_sum`, by its arguments: every hospital checks the same sum."""
@@ -99,8 +102,20 @@ class TrainingPlan:
         direction = self.direction(base_file) if stage is SearchStage.DIRECTION else None
         return RoundRules(self.norm and self.norm.at(bound_step), stage, direction, rekeyed)
 
+    def advance(self, base_file: bytes, aggregate: torch.Tensor, *, retry: bool) -> bytes:
+        """The file of the candidate that follows from a base and the aggregate of its updates.
+
+        `retry` is whether a round has already been lost on this base, or it was rolled back to.
+
+        Raises:
+            WeightsError: The base holds no model of ours.
+        """
+        if self.server is not None:
+            return to_bytes(self.server.advance(self.model, base_file, aggregate, retry=retry))
+        return to_bytes(apply(self.model, from_bytes(self.model, base_file), aggregate))
+
     def step(
-        self, base_file: bytes, updates: Sequence[Update]
+        self, base_file: bytes, updates: Sequence[Update], *, retry: bool
     ) -> tuple[bytes, tuple[UpdateStatus, ...]]:
         """Aggregate updates that are sorted by author: a model, and the status of each update.
 
@@ -117,7 +132,7 @@ class TrainingPlan:
         result = step(self.model, flatten(base), deltas, self.combination, self.global_set, steps)
         if result.delta is None:
             return b"", result.fates
-        return to_bytes(apply(self.model, base, result.delta)), result.fates
+        return self.advance(base_file, result.delta, retry=retry), result.fates
 
     def steps_of(self, rows: int) -> int:
         """The training steps per epoch of a hospital with this many rows."""
@@ -126,9 +141,9 @@ class TrainingPlan:
         return self.training.steps or -(-rows // self.training.batch_size)
 
     def proven_sum(
-        self, base_file: bytes, total: bytes, count: int, bound_step: int
+        self, base_file: bytes, total: bytes, count: int, bound_step: int, *, retry: bool
     ) -> bytes | None:
-        """The file of a base model plus the mean of `count` proven updates; None without proofs.
+        """The candidate that follows from the mean of `count` proven updates; None without proofs.
 
         `total` opens the sum of their commitments. `bound_step` is the step of an adaptive bound in
         their round.
@@ -139,12 +154,11 @@ class TrainingPlan:
         """
         if self.norm is None:
             return None
-        key = base_file, total, count, bound_step
+        key = base_file, total, count, bound_step, retry
         if key not in self._sums:
-            base = from_bytes(self.model, base_file)
             mean = self.norm.at(bound_step).mean_in(total, count)
             self._sums.clear()
-            self._sums[key] = to_bytes(apply(self.model, base, mean))
+            self._sums[key] = self.advance(base_file, mean, retry=retry)
         return self._sums[key]
 
     def direction(self, base_file: bytes) -> bytes:

@@ -13,11 +13,13 @@ from tclearn.fl.admission import Admission
 from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
+from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import (
     ModelSpec,
     initial_weights,
     parameter_count,
     to_bytes,
+    zero_moments,
 )
 from tclearn.fl.quantize import Quantizer, Rounding
 from tclearn.fl.round import Combination, Root
@@ -40,6 +42,8 @@ def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
     """The settings of learning that all hospitals share."""
     validation, training = scenario.validation, scenario.training
     model = build_architecture(scenario.model, cohort)
+    server = None if training.server is None else FedAdam(**training.server.model_dump())
+    model = replace(model, has_moments=server is not None)
     norm = _norm(scenario, model)
     how = make_training_spec(training, model, cohort.shares[0].train)
     return TrainingPlan(
@@ -54,6 +58,7 @@ def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
         _combination(scenario, cohort.root_set, how),
         calibrate_privacy(scenario, model, cohort, norm),
         tuple(load_check(each) for each in validation.checks if is_plugin(each)),
+        server=server,
     )
 
 
@@ -93,7 +98,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
         key = stream_seed(scenario.seed, "root")
         combination = replace(combination, root=Root(root, how, scenario.validation.score, key))
     try:
-        combination.check(len(scenario.hospitals))
+        combination.check(scenario.training.sample_size(len(scenario.hospitals)))
     except SpecError as error:
         raise MisfitError(("combination",), str(error)) from None
     return combination
@@ -102,7 +107,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
 def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:
     """The untrained model of the genesis, with its score on G."""
     weights = initial_weights(plan.model, stream_seed(seed, "first-model"))
-    file = to_bytes(weights)
+    file = to_bytes({**weights, **zero_moments(plan.model)})
     score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
     return Candidate(file, make_claim(file, score))
 
