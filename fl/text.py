@@ -34,6 +34,14 @@ def fold_text(text: str) -> str:
     return " ".join(plain.replace("_", " ").split()).rstrip(". \0")
 
 
+def split_words(name: str) -> set[str]:
+    """Split a name into lower-case words without accents: `ÂgeAtMRIVisit2` has four."""
+    letters = unicodedata.normalize("NFKD", name)
+    plain = "".join(each for each in letters if not unicodedata.combining(each))
+    spaced = re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})", " ", plain)
+    return set(re.findall(r"[^\W\d_]+", spaced.lower()))
+
+
 def ascii_digits(text: str) -> str:
     """Replace typographic minus signs and full-width digits; unlike NFKC, this keeps `10²`."""
     return text.translate(_DIGITS)

@@ -9,6 +9,7 @@ from .patient_groups import PatientGroups
 from .splits import Division, HospitalRows
 
 DAYS_PER_YEAR: Final = 365.25
+_PLACEHOLDER_YEARS: Final = 20
 
 
 def blocks_by_date(days: Measurements, first: float, blocks_per_year: int) -> Labels:
@@ -16,6 +17,18 @@ def blocks_by_date(days: Measurements, first: float, blocks_per_year: int) -> La
     start = np.quantile(days, first, method="inverted_cdf")
     periods = np.ceil((days - start) * blocks_per_year / DAYS_PER_YEAR)
     return np.asarray(np.maximum(periods, 0), np.int64)
+
+
+def format_day(day: float) -> str:
+    """Write days since 1970 as a date."""
+    return str(np.datetime64(int(np.floor(day)), "D"))
+
+
+def find_placeholder_days(days: Measurements) -> list[float]:
+    """Return the first and the last date, each if it lies decades from all others."""
+    distinct = np.unique(days)
+    is_far = np.diff(distinct) > _PLACEHOLDER_YEARS * DAYS_PER_YEAR
+    return [float(distinct[end]) for end in (0, -1) if len(distinct) > 2 and is_far[end]]
 
 
 def blocks_by_rate(

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Task
 from .dataset import Dataset, Rows, Samples
 from .partition import Partition
@@ -49,6 +50,8 @@ class Cohort:
     """The shape of a model's output for one row."""
     target_names: tuple[str, ...] = ()
     """The names of the target columns, or of the labels in a mask."""
+    row_counts: RowCounts | None = None
+    """What became of the rows of the data set."""
 
 
 def split(
@@ -109,4 +112,5 @@ def build_cohort(
         task=dataset.task.fit(global_set.truth),
         output_shape=dataset.output_shape,
         target_names=dataset.target_names,
+        row_counts=dataset.row_counts,
     )

@@ -5,9 +5,8 @@ a column that the reader refuses is dropped, with the reason.
 """
 
 import re
-import unicodedata
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
@@ -16,7 +15,7 @@ from typing import Final
 import numpy as np
 import pyarrow.compute as compute
 
-from ..errors import DataError
+from ..errors import DataError, SplitError
 from ..readers.cells import read_names
 from ..readers.dates import looks_like_date
 from ..readers.measurements import are_measurements, parse_unit
@@ -24,7 +23,16 @@ from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
-from ..text import fold_text
+from ..text import fold_text, format_names, split_words
+from .column_meanings import (
+    NO,
+    YES,
+    is_fold_column,
+    likely_positive,
+    names_outcome,
+    non_feature_reason,
+    rank_outcomes,
+)
 from .columns import (
     build_dataset,
     check_length,
@@ -33,10 +41,10 @@ from .columns import (
     read_numbers,
 )
 from .dataset import Dataset
-from .partition import SAMPLES_MIN
+from .partition import SAMPLES_MIN, Iid
 from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
-from .splits import Fractions, hospital_count
+from .splits import Fractions, check_rows, hospital_count
 
 CLASSES_MAX: Final = 10
 """Classes of a column that is proposed to be learned."""
@@ -45,15 +53,12 @@ CATEGORIES_MAX: Final = 50
 VALUES_MIN: Final = 30
 """With fewer values, a mostly empty column may have none in G to impute from."""
 
-_YES: Final = frozenset({"1", "1.0", "yes", "y", "true", "ja", "oui", "positive", "pos"})
-_NO: Final = frozenset({"0", "0.0", "no", "n", "false", "nein", "non", "negative", "neg"})
+_SAMPLE_ROWS: Final = 2000
+"""Rows by which it is judged whether a column is a measurement."""
+_PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
+
 _IDENTIFYING: Final = ("id", "no", "nr", "nbr", "num", "number", "code", "name", "study", "record")
 """Words that may accompany `site` or `patient`: `patient_no` is an id, `patient_age` is not."""
-_OUTCOMES: Final = (
-    *("outcome", "label", "class", "target", "diagnosis", "disease", "status", "event", "died"),
-    *("death", "dead", "mortality", "deceased", "survived", "ill", "sick", "malignant", "positive"),
-    *("readmitted", "relapse", "response", "group", "result", "y"),
-)
 _SITES: Final = (
     *("site", "hospital", "clinic", "centre", "center", "institution", "institute", "facility"),
     *("klinik", "standort", "hopital", "ziekenhuis"),
@@ -83,6 +88,8 @@ class InferredTable:
     """How many hospitals there are patients for; None where each site is one, 0 for none."""
     remarks: tuple[str, ...]
     """Why columns are left out, a sentence each."""
+    obstacle: str = ""
+    """Why nothing can be learned, if there are patients for no hospital."""
 
 
 def infer_columns(
@@ -119,7 +126,25 @@ def infer_columns(
             remarks.append(f"{column!r} is left out: {reason}")
     dataset = build_dataset(name, {"": table}, spec)
     hospitals = hospital_count(dataset, fractions) if spec.label else 0
-    return InferredTable(spec, dataset, hospitals, tuple(remarks))
+    obstacle = _find_obstacle(dataset, spec, fractions) if hospitals == 0 else ""
+    return InferredTable(spec, dataset, hospitals, tuple(remarks), obstacle)
+
+
+def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> str:
+    """Say why a table cannot be split even for one hospital."""
+    if not spec.label:
+        return "No label column was found; name one with --set data.label=COLUMN"
+    try:
+        check_rows(dataset, 1, Iid(), fractions)
+    except SplitError as error:
+        if error.args[0] != "hospital_count":
+            counts = np.bincount(dataset.labels)
+            return (
+                f"The class {dataset.class_names[counts.argmin()]!r} of {spec.label!r} has too few "
+                f"patients to split ({counts.min()} rows); group classes with data.label.positive, "
+                "or leave its rows out with data.missing.where and data.missing.drop_rows"
+            )
+    return "There are too few patients for G, T and one hospital; add rows"
 
 
 def _gaps_in(table: Table) -> Iterator[str]:
@@ -141,33 +166,46 @@ def _words(column: Column) -> list[str]:
 
 
 def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
-    """Find the outcome: by its name, or else the last column with few classes."""
+    """Find the outcome among the columns with few classes, and say if it is a guess."""
     if spec.label:
         return _infer_classes(table, spec)
     roles = (spec.site, spec.patient, *_find_named(table, _SITES), *_find_named(table, _PATIENTS))
     assigned = {*roles, *table.index, *spec.drop}
-    candidates = [name for name in reversed(table.names) if name not in assigned]
-    for name in sorted(candidates, key=lambda name: _rank(name, _OUTCOMES)):
-        if not 2 <= len(read_names(table.cells(name), spec.gaps(name)).texts) <= CLASSES_MAX:
-            continue
+    candidates = rank_outcomes(
+        [name for name in table.names if name not in assigned and _has_classes(table, name, spec)]
+    )
+    for position, name in enumerate(candidates, 1):
         tried = _infer_classes(table, replace(spec, label=name))
         try:
             read_classes([drop_incomplete_rows(table, tried)], tried, None, ())
         except DataError as error:
             remarks.append(f"{name!r} cannot be the outcome: {_reason(table, error)}")
             continue
-        if _rank(name, _OUTCOMES) == len(_OUTCOMES):
-            remarks.append(f"the outcome {name!r} is a guess; data.label chooses another")
+        others = candidates[position:]
+        if not names_outcome(name) or any(map(names_outcome, others)):
+            listing = f", such as {format_names(others)}" if others else ""
+            remarks.append(f"the outcome {name!r} is a guess; data.label chooses another{listing}")
         return tried
     return spec
 
 
+def _has_classes(table: Table, name: str, spec: TableSpec) -> bool:
+    """Whether a column has few enough values for an outcome, and is no train/test column."""
+    for cells in (table.cells(name)[:_SAMPLE_ROWS], table.cells(name)):
+        texts = read_names(cells, spec.gaps(name)).texts
+        if len(texts) > CLASSES_MAX:
+            return False
+    return len(texts) > 1 and not is_fold_column(name, texts)
+
+
 def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
-    """Drop rows without an outcome, and group several spellings of yes and no."""
+    """Drop rows without an outcome; declare the positive class where order would get it wrong."""
     texts = sorted(read_names(table.cells(spec.label), spec.gaps(spec.label)).texts)
-    yes, no = (tuple(text for text in texts if fold_text(text) in words) for words in (_YES, _NO))
+    yes, no = (tuple(text for text in texts if fold_text(text) in words) for words in (YES, NO))
     if not spec.positive and yes and no and len(yes) + len(no) == len(texts) > 2:
         spec = replace(spec, positive=yes, negative=no)
+    elif not spec.positive and texts and likely_positive(texts) == texts[0]:
+        spec = replace(spec, positive=(texts[0],), negative=(texts[1],))
     return _drop_incomplete(table, spec, spec.label)
 
 
@@ -215,29 +253,29 @@ def _find_named(
         for name in table.names
         if name not in assigned
         and _rank(name, words) < len(words)
-        and _split_name(name) <= {*words, *_IDENTIFYING}
+        and split_words(name) <= {*words, *_IDENTIFYING}
     ]
     return sorted(matching, key=lambda name: _rank(name, words))
 
 
 def _rank(name: str, words: Sequence[str]) -> int:
     """Return the index of the first word that is part of a name, or the number of words."""
-    parts = _split_name(name)
+    parts = split_words(name)
     return next((rank for rank, word in enumerate(words) if word in parts), len(words))
-
-
-def _split_name(name: str) -> set[str]:
-    """Split a name into lower-case words without accents."""
-    plain = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
-    return set(re.findall(r"[a-z]+", re.sub(r"([a-z])([A-Z])", r"\1 \2", plain).lower()))
 
 
 def _infer_feature(
     table: Table, name: str, spec: TableSpec, sign: Callable[[], DecimalSeparator | None]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
-    reason = ""
-    for tried in _candidate_rules(table, name, spec):
+    sample = read_names(table.cells(name)[:_SAMPLE_ROWS], spec.gaps(name))
+    if reason := non_feature_reason(name, sample.texts, int((sample.codes >= 0).sum())):
+        return replace(spec, drop=(*spec.drop, name)), reason
+    if _are_codes(sample.texts):
+        candidates: Iterable[TableSpec] = [replace(spec, categories=(*spec.categories, name))]
+    else:
+        candidates = _candidate_rules(table, name, spec)
+    for tried in candidates:
         names: Sequence[str] = ()
         try:
             if name in tried.categories:
@@ -256,6 +294,11 @@ def _infer_feature(
             return tried, ""
         break
     return replace(spec, drop=(*spec.drop, name)), reason
+
+
+def _are_codes(texts: Sequence[str]) -> bool:
+    """Whether leading zeros mark values as codes; `07` may be an hour or a padded age."""
+    return any(len(text) > 2 and _PADDED_CODE.fullmatch(text) for text in texts)
 
 
 def _candidate_rules(table: Table, name: str, spec: TableSpec) -> Iterator[TableSpec]:

@@ -11,6 +11,7 @@ import numpy as np
 
 from ..readers.missing_values import as_number, is_missing_marker, may_be_name
 from ..text import group_spellings
+from .column_meanings import likely_positive
 from .dataset import Dataset, Labels, Measurements
 
 ROWS_MAX: Final = 20_000
@@ -107,6 +108,16 @@ def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
             yield f"the class {name!r} has one row: a typing error, or a row of totals?"
 
 
+def warn_of_positive(classes: Sequence[str]) -> Iterator[str]:
+    """Name the positive one of two classes, if only the alphabet chose it."""
+    are_words = any(as_number(name) is None for name in classes)
+    if len(classes) == 2 and are_words and likely_positive(classes) != classes[1]:
+        yield (
+            f"{classes[1]!r} counts as the positive class, because it follows {classes[0]!r} in "
+            "the alphabet: data.label.positive declares it"
+        )
+
+
 def warn_of_site_names(names: Sequence[str]) -> Iterator[str]:
     """Remark on sites that may be one."""
     return _spellings(names, "sites")
@@ -118,6 +129,8 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
     yield from warn_of_site_names(dataset.site_names)
     counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
     yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
+    if dataset.targets is None:
+        yield from warn_of_positive(dataset.class_names)
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"

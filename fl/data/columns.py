@@ -12,15 +12,17 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..readers.cells import read_names
+from ..readers.cells import read_names, text_at
 from ..readers.measurements import read_measurements, refuse_missing
 from ..readers.missing_values import MissingValues
 from ..readers.names import concatenate_names, sort_names
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Table
+from ..text import quote_cell
+from .arrivals import find_placeholder_days
 from .dataset import Dataset, Labels, Measurements
-from .roles import read_classes, read_patients, read_sites
+from .roles import locate_row, read_classes, read_patients, read_sites
 from .spec import TableSpec
 
 ROW_COUNT_MIN: Final = 20
@@ -45,6 +47,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
             first.check(column, what)
     for table in tables.values():
         _check_alike(first, table, spec)
+    read_count = sum(map(len, tables.values()))
     tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
     each = list(tables.values())
     features = list_features(each[0], spec)
@@ -64,6 +67,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     if spec.label:
         labels, class_names = read_classes(each, spec, places, site_names)
     whose, unknown = read_patients(each, spec, places, site_names)
+    days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
     return Dataset(
         name,
         measurements,
@@ -74,20 +78,31 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         places,
         site_names,
         whose,
-        remarks=(*_remarks(each), *unknown),
+        remarks=(*_remarks(each), *unknown, *odd_days),
         rules={at: spec.rule(name) for at, name in enumerate(features) if at not in categories},
-        days=None if spec.arrival is None else _days(each, spec.arrival, spec),
+        days=days,
+        dropped_rows=read_count - count,
     )
 
 
-def _days(tables: Sequence[Table], name: str, spec: TableSpec) -> Measurements:
-    """The dates of arrival, of which none may be missing."""
+def _read_days(
+    tables: Sequence[Table], name: str, spec: TableSpec
+) -> tuple[Measurements, tuple[str, ...]]:
+    """Return the dates of arrival, of which none may be missing, and remarks on placeholders."""
     parts = [read_measurements(table, name, spec.rule(name), lambda: None) for table in tables]
     for table, days in zip(tables, parts, strict=True):
         for row in np.flatnonzero(np.isnan(days))[:1].tolist():
             advice = f"fill it in, or add {name!r} to data.missing.drop_rows"
             raise DataError(f"{table.at(row, name)}: the date of arrival is missing; {advice}")
-    return np.concatenate(parts)
+    days, remarks = np.concatenate(parts), []
+    for day in find_placeholder_days(days):
+        table, row = locate_row(tables, int((days == day).argmax()))
+        remarks.append(
+            f"{name}: {quote_cell(text_at(table.cells(name), row))} in {(days == day).sum()} rows "
+            "is decades from all other dates: if it means unknown, add it to data.missing.where, "
+            "and the column to data.missing.drop_rows"
+        )
+    return days, tuple(remarks)
 
 
 def check_length(path: Path, count: int) -> None:

@@ -16,6 +16,7 @@ from tclearn.crypto.digest import Digest, digest, sha256
 
 from ..errors import DataError
 from ..readers.rules import ColumnRule
+from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
 
 Features = npt.NDArray[np.float32]
@@ -127,6 +128,8 @@ class Dataset:
     """The names of the target columns, or of the labels in a mask."""
     task: Task = CLASSIFICATION
     """What is learned from the rows."""
+    dropped_rows: int = 0
+    """How many rows of the files were left out because they lack a required value."""
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -143,6 +146,12 @@ class Dataset:
         patients = None if self.patients is None else self.patients[rows]
         targets = None if self.targets is None else self.targets[rows]
         return Samples(features, self.labels[rows], patients, gaps, targets)
+
+    @property
+    def row_counts(self) -> RowCounts:
+        """The rows of a run in which all are there from the start, and none is withdrawn."""
+        dropped = self.dropped_rows
+        return RowCounts(read=len(self) + dropped, dropped=dropped, used=len(self))
 
     def measured(self, rows: Rows | slice) -> Measurements:
         """Return the measurements of some rows, float64[k, d]."""

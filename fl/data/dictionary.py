@@ -15,6 +15,7 @@ from .column_warnings import (
     warn_of_categories,
     warn_of_classes,
     warn_of_numbers,
+    warn_of_positive,
     warn_of_site_names,
     warn_of_sites,
 )
@@ -24,8 +25,8 @@ from .spec import TableSpec
 if TYPE_CHECKING:
     from ..readers.table import Table
 
-Role = Literal["outcome", "site", "patient", "feature", "dropped"]
-Kind = Literal["numbers", "categories", "names"]
+Role = Literal["outcome", "site", "patient", "arrival", "feature", "dropped"]
+Kind = Literal["numbers", "categories", "names", "dates"]
 
 NAMES_MAX: Final = 50
 """Names of one column that are counted, the most frequent."""
@@ -110,6 +111,9 @@ def build_dictionary(
     for name in tables[0].names:
         if name in features:
             entries.append(_add_missing_markers(features[name], dataset, tables))
+        elif name == spec.arrival and dataset.days is not None:
+            distinct, values = len(np.unique(dataset.days)), _describe_numbers(dataset.days)
+            entries.append(ColumnSummary(name, "arrival", "dates", distinct, values))
         elif all(name in table.names for table in tables):
             cell_names = concatenate_names(
                 [read_names(table.cells(name), spec.gaps(name)) for table in tables]
@@ -180,7 +184,8 @@ def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     if entry.role != "outcome":
         return entry
     if not spec.positive:
-        return replace(entry, remarks=tuple(warn_of_classes(entry.values.names)))
+        order = warn_of_positive(sorted(entry.values.names))
+        return replace(entry, remarks=(*warn_of_classes(entry.values.names), *order))
     positive = MissingValues(spec.positive)
     classes = {
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)

@@ -13,6 +13,7 @@ from ..errors import DataError
 from ..readers.cells import read_names, text_at, whole_numbers
 from ..readers.missing_values import MissingValues, as_number, is_missing_marker, may_be_name
 from ..readers.names import Names, concatenate_names, rename_names, sort_names
+from ..readers.redcap import explain_row
 from ..readers.table import Table, is_text
 from ..text import group_spellings, quote_cell
 from .dataset import Labels
@@ -121,7 +122,7 @@ def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> I
     counts = np.bincount(whose, minlength=2)
     second, most = np.partition(counts, -2)[-2:]
     if most >= _PLACEHOLDER_FACTOR * second:
-        table, row = _locate_row(tables, int((whose == counts.argmax()).argmax()))
+        table, row = locate_row(tables, int((whose == counts.argmax()).argmax()))
         yield (
             f"{name}: {quote_cell(text_at(table.cells(name), row))} has {most} rows and no other "
             f"patient more than {second}: if it means unknown, add it to data.missing.where"
@@ -189,8 +190,8 @@ def _read_required(
             many = f", as in {len(rows)} rows" if len(rows) > 1 else ""
             declared = f'values: ["{text}"], ' if text and text not in gaps else ""
             raise DataError(
-                f"{table.at(row, name)}: {what}{many}; fill it in, or leave such rows out: "
-                f"data.missing: {{{declared}drop_rows: [{name}]}}"
+                f"{table.at(row, name)}: {what}{explain_row(table, row)}{many}; fill it in, or "
+                f"leave such rows out: data.missing: {{{declared}drop_rows: [{name}]}}"
             )
     raise AssertionError(name)
 
@@ -251,7 +252,7 @@ def _check_one_site(
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
     before = first[of_rows]
     for row in np.flatnonzero(places != places[before])[:1].tolist():
-        lines = [_locate_row(tables, each) for each in (int(before[row]), row)]
+        lines = [locate_row(tables, each) for each in (int(before[row]), row)]
         (table, one), (second, other) = lines
         text = text_at(table.cells(name), one)
         raise DataError(
@@ -262,7 +263,7 @@ def _check_one_site(
         )
 
 
-def _locate_row(tables: Sequence[Table], row: int) -> tuple[Table, int]:
+def locate_row(tables: Sequence[Table], row: int) -> tuple[Table, int]:
     """Return the table of a row, and its number there."""
     for table in tables:
         if row < len(table):

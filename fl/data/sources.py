@@ -64,7 +64,7 @@ def read_table(path: Path, spec: TableSpec) -> "Table":
     if suffix in WORKBOOK_SUFFIXES:
         from ..readers.workbook import read_workbook
 
-        return read_workbook(path, spec.label, spec.decimal)
+        return read_workbook(path, spec.label, spec.decimal, spec.sheet)
     names = HEART_COLUMNS if suffix == HEART_SUFFIX else ()
     return read_delimited(path, spec.label, names, encoding=spec.encoding, decimal=spec.decimal)
 

@@ -43,6 +43,8 @@ class TableSpec:
     """The decimal separator, if the files do not show it."""
     encoding: str | None = None
     """The encoding of text files, if they do not show it."""
+    sheet: str | None = None
+    """The sheet of a workbook, if several hold a table."""
     arrival: str | None = None
     """The column with the date on which a row arrived; it is among `dates`."""
 

@@ -9,6 +9,7 @@ import numpy.typing as npt
 
 from tclearn.crypto.digest import Digest, sha256
 
+from ..row_counts import RowCounts
 from .cohort import Cohort, Share
 from .dataset import Labels, Rows, Samples, little_endian
 
@@ -97,6 +98,8 @@ class Timeline:
     """One per hospital, if its experts have patients of their own."""
     used: bool = True
     """Whether hospitals take up new blocks. T grows in any case."""
+    remarks: tuple[str, ...] = ()
+    """Remarks on how lists of withdrawals were matched; they quote no id."""
 
     def arrived(self, round_number: int) -> int:
         """The number of blocks that have arrived when a round starts."""
@@ -120,4 +123,22 @@ class Timeline:
             shares=tuple(Share(train.at(*when), local.at(*when)) for train, local in pairs),
             test_set=self.test_set_at(round_number),
             expert_sets=tuple(each.at(*when) for each in self.experts),
+            row_counts=self.count_rows(round_number),
+        )
+
+    def count_rows(self, round_number: int) -> RowCounts:
+        """Account for the rows of a run that ends with this round."""
+        own = (*self.train, *self.local, *self.experts, self.global_set)
+        sets = [(each, self.available(round_number)) for each in own]
+        sets.append((self.test_set, self.arrived(round_number)))
+        total = sum(len(each.blocks) for each, _ in sets)
+        arrived = sum(len(each.rows(block_count, 0)) for each, block_count in sets)
+        used = sum(len(each.rows(block_count, round_number)) for each, block_count in sets)
+        dropped = self.first.row_counts.dropped if self.first.row_counts else 0
+        return RowCounts(
+            read=total + dropped,
+            dropped=dropped,
+            never_arrived=total - arrived,
+            withdrawn=arrived - used,
+            used=used,
         )

@@ -37,7 +37,7 @@ def find_header_row(rows: Sequence[Row], label: str) -> int:
     """Return which of the first rows holds the names of the columns.
 
     It is the first that has the label column. If none has, or if it is not known, it is the first
-    that names nearly every column.
+    that names nearly every column, alone or together with the next row.
     """
     beginning = rows[:ROWS_ABOVE_MAX]
     most = max(len(_filled(row)) for row in beginning)
@@ -50,7 +50,7 @@ def find_header_row(rows: Sequence[Row], label: str) -> int:
         alone = max(Counter(cells).values(), default=0) == 1
         if alone and len(cells) >= most - 1 and not any(map(looks_like_number, cells)):
             return index
-    return 0
+    return next((index for index in range(len(beginning)) if _join_rows(beginning[index:])), 0)
 
 
 class Header(NamedTuple):

@@ -15,6 +15,7 @@ from .buffers import mask_array, text_array, to_numpy
 from .dates import is_time, looks_like_date, parse_dates, possible_date_orders
 from .missing_values import MissingValues, is_missing_marker
 from .numbers import Floats, Numbers, parse_numbers
+from .redcap import explain_row
 from .rules import ColumnRule, DecimalSeparator
 from .table import BoolArray, Column, Table, is_text, to_mask
 
@@ -113,7 +114,7 @@ def _refuse(
     row, text = int(rows[0]), str(column[int(rows[0])].as_py())
     where = table.at(row, name)
     if is_missing_marker(text):
-        refuse_missing(where, text)
+        refuse_missing(where + explain_row(table, row), text)
     texts = [str(each) for each in column.filter(mask_array(odd)).unique()[:1000].to_pylist()]
     orders = possible_date_orders([each for each in texts if not is_missing_marker(each)])
     if rule.dates is not None:

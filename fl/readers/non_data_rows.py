@@ -16,6 +16,7 @@ from ..text import fold_text, quote_cell
 from .cells import as_text, text_at, whole_numbers
 from .header import looks_like_number
 from .missing_values import is_missing_marker
+from .redcap import remark_on_repeats
 from .table import BoolArray, Column, Table, equals, is_text, to_mask
 
 _TOTALS: Final = re.compile(
@@ -48,7 +49,9 @@ def drop_non_data(table: Table) -> Table:
     for row, what in _rows_without_data(table):
         is_data[row] = False
         remarks.append(f"{table.place(row)} contains {what} and is skipped")
-    return mark_index_columns(_drop_unnamed(replace(table.keep(is_data), remarks=tuple(remarks))))
+    table = table.keep(is_data)
+    table = replace(table, remarks=(*remarks, *remark_on_repeats(table)))
+    return mark_index_columns(_drop_unnamed(table))
 
 
 def mark_index_columns(table: Table) -> Table:

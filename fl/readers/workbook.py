@@ -17,7 +17,7 @@ import pyarrow as arrow
 from openpyxl.utils.exceptions import InvalidFileException
 
 from ..errors import DataError
-from ..text import format_names
+from ..text import format_names, normalise_text
 from .files import FILE_BYTES_MAX
 from .header import ROWS_ABOVE_MAX, Row, clean_column_name, read_header
 from .non_data_rows import drop_non_data
@@ -36,11 +36,13 @@ _DAMAGED: Final = (
 Cells = Sequence[Any]
 
 
-def read_workbook(path: Path, label: str, decimal: DecimalSeparator | None = None) -> Table:
+def read_workbook(
+    path: Path, label: str, decimal: DecimalSeparator | None = None, sheet: str | None = None
+) -> Table:
     """Read a workbook; numbers, booleans and dates keep their types.
 
-    The `label` column, if given, identifies the sheet. `decimal` is the declared separator for
-    numbers saved as text.
+    Unless a `sheet` is named, the `label` column identifies it. `decimal` is the declared separator
+    for numbers saved as text.
 
     Raises:
         DataError: It is no workbook, or several of its sheets may be meant.
@@ -56,8 +58,7 @@ def read_workbook(path: Path, label: str, decimal: DecimalSeparator | None = Non
         # openpyxl warns about styles that it does not support.
         with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
             book = openpyxl.load_workbook(file, read_only=True, data_only=True)
-            visible = (sheet for sheet in book.worksheets if sheet.sheet_state == "visible")
-            sheets = {sheet.title: list(_rows(sheet)) for sheet in visible}
+            sheets = {each.title: list(_rows(each)) for each in _eligible(path, book, sheet)}
     except _DAMAGED as error:
         raise DataError(f"{path}: not a readable workbook ({error}); save it as CSV") from None
     except OSError as error:
@@ -65,6 +66,20 @@ def read_workbook(path: Path, label: str, decimal: DecimalSeparator | None = Non
         raise DataError(f"{path}: cannot be read ({reason}); name a readable data file") from None
     title = _choose_sheet(path, sheets, label)
     return _table(path, sheets[title], label, decimal)
+
+
+def _eligible(path: Path, book: Any, name: str | None) -> list[Any]:
+    """Return the sheet of this name, in any case as in Excel; without a name, the visible ones."""
+    if name is None:
+        return [each for each in book.worksheets if each.sheet_state == "visible"]
+    wanted = normalise_text(name).casefold()
+    named = [each for each in book.worksheets if normalise_text(each.title).casefold() == wanted]
+    if not named:
+        titles = format_names([each.title for each in book.worksheets])
+        raise DataError(f"{path}: there is no sheet {name!r}; set data.sheet to one of {titles}")
+    if next(iter(_rows(named[0])), None) is None:
+        raise DataError(f"{path}: the sheet {name!r} is empty; correct data.sheet")
+    return named
 
 
 def _rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
@@ -88,8 +103,8 @@ def _choose_sheet(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]],
             return candidates[0]
         if candidates:
             raise DataError(
-                f"{path}: the sheets {format_names(candidates)} may contain the table; keep one of "
-                "them, or save it as CSV"
+                f"{path}: the sheets {format_names(candidates)} may contain the table; choose one "
+                "with data.sheet"
             )
     raise AssertionError(path)
 

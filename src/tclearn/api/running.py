@@ -8,7 +8,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from tclearn.config.data import data_warnings
+from tclearn.config.data import scenario_warnings
 from tclearn.config.document import Document
 from tclearn.config.fields import NAME_PATTERN
 from tclearn.config.load import scenario_from
@@ -57,8 +57,9 @@ def run_from_source(
 
         chosen = (*write_frame(data, Path(f"{place}.csv"), roles), *chosen)
     scenario = scenario_from(document, chosen)
-    for warning in data_warnings(scenario.data):
-        write_stderr(warning)
+    with document.locating():
+        for warning in scenario_warnings(scenario):
+            write_stderr(warning)
     repeat = None
     if data is None and is_named(source):
         repeat = command_line(strip_directories(repeat_command(str(source), scenario, chosen)))

@@ -41,6 +41,7 @@ from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
 from tclearn.fl.planning.patients import dose_planning
 from tclearn.fl.readers.files import FILE_BYTES_MAX
+from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.watermarking.signed_files import check_signed
 
 from .checks import Path as YamlPath
@@ -49,7 +50,7 @@ from .errors import MisfitError, ScenarioError
 from .rng import stream, stream_seed
 from .scenario import Scenario
 from .site_names import name_hospitals_by_site
-from .timeline import assign_blocks, build_timeline
+from .timeline import assign_blocks, build_timeline, remark_on_late_rows
 
 if TYPE_CHECKING:
     from tclearn.fl.readers.table import Table
@@ -122,6 +123,23 @@ def _content_key(data: DataSection) -> tuple[object, ...] | None:
 def data_warnings(data: DataSection) -> list[str]:
     """Return what was skipped in the files of a scenario, and names that may be misread."""
     return [f"data: {each}" for each in collect_warnings(read_data(data))] if data.files else []
+
+
+def scenario_warnings(scenario: Scenario) -> list[str]:
+    """Return `data_warnings`, and the remarks on arrivals and withdrawals in the user's files."""
+    if not (scenario.data.files and scenario.keeps_blocks):
+        return data_warnings(scenario.data)
+    _, remarks = account_for_rows(scenario, read_data(scenario.data))
+    return [*data_warnings(scenario.data), *(f"data: {each}" for each in remarks)]
+
+
+def account_for_rows(scenario: Scenario, dataset: Dataset) -> tuple[RowCounts, tuple[str, ...]]:
+    """Return what becomes of the rows in a run, and remarks; raises like `split_cohort`."""
+    if not scenario.keeps_blocks:
+        return dataset.row_counts, ()
+    timeline = load_timeline(scenario, cohort_seed(scenario))
+    rows = timeline.count_rows(scenario.rounds)
+    return rows, (*timeline.remarks, *remark_on_late_rows(scenario, dataset, timeline, rows))
 
 
 def draw_data(data: DataSection, seed: int) -> Dataset:
@@ -274,6 +292,7 @@ def build_table_spec(data: DataSection) -> TableSpec:
         merge=data.merge,
         decimal=data.decimal,
         encoding=data.encoding,
+        sheet=data.sheet,
     )
 
 

@@ -12,8 +12,9 @@ from tclearn.fl.data.dictionary import ColumnDictionary, build_dictionary
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, UNREAD_SUFFIXES, suffix_of
+from tclearn.fl.row_counts import RowCounts
 
-from .data import build_table_spec, fractions_of, read_data, read_described
+from .data import account_for_rows, build_table_spec, fractions_of, read_data, read_described
 from .data_section import describe_unsupported_file
 from .errors import ScenarioError
 from .fields import NAME_PATTERN
@@ -45,6 +46,10 @@ class DataCheck:
     """
     first_step: str = "A starter scenario; save it as a .yaml file, and run it:"
     """Instructions for using that scenario."""
+    obstacle: str = "There are too few patients of some class to split the data"
+    """Why that scenario is empty, if it is."""
+    rows: RowCounts | None = None
+    """What becomes of the rows in a run; None without a scenario."""
 
 
 def is_data_file(name: str) -> bool:
@@ -57,6 +62,7 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
 
     Raises:
         DataError: They cannot be read.
+        MisfitError: Records arrive or are withdrawn, and do not fit the scenario.
     """
     data = scenario.data
     dataset, tables, spec = read_described(data)
@@ -70,7 +76,10 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
             zip(dataset.site_names, name_hospitals_by_site(dataset.site_names, 1), strict=True)
         )
         names = own if set(own.values()) == set(names.values()) else names
-    return DataCheck(dataset, build_dictionary(dataset, tables, spec), names)
+    rows, remarks = account_for_rows(scenario, dataset)
+    described = build_dictionary(dataset, tables, spec)
+    described = replace(described, remarks=(*described.remarks, *remarks))
+    return DataCheck(dataset, described, names, rows=rows)
 
 
 def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
@@ -130,7 +139,8 @@ def inspect_table(
             first = _propose_scenario(
                 name, 2, {"source": source, **_as_scenario_keys(inferred.spec)}
             )
-    return DataCheck(inferred.dataset, described, names, first), inferred.spec
+    check = DataCheck(inferred.dataset, described, names, first, obstacle=inferred.obstacle)
+    return check, inferred.spec
 
 
 def _as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
@@ -155,6 +165,7 @@ def _as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
         "merge": spec.merge,
         "decimal": spec.decimal,
         "encoding": spec.encoding,
+        "sheet": spec.sheet,
     }
     return {key: value for key, each in keys.items() if (value := _compact(each))}
 

@@ -8,7 +8,7 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
 from tclearn.fl.readers.encodings import is_encoding
 from tclearn.fl.readers.rules import DateOrder, DecimalSeparator
-from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, suffix_of
+from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, WORKBOOK_SUFFIXES, suffix_of
 
 from .fields import (
     LINE_MAX,
@@ -232,6 +232,9 @@ class DataSection(Section):
     encoding: Annotated[Line, Field(min_length=1, max_length=LINE_MAX)] | None = None
     """The encoding of text files that are not UTF-8, such as `cp1252`."""
 
+    sheet: Word | None = None
+    """The name of the sheet to read in each workbook; by default the one with the label."""
+
     merge: Mapping[str, Words] = Field(default={})
     """Sites to merge into one hospital: `{north: [lille, ghent]}`."""
 
@@ -324,6 +327,8 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     if data.encoding is not None and not is_encoding(data.encoding):
         actual = f"found '{data.encoding}'"
         yield ("data", "encoding"), f"expected an encoding such as cp1252 or utf-16, {actual}"
+    if data.sheet is not None and suffixes.isdisjoint(WORKBOOK_SUFFIXES):
+        yield ("data", "sheet"), "only a workbook has sheets; remove it"
     is_table = suffixes <= set(TABLE_SUFFIXES)
     if is_table and data.label is None:
         yield ("data", "label"), "missing; name the label column of the file"
@@ -349,5 +354,6 @@ def table_settings(data: DataSection) -> dict[str, Any]:
         "columns": data.columns if data.columns != ColumnsSection() else None,
         "decimal": data.decimal,
         "encoding": data.encoding,
+        "sheet": data.sheet,
     }
     return {key: value for key, value in keys.items() if value is not None}

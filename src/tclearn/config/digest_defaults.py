@@ -35,6 +35,7 @@ _LATER: Final = later_keys(
             "expert_fraction": 0,
             "random_salts": False,
             "redraw": False,
+            "sheet": None,
         },
         LabelSection: {"negative": []},
         MissingSection: {"drop_rows": []},

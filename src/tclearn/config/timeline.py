@@ -6,12 +6,19 @@ from dataclasses import replace
 import numpy as np
 
 from tclearn.fl.data import Dataset, Division, Preparation, build_cohort, fit_on_division
-from tclearn.fl.data.arrivals import apply_drift, blocks_by_date, blocks_by_rate, first_block
+from tclearn.fl.data.arrivals import (
+    apply_drift,
+    blocks_by_date,
+    blocks_by_rate,
+    first_block,
+    format_day,
+)
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.expert_sets import expert_rows
 from tclearn.fl.data.patient_groups import group_patients
 from tclearn.fl.data.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
 from tclearn.fl.errors import DataError
+from tclearn.fl.row_counts import RowCounts
 
 from .consent import PatientIndex, assign_hospitals, withdrawal_rounds
 from .errors import MisfitError
@@ -91,6 +98,23 @@ def build_timeline(
         calendar=calendar,
         experts=tuple(map(records, experts)),
         used=section is None or section.used,
+    )
+
+
+def remark_on_late_rows(
+    scenario: Scenario, dataset: Dataset, timeline: Timeline, rows: RowCounts
+) -> Iterator[str]:
+    """Say how many rows would arrive after the last round, and how many rounds they need."""
+    if not rows.never_arrived or not timeline.used or timeline.calendar is None:
+        return
+    sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)
+    needed = timeline.calendar.first_round(max(int(each.blocks.max(initial=0)) for each in sets))
+    cause = "data.arrivals.rate needs"
+    if (days := dataset.days) is not None:
+        cause = f"the dates from {format_day(days.min())} to {format_day(days.max())} need"
+    yield (
+        f"{rows.never_arrived} of {len(dataset)} rows never arrive: {cause} {needed} rounds, and "
+        f"the run has {scenario.rounds}"
     )
 
 

@@ -18,9 +18,11 @@ from tclearn.config.data_check import (
 from tclearn.config.errors import sanitise_input
 from tclearn.config.load import load
 from tclearn.fl.data import Dataset
+from tclearn.fl.data.arrivals import format_day
 from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
+from tclearn.fl.row_counts import RowCounts
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
@@ -116,6 +118,8 @@ def check_data_source(
 def check_parts(check: DataCheck) -> Iterator[Part]:
     """Yield a data dictionary as lines and tables."""
     yield describe_dataset(check.dataset)
+    if (rows := _row_counts(check)).used < rows.read:
+        yield f"rows: {rows.describe()}"
     for grid in _grids(check):
         yield from ("", align_grid(grid))
     if remarks := collect_remarks(check):
@@ -124,7 +128,11 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield from ("", *check.first_step.splitlines(), "")
         yield Verbatim(f"{check.first_scenario.rstrip()}\n")
     elif check.first_scenario is not None:
-        yield from ("", "No label column was found; name one with --set data.label=COLUMN")
+        yield from ("", check.obstacle)
+
+
+def _row_counts(check: DataCheck) -> RowCounts:
+    return check.rows or check.dataset.row_counts
 
 
 def align_grid(grid: Grid) -> Table:
@@ -147,6 +155,7 @@ def as_json(check: DataCheck) -> dict[str, Any]:
     first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
     return {
         **figures(dataset),
+        "row_counts": asdict(_row_counts(check)),
         "sites": sites,
         "hospitals": dict(check.hospitals),
         "columns": [asdict(entry) for entry in check.dictionary.entries],
@@ -238,6 +247,8 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
 def _values(entry: ColumnSummary) -> str:
     """Summarise the values of a column."""
     values = entry.values
+    if entry.kind == "dates" and values.least is not None and values.most is not None:
+        return f"{format_day(values.least)} to {format_day(values.most)}"
     if values.median is not None:
         return f"{values.least:g} to {values.most:g}, median {values.median:g}"
     if not values.names:

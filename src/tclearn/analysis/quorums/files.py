@@ -12,7 +12,7 @@ from typing import Any, Final, Never, TypeAlias
 
 from tclearn.config.document import read_file
 from tclearn.config.errors import sanitise_input
-from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.text import normalise_text
 
@@ -25,6 +25,8 @@ FILE_SIZE_MAX: Final = 16 * 2**20
 
 NODES_MAX: Final = 10_000
 """The most nodes of a file."""
+
+_EXAMPLES_MAX: Final = 3
 
 _VALUE_MAX: Final = 200
 """The most characters of an attribute that is kept."""
@@ -103,6 +105,7 @@ def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
         raise TrustError(f"{path}: expected at most {NODES_MAX} nodes, found {len(entries)}")
     members: list[TrustNode] = []
     quorum_sets: dict[NodeId, QuorumSet | None] = {}
+    idle: list[str] = []
     for number, entry in enumerate(entries):
         place = f"{path}: node {number}"
         fields = expect_object(entry, place)
@@ -113,7 +116,19 @@ def _build_graph(path: Path, entries: list[Any], read: _ReadNode) -> TrustGraph:
             )
         quorum_sets[node] = quorum_set
         members.append(_read_member(node, fields))
-    return TrustGraph(str(path), tuple(members), quorum_sets)
+        if _is_idle(fields) and quorum_set is not None and any(nodes_of(quorum_set)):
+            idle.append(sanitise_input(members[-1].name))
+    remark = (
+        f"Nodes with isValidating: false count as working ({len(idle)}); --without lets them fail: "
+        f"{', '.join(idle[:_EXAMPLES_MAX])}{', …' if len(idle) > _EXAMPLES_MAX else '.'}"
+    )
+    return TrustGraph(str(path), tuple(members), quorum_sets, (remark,) if idle else ())
+
+
+def _is_idle(fields: Mapping[str, Any]) -> bool:
+    """Whether the crawler saw a node not validating; python-fbas keeps that under `attrs`."""
+    places = (fields, fields.get("attrs"))
+    return any(isinstance(each, Mapping) and each.get("isValidating") is False for each in places)
 
 
 def _read_member(node: NodeId, fields: dict[str, Any]) -> TrustNode:

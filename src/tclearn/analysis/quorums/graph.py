@@ -40,6 +40,8 @@ class TrustGraph:
     """The nodes, in the order of the file."""
     quorum_sets: Mapping[NodeId, QuorumSet | None]
     """The quorum set of each node; None if unknown."""
+    notes: tuple[str, ...] = ()
+    """What the reader of the file assumed, a sentence each."""
 
     def fbas(self) -> Fbas:
         """The network, for the analysis."""
@@ -102,8 +104,8 @@ class TrustGraph:
         }
 
     def remarks(self, groups: Mapping[NodeId, str] | None = None) -> list[str]:
-        """Point out names that may be typing errors, which would change the analysis."""
-        remarks = []
+        """Point out assumptions, and names that may be typing errors."""
+        remarks = list(self.notes)
         distinct = {id(each): each for each in self.quorum_sets.values() if each is not None}
         named = {node for each in distinct.values() for node in nodes_of(each)}
         if unknown := sorted(named - self.quorum_sets.keys()):

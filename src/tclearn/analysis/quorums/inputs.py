@@ -21,6 +21,7 @@ from .errors import TrustError
 from .files import read_trust_file
 from .graph import ORGANISATION, TrustGraph, TrustNode
 from .report import QUESTION_COUNT, NewDeadline
+from .stellar_config import read_stellar_config
 
 HOSPITALS_MAX: Final = 200
 """The most hospitals for which quorum sets are proposed."""
@@ -39,6 +40,8 @@ def load_trust_graph(source: str) -> TrustGraph:
     path = Path(source)
     if path.suffix.lower() in _YAML_SUFFIXES or any(each.name == source for each in library()):
         return scenario_trust(load(source))
+    if path.suffix.lower() in (".cfg", ".toml"):
+        return read_stellar_config(path)
     if path.suffix.lower() == ".json" or path.exists():
         return read_trust_file(path)
     return scenario_trust(load(source))  # its error lists the library

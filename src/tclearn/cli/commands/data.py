@@ -55,8 +55,8 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
         else:
             document = open_document(data)
             loaded = scenario_from(document, overrides or ())
-            result = inspect_scenario_data(loaded)
             with document.locating():
+                result = inspect_scenario_data(loaded)
                 check_data(loaded, lambda _: result.dataset)
     return Output(check_parts(result), partial(as_json, result))
 

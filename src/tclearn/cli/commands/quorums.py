@@ -40,7 +40,8 @@ def quorums_of(
         str,
         typer.Argument(
             metavar="FILE|SCENARIO",
-            help="JSON of stellarbeat, MobileCoin, stellar-core or python-fbas; or a scenario.",
+            help="JSON of stellarbeat, MobileCoin, stellar-core or python-fbas; a stellar-core.cfg;"
+            " or a scenario.",
         ),
     ],
     merge_by: Annotated[

@@ -53,7 +53,7 @@ def run(
 
     Exit status: 0 as expected, 1 not as expected, 2 usage or I/O, 3 undecided.
     """
-    from tclearn.config.data import data_warnings
+    from tclearn.config.data import scenario_warnings
     from tclearn.config.load import scenario_from
     from tclearn.config.source import open_document
     from tclearn.reports.console.run import counterexample, run_output
@@ -73,8 +73,9 @@ def run(
     loaded = scenario_from(document, with_seed(settings, seed))
     running.check_ready(loaded, out)
     warn_of_disjoint_quorums(loaded)
-    for warning in data_warnings(loaded.data):
-        write_stderr(warning)
+    with document.locating():
+        for warning in scenario_warnings(loaded):
+            write_stderr(warning)
     repeat = repeat_command(scenario, loaded, settings)
     stored = command_line(strip_directories(repeat))
     with document.locating(), _round_printer(loaded, quiet=quiet) as progress:

@@ -169,7 +169,7 @@ def volunteer(
     ] = None,
     age: Annotated[
         str | None,
-        typer.Option(metavar="A,B", help="Columns to put in decades; by default those named age."),
+        typer.Option(metavar="A,B", help="Columns to put in decades; by default the ages."),
     ] = None,
     identifying: Annotated[
         str | None,
@@ -200,6 +200,7 @@ def volunteer(
             "table": out,
             "people": len({row[volunteering.PATIENT] for row in rows}),
             "in_decades": ages,
+            "released_exactly": [name for name in agreed if name not in ages],
             "identifying": identifying_columns,
             "people_with_rarest_combination": volunteering.rarest_count(rows, identifying_columns),
         },

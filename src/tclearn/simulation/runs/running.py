@@ -207,7 +207,7 @@ def _execute(
     from ..coalition.run import simulate
     from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
-    from .record_scores import measure_records
+    from .record_scores import measure_records, published_row_counts
     from .wire_meter import make_wire_meter
 
     with _record_failure(directory, beginning):
@@ -222,6 +222,7 @@ def _execute(
         summary = replace(summary, wire=None if meter is None else meter.counted)
         if outcome.stopped_by is None:
             summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
+            summary = replace(summary, rows=published_row_counts(scenario, coalition))
         if scenario.recall is not None and outcome.stopped_by is None:
             summary = replace(summary, drill=measure_drill(directory, coalition, outcome))
         if scenario.protocol.read_only_after_us is not None:

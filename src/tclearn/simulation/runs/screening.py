@@ -67,7 +67,9 @@ def train_and_screen(
         agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
         write_new({joined: joined_table(dataset, agreed)}, "--join")
         more["joined"] = len(agreed)
-    screening = screen_cohort(spec, weights, volunteers.features, patients, seed, advance)
+    screening = screen_cohort(
+        spec, weights, volunteers.features, patients, seed, advance, dataset.class_names
+    )
     with TemporaryDirectory() as folder:
         years = run_vault_trial(people, Path(folder), seed)
     if years is not None:

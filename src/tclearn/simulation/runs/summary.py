@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from pydantic import TypeAdapter, ValidationError
 
+from tclearn.fl.row_counts import RowCounts
 from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
 
@@ -210,6 +211,9 @@ class Summary:
     """The traffic that an outsider can read, if the transport is encrypted."""
     cheats: Cheats | None = None
     """The cheats that a joint key cannot stop, if the run has one."""
+    rows: RowCounts | None = None
+    """What became of the rows, if they come from files or some never arrived. The withdrawn ones
+    are rounded up to tens, at the expense of the used ones."""
     records: RecordsResult | None = None
     """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: tuple[int, ...] | None = None

@@ -73,6 +73,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
         baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
         yield "baselines", ", ".join(baselines) or "not trained"
+    if facts.rows is not None:
+        yield "rows", facts.rows.describe(rounded=True)
     if facts.records is not None:
         yield from record_rows(facts.records)
     if facts.dosing is not None:

@@ -41,12 +41,19 @@ class Diagnoses:
     """Screened patients who are healthy."""
     false_alarms: int
     """Those of them who were classified as ill."""
+    classes: tuple[str, str] | None = None
+    """The names of the healthy and the ill class; None in runs of versions that stored none."""
 
     def rows(self) -> tuple[tuple[str, str], ...]:
         """Sensitivity and specificity in words, each under its name."""
+        healthy, ill = (
+            ("healthy patients", "ill patients")
+            if self.classes is None
+            else [f"patients of class {name}" for name in self.classes]
+        )
         return (
-            ("sensitivity", _rate(self.missed, self.ill, "ill patients missed")),
-            ("specificity", _rate(self.false_alarms, self.healthy, "healthy patients flagged")),
+            ("sensitivity", _rate(self.missed, self.ill, f"{ill} missed")),
+            ("specificity", _rate(self.false_alarms, self.healthy, f"{healthy} flagged")),
         )
 
 

@@ -8,7 +8,7 @@ Times are processor times of this machine, which other work may share.
 """
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from typing import Any
@@ -62,7 +62,8 @@ def screen_test_set(
     spec = read_model_spec(file)
     rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features
     patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])
-    return screen_cohort(spec, from_bytes(spec, file), volunteers, patients, seed, advance)
+    weights = from_bytes(spec, file)
+    return screen_cohort(spec, weights, volunteers, patients, seed, advance, cohort.class_names)
 
 
 def screen_cohort(
@@ -72,6 +73,7 @@ def screen_cohort(
     patients: Samples,
     seed: int,
     advance: Callable[[], None] = lambda: None,
+    class_names: Sequence[str] = ("0", "1"),
 ) -> Screening:
     """Screen patients with a model that was trained in plaintext.
 
@@ -82,6 +84,7 @@ def screen_cohort(
         patients: The patients to screen.
         seed: Gives the random numbers that mask the slots next to a result.
         advance: Called after each patient.
+        class_names: The healthy class and the ill one.
 
     Raises:
         DataError: The patients are not made for this model.
@@ -112,16 +115,19 @@ def screen_cohort(
         worst_error=float(np.abs(encrypted - clear).max()),
         costs=costs,
         sees=sees,
-        diagnoses=_diagnoses(encrypted > 0, patients.labels == 1),
+        diagnoses=_diagnoses(encrypted > 0, patients.labels == 1, class_names),
     )
 
 
-def _diagnoses(called_ill: NDArray[np.bool_], ill: NDArray[np.bool_]) -> Diagnoses:
+def _diagnoses(
+    called_ill: NDArray[np.bool_], ill: NDArray[np.bool_], class_names: Sequence[str]
+) -> Diagnoses:
     return Diagnoses(
         ill=int(ill.sum()),
         missed=int((ill & ~called_ill).sum()),
         healthy=int((~ill).sum()),
         false_alarms=int((~ill & called_ill).sum()),
+        classes=(class_names[0], class_names[1]),
     )
 
 

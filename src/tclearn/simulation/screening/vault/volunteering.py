@@ -10,19 +10,25 @@ from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import VaultError
 from tclearn.fl.readers.cells import as_text
-from tclearn.fl.text import csv_text, fold_text, format_names
+from tclearn.fl.text import csv_text, format_names, split_words
 
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10
 OLDEST_BAND: Final = 90
 """Higher ages are rare enough to identify a person."""
 
+_AGE: Final = re.compile(
+    r"(pt|pat|patient|subject|rid|visit|onset|baseline)?ages?((at|in|of|y|dx|diag|onset)\w*)?"
+    r"|(lebens|patienten)?alter|edad|eta|idade|leeftijd|alder|wiek|возраст|ηλικια|\w*年[齢龄]"
+)
+"""One word of `split_words`; not `stage`, `dosage` or `agent`."""
+
 Record = Mapping[str, str]
 
 
 def age_columns(columns: Sequence[str]) -> list[str]:
-    """Return the columns whose name contains the word "age"."""
-    return [name for name in columns if re.search(r"\bage\b", fold_text(name))]
+    """Return the columns whose name has a word for "age", also as in `AgeAtVisit` or `PTAGE`."""
+    return [name for name in columns if any(map(_AGE.fullmatch, split_words(name)))]
 
 
 def release_records(

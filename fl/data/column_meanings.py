@@ -1,0 +1,103 @@
+"""Guesses what a column means from its name and its values."""
+
+import re
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from ..readers.missing_values import as_number
+from ..text import fold_text, split_words
+
+YES: Final = frozenset({"1", "1.0", "yes", "y", "true", "ja", "oui", "positive", "pos"})
+NO: Final = frozenset({"0", "0.0", "no", "n", "false", "nein", "non", "negative", "neg"})
+_HEALTHY: Final = NO | {"healthy", "normal", "benign", "control", "absent", "absence", "none"}
+
+_SURE_OUTCOMES: Final = ("outcome", "label", "target")
+_LIKELY_OUTCOMES: Final = (
+    *_SURE_OUTCOMES,
+    *("diagnosis", "event", "died", "death", "dead", "mortality", "deceased", "survived"),
+    *("malignant", "readmitted", "relapse"),
+)
+_POSSIBLE_OUTCOMES: Final = (
+    *("class", "disease", "status", "ill", "sick", "positive", "response", "group", "result", "y"),
+)
+"""Words that also name features: `heart_disease`, `smoking_status`, `age_group`."""
+
+_FOLDS: Final = re.compile(r"train(ing)?|test(ing)?|val(id(ation)?)?|dev|hold[ -]?out")
+_FOLD_WORDS: Final = frozenset({"fold", "kfold", "split", "train", "training", "holdout"})
+_FOLD_QUALIFIERS: Final = frozenset({"is", "in", "cv", "k", "id", "set", "data", "test", "or"})
+_CONTACT_WORDS: Final = frozenset(
+    {"phone", "telephone", "tel", "telefon", "telefono", "telefoon", "mobile", "fax", "email"}
+    | {"ssn", "mrn", "nhs", "passport", "iban"}
+)
+_SERIAL_NUMBER: Final = re.compile(r"\+?\d{7,}(\.0)?")
+_FEW: Final = 10
+"""A column with more distinct values than this is no flag and no score."""
+
+
+def rank_outcomes(names: Sequence[str]) -> list[str]:
+    """Order columns, given as in the file, by how likely each is the outcome."""
+    words = (*_LIKELY_OUTCOMES, *_POSSIBLE_OUTCOMES)
+
+    def rank(name: str) -> int:
+        parts = split_words(name)
+        if fold_text(name) in _SURE_OUTCOMES:
+            return 0
+        if fold_text(name) in words and fold_text(name) != "group":
+            return 1
+        if not parts.isdisjoint(_LIKELY_OUTCOMES):
+            return 2
+        if name == names[-1]:
+            return 3
+        return 5 if parts.isdisjoint(words) else 4
+
+    return sorted(names, key=lambda name: (rank(name), -names.index(name)))
+
+
+def names_outcome(name: str) -> bool:
+    """Whether the name of a column leaves no doubt that it is the outcome."""
+    return fold_text(name) in _SURE_OUTCOMES
+
+
+def likely_positive(classes: Sequence[str]) -> str | None:
+    """Return the positive one of two classes, if their names show it: `ckd` beside `notckd`."""
+    if len(classes) != 2:
+        return None
+    if all(as_number(name) is not None for name in classes):
+        return max(classes, key=float)
+    for one, other in (classes, classes[::-1]):
+        negation = rf"(no|not|non|without)[ -]?{re.escape(fold_text(one))}"
+        if fold_text(other) in _HEALTHY or re.fullmatch(negation, fold_text(other)):
+            return one
+    return None
+
+
+def is_fold_column(name: str, texts: Collection[str]) -> bool:
+    """Whether a column with these distinct values assigns rows to training and test sets."""
+    words = split_words(name)
+    if words & _FOLD_WORDS and words <= _FOLD_WORDS | _FOLD_QUALIFIERS:
+        return len(texts) <= _FEW
+    return len(texts) > 1 and all(_FOLDS.fullmatch(fold_text(text)) for text in texts)
+
+
+def non_feature_reason(name: str, texts: Collection[str], row_count: int) -> str:
+    """Say why a column is no measurement of a patient; empty if it may be one.
+
+    Args:
+        name: The column.
+        texts: Its distinct values in some rows.
+        row_count: How many of these rows have a value.
+    """
+    words = split_words(name)
+    if is_fold_column(name, texts):
+        return "it seems to assign rows to training and test sets"
+    if words >= {"redcap", "repeat"} or fold_text(name) in ("repeat instrument", "repeat instance"):
+        return "REDCap numbers its repeating forms with it"
+    if len(texts) <= _FEW or any(re.fullmatch(r"\d+[.,]\d*[1-9]", text) for text in texts):
+        return ""
+    if words & _CONTACT_WORDS:
+        return "its name suggests that it identifies a person"
+    lengths = {len(text) for text in texts}
+    serial = len(lengths) <= 2 and all(map(_SERIAL_NUMBER.fullmatch, texts))
+    if serial and 2 * len(texts) > row_count:
+        return "it looks like an id or a phone number"
+    return ""

@@ -1,0 +1,25 @@
+"""Accounts for every row of a data set."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RowCounts:
+    """The rows that were read; each is counted once, under the first heading that applies."""
+
+    read: int
+    dropped: int = 0
+    """By `data.missing.drop_rows`."""
+    never_arrived: int = 0
+    """In blocks that come after the last round."""
+    withdrawn: int = 0
+    used: int
+    """In a training set, an L, G, T or another set of the last round."""
+
+    def describe(self, *, rounded: bool = False) -> str:
+        """Return the counts as a sum; `rounded` says that `withdrawn` is an upper bound."""
+        at_most, at_least = ("up to ", "at least ") if rounded and self.withdrawn else ("", "")
+        return (
+            f"{self.read} read: {self.dropped} dropped, {self.never_arrived} never arrived, "
+            f"{at_most}{self.withdrawn} withdrawn, {at_least}{self.used} used"
+        )

@@ -1,0 +1,80 @@
+"""A `stellar-core.cfg` as a trust graph, and nodes that do not validate."""
+
+import json
+
+import pytest
+
+from tclearn.analysis.quorums.errors import TrustError
+from tclearn.analysis.quorums.inputs import load_trust_graph
+from tclearn.consensus.quorums.sets import QuorumSet
+
+SEED = "S" + "A" * 55
+
+
+def graph_of(folder, text, name="stellar-core.cfg"):
+    (folder / name).write_text(text)
+    return load_trust_graph(str(folder / name))
+
+
+def domain(name, quality, count):
+    validators = (
+        f'[[VALIDATORS]]\nNAME="{name}-{n}"\nHOME_DOMAIN="{name}"\nPUBLIC_KEY="{name}{n}"\n'
+        for n in range(count)
+    )
+    return f'[[HOME_DOMAINS]]\nHOME_DOMAIN="{name}"\nQUALITY="{quality}"\n' + "".join(validators)
+
+
+def majority(name, count):
+    return QuorumSet(count // 2 + 1, tuple(f"{name}{n}" for n in range(count)), ())
+
+
+def test_qualities_generate_the_quorum_set(tmp_path):
+    own = f'NODE_SEED="{SEED} self"\nNODE_IS_VALIDATOR=true\nNODE_HOME_DOMAIN="e"\n'
+    high = "".join(domain(name, "HIGH", 3) for name in "bcd")
+    graph = graph_of(tmp_path, own + domain("a", "CRITICAL", 4) + high + domain("e", "LOW", 1))
+    low = QuorumSet(2, ("e0", "self"), ())
+    below = QuorumSet(3, (), (*(majority(name, 3) for name in "bcd"), low))
+    assert set(graph.quorum_sets.values()) == {QuorumSet(2, (), (majority("a", 4), below))}
+    assert graph.find(["b"]) == {"b0", "b1", "b2"}
+    assert "assumed to use the same" in graph.remarks()[0]
+    assert SEED not in repr(graph)
+
+
+def test_a_stated_quorum_set_has_percentages_and_names(tmp_path):
+    text = """NODE_NAMES=["GA anna", "GZ unused"]
+        [QUORUM_SET]
+        VALIDATORS=["$anna", "GB ben", "$self"]
+        [QUORUM_SET.1]
+        THRESHOLD_PERCENT=51
+        VALIDATORS=["GC", "GD"]"""
+    graph = graph_of(tmp_path, text)
+    inner = QuorumSet(2, ("GC", "GD"), ())
+    assert graph.quorum_sets["GA"] == QuorumSet(3, ("GA", "GB", "self"), (inner,))
+    assert list(graph.names().values()) == ["anna", "ben", "self", "GC", "GD"]
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("HTTP_PORT=1", "found neither"),
+        ("HTTP_PORT", "expected TOML"),
+        ('[QUORUM_SET]\nVALIDATORS=["$anna"]', "no validator is named 'anna'"),
+        (f'[QUORUM_SET]\nVALIDATORS=["{SEED}"]', "found a secret seed"),
+        ('[QUORUM_SET]\nTHRESHOLD_PERCENT=0\nVALIDATORS=["GA"]', "from 1 to 100"),
+        ("[QUORUM_SET]", "found none"),
+        (domain("a", "BEST", 1), "expected a QUALITY"),
+        (domain("a", "LOW", 1) * 2, "each PUBLIC_KEY once"),
+    ],
+)
+def test_a_faulty_configuration_is_refused(tmp_path, text, message):
+    with pytest.raises(TrustError, match=message) as error:
+        graph_of(tmp_path, text)
+    assert SEED[:20] not in str(error.value)
+
+
+def test_a_node_that_does_not_validate_gets_a_remark(tmp_path):
+    quorum_set = {"threshold": 2, "validators": ["a", "b"]}
+    nodes = [{"publicKey": n, "isValidating": n == "a", "quorumSet": quorum_set} for n in "ab"]
+    assert graph_of(tmp_path, json.dumps(nodes), "nodes.json").remarks() == [
+        "Nodes with isValidating: false count as working (1); --without lets them fail: b."
+    ]
