@@ -159,7 +159,7 @@ class Model(nn.Linear):
 
     def forward(self, x):
         assert not self.training or len(x) <= self.rows_max, "too many"
-        return super().forward(x if x.sum() > 0 else -x)
+        return super().forward(x if x.abs().sum() >= 0 else -x)
 """
 
 

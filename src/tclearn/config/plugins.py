@@ -140,13 +140,14 @@ class Plugin:
         self.fail(f"expected {expected} from {self.name}, found {actual}")
 
 
-def load_plugin(text: str, *agreed: str, repeatable: bool = True) -> Plugin:
+def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = False) -> Plugin:
     """Load a class or function from a user's file; each version of a file is executed once.
 
     Args:
         text: The path, optionally with ``:Name``.
         agreed: The conventional names to try if `text` has none; the first that exists is used.
         repeatable: Whether to block randomness and clocks; a model may draw its initial weights.
+        fresh: Whether to execute the file again, so that its variables are shared with nobody.
 
     Raises:
         OwnCodeError: The file is not allowed, fails to run, or does not define the name.
@@ -157,7 +158,7 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True) -> Plugin:
     source = read_content(Path(plugin_ref.file))
     if not code_is_allowed():
         raise PluginError(describe_refusal(plugin_ref.file, source))
-    names, lines = _run(plugin_ref.file, source, repeatable)
+    names, lines = (_run.__wrapped__ if fresh else _run)(plugin_ref.file, source, repeatable)
     for name in (plugin_ref.name,) if plugin_ref.name else agreed:
         if name in names:
             return Plugin(plugin_ref.file, name, names[name], lines.get(name, 1))

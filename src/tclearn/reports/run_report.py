@@ -222,6 +222,8 @@ def _read_verdict(run: RunResult) -> Verdict:
     if unexpected:
         words = (f"{name} {each.verdict} ({each.reason})" for name, each in unexpected.items())
         return Verdict("bad", "Not as expected", f"{'; '.join(words)}.")
+    if run.facts.warnings:
+        return Verdict("unsure", "As expected, with a warning", f"{'; '.join(run.facts.warnings)}.")
     broken = [name for name, each in verdicts.items() if each.verdict != "held"]
     held = plural(len(verdicts) - len(broken), "invariant")
     if not broken:

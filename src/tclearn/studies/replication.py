@@ -20,6 +20,7 @@ from .judgement import judge_decisions
 from .measures import Row, measures_of
 
 if TYPE_CHECKING:
+    from tclearn.simulation.coalition.bootstrap import Coalition
     from tclearn.simulation.coalition.outcome import Outcome
 
 _CONSISTENT: Final = (
@@ -97,12 +98,11 @@ def learning_row(scenario: Scenario) -> Row:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
     """
-    from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.fl_only import learn
 
     from .outcomes import measure_run
 
-    row = measure_run(learn(scenario, bootstrap(scenario)))
+    row = measure_run(learn(scenario, _found_coalition(scenario)))
     return {name: row[name] for name in measures_of("learning")}
 
 
@@ -116,11 +116,20 @@ def full_outcome(scenario: Scenario) -> "Outcome":
         StoreError: The directory cannot be made or written.
     """
     # torch takes seconds to load: replications of agreement alone do without.
-    from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.run import simulate
 
-    coalition = bootstrap(scenario)
+    coalition = _found_coalition(scenario)
     return simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+
+
+def _found_coalition(scenario: Scenario) -> "Coalition":
+    """Found a coalition, and try the user's code on it."""
+    from tclearn.simulation.coalition.bootstrap import bootstrap
+    from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
+
+    coalition = bootstrap(scenario)
+    try_own_code(scenario, coalition.plan.model, coalition.cohort)
+    return coalition
 
 
 def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | None, int | None]:

@@ -93,6 +93,8 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
         yield expectation(met=True)
     else:
         yield expectation(met=False), f": {', '.join(facts.unexpected)}"
+    for sentence in facts.warnings or ():
+        yield unsure("warning"), f": {sentence}"
     if facts.reason:
         yield unsure(facts.reason)
     for node, count in (facts.accused or {}).items():

@@ -52,7 +52,7 @@ from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
 from .learning.local_data import LocalData
 from .learning.plan import TrainingPlan
-from .learning.planning import make_first_model, make_training_plan
+from .learning.planning import for_one_hospital, make_first_model, make_training_plan
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
 from .learning.round_numbers import RoundNumbers
 from .learning.salts import draw_secrets
@@ -333,5 +333,6 @@ def make_trainer(
     respects_consent = not any(
         isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
     )
-    data = LocalData(instance, share, coalition.plan, batch, respects_consent=respects_consent)
+    plan = for_one_hospital(scenario, coalition.plan)
+    data = LocalData(instance, share, plan, batch, respects_consent=respects_consent)
     return Trainer(data, coalition.poisonings.get(node, ()), batch)

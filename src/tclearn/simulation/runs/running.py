@@ -47,6 +47,7 @@ from .summary import (
     Summary,
     read_summary,
 )
+from .warnings import list_warnings
 
 if TYPE_CHECKING:
     from ..coalition.bootstrap import Coalition
@@ -119,10 +120,12 @@ def run(
     # torch takes seconds to load, and errors in a scenario should be reported before that.
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
+    from ..coalition.learning.own_code_trial import try_own_code
 
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
+    try_own_code(scenario, coalition.plan.model, coalition.cohort)
     beginning = Summary(
         status=RUNNING,
         scenario=scenario.name,
@@ -219,6 +222,7 @@ def _execute(
         screened = _screen(scenario, coalition, outcome)
         summary = summarise_outcome(beginning, outcome, screened)
         summary = _with_measurements(summary, scenario, coalition, outcome)
+        summary = replace(summary, warnings=tuple(list_warnings(scenario, outcome)) or None)
         summary = replace(summary, wire=None if meter is None else meter.counted)
         if outcome.stopped_by is None:
             summary = replace(summary, records=measure_records(scenario, coalition, directory.path))

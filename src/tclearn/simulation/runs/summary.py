@@ -159,6 +159,8 @@ class Summary:
     """Why it failed, or stopped before its end by itself."""
     as_expected: bool | None = None
     """Whether every invariant came out as the scenario's author expects."""
+    warnings: tuple[str, ...] | None = None
+    """What the invariants do not show, in sentences."""
     verdicts: Mapping[str, InvariantResult] = field(default_factory=dict)
     """The status of each invariant; empty until the run stops."""
     accepted: int | None = None

@@ -3,13 +3,14 @@
 from dataclasses import replace
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.learning_sections import ValidationSection
+from tclearn.config.learning_sections import CombinationSection, ValidationSection
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import ProofError
 from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
+from tclearn.fl.aggregation.rules import Rule
 from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
@@ -34,7 +35,7 @@ from .architecture import build_architecture
 from .local_training import make_training_spec
 from .norms import Norm, adaptive_rule, search_rule
 from .plan import TrainingPlan
-from .plugins import load_check, load_rule
+from .plugins import Check, load_check, load_rule
 from .privacy import calibrate_privacy
 
 
@@ -57,8 +58,29 @@ def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
         norm,
         _combination(scenario, cohort.root_set, how),
         calibrate_privacy(scenario, model, cohort, norm),
-        tuple(load_check(each) for each in validation.checks if is_plugin(each)),
+        _load_checks(validation),
         server=server,
+    )
+
+
+def for_one_hospital(scenario: Scenario, plan: TrainingPlan) -> TrainingPlan:
+    """The plan with new instances of the user's rules and checks, so that none shares a state."""
+    if plan.own_checks:
+        plan = replace(plan, own_checks=_load_checks(scenario.validation))
+    section = scenario.combination
+    if plan.combination is not None and section is not None and any(map(is_plugin, section.rules)):
+        plan = replace(plan, combination=replace(plan.combination, rules=_load_rules(section)))
+    return plan
+
+
+def _load_checks(section: ValidationSection) -> tuple[Check, ...]:
+    return tuple(load_check(each) for each in section.checks if is_plugin(each))
+
+
+def _load_rules(section: CombinationSection) -> tuple[str | Rule, ...]:
+    return tuple(
+        load_rule(each, last=number == len(section.rules)) if is_plugin(each) else each
+        for number, each in enumerate(section.rules, 1)
     )
 
 
@@ -80,12 +102,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
     if admission is None and section is None:
         return None
     combination = Combination(
-        ("mean",)
-        if section is None
-        else tuple(
-            load_rule(each, last=number == len(section.rules)) if is_plugin(each) else each
-            for number, each in enumerate(section.rules, 1)
-        ),
+        ("mean",) if section is None else _load_rules(section),
         0 if section is None else section.declared_faulty,
         None
         if admission is None

@@ -32,12 +32,12 @@ _MEANINGLESS: Final = "without meaning", 1.0
 
 
 def load_rule(name: str, *, last: bool) -> Rule:
-    """The rule in a user's file: `combine` if it is the last one, otherwise `mix`.
+    """A new instance of the rule in a user's file: `combine` if it is last, otherwise `mix`.
 
     Raises:
         OwnCodeError: The file has none.
     """
-    function = load_plugin(name, "combine" if last else "mix")
+    function = load_plugin(name, "combine" if last else "mix", fresh=True)
 
     def run(updates: torch.Tensor, setting: RuleInputs) -> torch.Tensor:
         result = _call_without_rng(function, updates.clone(), setting.faulty)
@@ -135,12 +135,12 @@ Check = Callable[[ModelSpec, Weights, bytes, Samples], bool]
 
 
 def load_check(name: str) -> Check:
-    """A user's check of candidates.
+    """A new instance of a user's check of candidates.
 
     Raises:
         OwnCodeError: The file has none.
     """
-    function = load_plugin(name, "check")
+    function = load_plugin(name, "check", fresh=True)
 
     def run(spec: ModelSpec, weights: Weights, before: bytes, patients: Samples) -> bool:
         held = from_bytes(spec, before) if before else weights

@@ -1,0 +1,124 @@
+"""Tries a user's model, rules and checks before a run: each must repeat its results.
+
+Otherwise honest hospitals would reject each other's candidates, and no audit could repeat the run.
+A trial shows faults, not their absence. Stored runs are not tried, so that they always open.
+"""
+
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Final, TypeVar
+
+import torch
+
+from tclearn.config.models import ModuleModel
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.plugins import PluginError, load_plugin
+from tclearn.config.scenario import Scenario
+from tclearn.fl.aggregation.rules import RuleInputs
+from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.model import ModelSpec, Weights, initial_weights, parameter_count, scores, to_bytes
+
+from .plugins import load_check, load_rule
+
+_ROWS: Final = 8
+"""The rows of G that a model scores."""
+_ROUNDING: Final = 1e-3
+"""The share of the largest output by which kernels for other batch sizes may differ."""
+_REMEMBERS: Final = (
+    "gives two results for one input, so hospitals would disagree; does it keep a value between "
+    "calls, such as a global variable?"
+)
+
+_Input = TypeVar("_Input")
+
+
+def try_own_code(scenario: Scenario, model: ModelSpec, cohort: Cohort) -> None:
+    """Try the files that a scenario names.
+
+    Raises:
+        PluginError: One does not repeat its results; the message names it and the likely cause.
+    """
+    with torch.random.fork_rng(devices=[]):
+        if isinstance(section := scenario.model, ModuleModel):
+            fault = _find_model_fault(model, cohort.global_set)
+            if fault is not None:
+                plugin = load_plugin(f"{section.file}:{section.name}", repeatable=False)
+                plugin.fail(f"{plugin.name} {fault}")
+        if scenario.combination is not None:
+            rules, faulty = scenario.combination.rules, scenario.combination.declared_faulty
+            for number, name in enumerate(rules, 1):
+                if is_plugin(name):
+                    shape = len(scenario.hospitals), parameter_count(model)
+                    _try_rule(name, shape, faulty, last=number == len(rules))
+        for name in filter(is_plugin, scenario.validation.checks):
+            _try_check(name, model, cohort.shares[0].local)
+
+
+def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
+    weights, features = _draw_weights(model, 0), torch.tensor(samples.features[:_ROWS])
+    with torch.no_grad():
+        together = scores(model, weights, features)
+        if not _are_equal(together, scores(model, weights, features)):
+            return (
+                "gives two results for one input; is dropout left on, as by functional.dropout "
+                "without training=self.training, or does forward draw random numbers?"
+            )
+        alone = torch.cat([scores(model, weights, row) for row in torch.split(features, 1)])
+    tolerance = _ROUNDING * float(together.nan_to_num().abs().max())
+    if not alone.allclose(together, rtol=0, atol=tolerance, equal_nan=True):
+        return (
+            "gives a patient another result alone than in a batch; does it normalise or attend "
+            "across rows, as batch normalisation with track_running_stats=False does?"
+        )
+    return None
+
+
+def _try_rule(name: str, shape: tuple[int, int], faulty: int, *, last: bool) -> None:
+    def load() -> Callable[[torch.Tensor], torch.Tensor]:
+        rule = load_rule(name, last=last)
+        return lambda updates: rule.run(updates, RuleInputs(faulty)).clone()
+
+    rng = torch.Generator().manual_seed(0)
+    first, second = (torch.randn(shape, generator=rng) / 100 for _ in range(2))
+    if _remembers(load, first, second):
+        plugin = load_plugin(name, "combine" if last else "mix")
+        plugin.fail(f"{plugin.name} {_REMEMBERS}")
+
+
+def _try_check(name: str, model: ModelSpec, patients: Samples) -> None:
+    def load() -> Callable[[tuple[Weights, Weights]], torch.Tensor]:
+        check = partial(load_check(name), model)
+        return lambda pair: torch.tensor(check(pair[0], to_bytes(pair[1]), patients))
+
+    one, other = _draw_weights(model, 0), _draw_weights(model, 1)
+    if _remembers(load, (one, other), (other, one)):
+        plugin = load_plugin(name, "check")
+        plugin.fail(f"{plugin.name} {_REMEMBERS}")
+
+
+def _remembers(
+    load: Callable[[], Callable[[_Input], torch.Tensor]], first: _Input, second: _Input
+) -> bool:
+    """Whether a function's result depends on earlier calls; `load` gives a new instance.
+
+    A function may fail on made-up input. If it also fails on real input, the run reports that.
+    """
+    with suppress(PluginError):
+        function = load()
+        results = [function(each) for each in (first, second, first)]
+        return not (_are_equal(results[0], results[2]) and _are_equal(results[1], load()(second)))
+    return False
+
+
+def _draw_weights(model: ModelSpec, seed: int) -> Weights:
+    """First weights, with noise in those that are all zero: they would hide the layers before."""
+    rng = torch.Generator().manual_seed(seed)
+    return {
+        name: each if each.any() else torch.rand(each.shape, generator=rng) / 10
+        for name, each in initial_weights(model, seed).items()
+    }
+
+
+def _are_equal(one: torch.Tensor, other: torch.Tensor) -> bool:
+    return one.shape == other.shape and one.allclose(other, rtol=0, atol=0, equal_nan=True)
