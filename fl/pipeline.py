@@ -1,6 +1,6 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -10,6 +10,7 @@ import torch
 from torch import nn
 
 from .data import DEVIATIONS_MAX, FittedPreprocessing
+from .data.normalisation import CONSTANT_BELOW, ImageScaling
 from .errors import DataError
 from .readers.missing_values import MissingValues, as_number
 from .readers.rules import ColumnRule
@@ -26,7 +27,8 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
     Only categories that the model has a feature for are named: the others are a hospital's secret.
     """
     data = fitted.dataset
-    columns: list[dict[str, Any]] = [{"name": name} for name in data.feature_names]
+    by_column = data.feature_names if fitted.images is None else ()
+    columns: list[dict[str, Any]] = [{"name": name} for name in by_column]
     for index, rule in data.rules.items():
         stated = {"missing": sorted(rule.gaps.numbers), "unit": rule.unit, "dates": rule.dates}
         columns[index] |= {key: value for key, value in stated.items() if value}
@@ -55,7 +57,15 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
         "divide_by": data.pixel_max,
         "features": features,
         "clip": None if fitted.scale is None else DEVIATIONS_MAX,
+        **({} if fitted.images is None else {"normalise": _describe_scaling(fitted.images)}),
     }
+
+
+def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
+    if scaling.moments is None:
+        return {"per": "image"}
+    mean, deviation = (each.ravel().tolist() for each in scaling.moments)
+    return {"per": "channel", "mean": mean, "deviation": deviation}
 
 
 class PreprocessingModel(nn.Module):
@@ -78,7 +88,7 @@ class PreprocessingModel(nn.Module):
         self.preprocessing = preprocessing(fitted)
         """Every parameter of the preprocessing, as JSON values."""
         columns, features = self.preprocessing["columns"], self.preprocessing["features"]
-        self.columns: tuple[str, ...] = fitted.dataset.feature_names
+        self.columns: Sequence[str] = fitted.dataset.feature_names
         """The input columns, in order."""
         self.classes: tuple[str, ...] = fitted.dataset.class_names
         """The class of each score."""
@@ -90,7 +100,7 @@ class PreprocessingModel(nn.Module):
         """The trained model, which takes preprocessed features."""
         self._rules = fitted.dataset.rules
         codes = [columns[each["column"]].get("missing", []) for each in features]
-        most = max(1, *map(len, codes))
+        most = max([1, *map(len, codes)])
         padded = [[*each, *[_NAN] * (most - len(each))] for each in codes]
         self._keep("missing_codes", padded, torch.float32)
         self._keep("index", [each["column"] for each in features], torch.int64)
@@ -110,12 +120,36 @@ class PreprocessingModel(nn.Module):
             DataError: The number of columns is wrong.
         """
         shape = self.preprocessing["image_shape"]
-        if measured.ndim == 4 and list(measured.shape[1:]) != shape:
+        if measured.ndim == len(shape) + 1 >= 4 and list(measured.shape[1:]) != shape:
             measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
         if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):
             input_shape = list(measured.shape)
             raise DataError(f"expected input [n, {len(self.columns)}], found {input_shape}")
-        values = measured.flatten(1).index_select(1, self.index)
+        prepare = self._standardise if "normalise" in self.preprocessing else self._prepare_columns
+        scores: torch.Tensor = self.model(prepare(measured.flatten(1)))
+        return scores
+
+    def _standardise(self, images: torch.Tensor) -> torch.Tensor:
+        """Do what `ImageScaling` does, in torch, so that it can be exported."""
+        channels, scaling = self.preprocessing["image_shape"][0], self.preprocessing["normalise"]
+        values = (
+            torch.unflatten(images, 1, (channels, -1)).double() / self.preprocessing["divide_by"]
+        )
+        present = ~torch.isnan(values)
+        if scaling["per"] == "channel":
+            mean, deviation = (
+                values.new_tensor(scaling[k])[:, None] for k in ("mean", "deviation")
+            )
+        else:
+            count = present.double().sum(2, keepdim=True).clamp(min=1)
+            mean = torch.where(present, values, 0).sum(2, keepdim=True) / count
+            squares = torch.where(present, values - mean, 0).square().sum(2, keepdim=True)
+            deviation = (squares / count).sqrt()
+            deviation = torch.where(deviation > CONSTANT_BELOW * mean.abs(), deviation, 1)
+        return torch.where(present, (values - mean) / deviation, 0).flatten(1).float()
+
+    def _prepare_columns(self, measured: torch.Tensor) -> torch.Tensor:
+        values = measured.index_select(1, self.index)
         declared = (values.to(torch.float32).unsqueeze(2) == self.missing_codes).any(2)
         missing = torch.isnan(values) | declared
         one_hot = (values == self.category.to(values.dtype)).to(torch.float64)
@@ -126,8 +160,7 @@ class PreprocessingModel(nn.Module):
         features = ((values - self.mean) / self.deviation).to(torch.float32)
         if (clip := self.preprocessing["clip"]) is not None:
             features = features.clamp(-clip, clip)
-        scores: torch.Tensor = self.model(features)
-        return scores
+        return features
 
     def tensor(self, frame: Mapping[str, Iterable[Any]]) -> torch.Tensor:
         """Return the input for a data frame, whose cells are read like the training data.

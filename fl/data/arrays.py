@@ -3,17 +3,17 @@
 Two forms are known: `features` and `labels`, and that of MedMNIST, `train_images`, `train_labels`
 and the same of `val` and `test`, which keeps its sets: `val` is G, and `test` is seen by no
 hospital. Yang et al., "MedMNIST v2", Scientific Data 2023. Beside the labels there may be `sites`
-and `patients`; or each site has a file of its own. Pixels stay bytes.
+and `patients`; or each site has a file of its own. `targets`, such as masks, may replace the
+labels. Pixels keep their type, and large arrays are unpacked into temporary files.
 """
 
-import io
 import math
 import zipfile
 import zlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final, Literal, NamedTuple
+from typing import IO, Any, Final, Literal, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -22,7 +22,8 @@ from ..errors import DataError
 from ..readers.missing_values import AMBIGUOUS_MARKERS, is_missing_marker
 from ..readers.names import Names, rename_names, sort_names
 from ..text import fold_text, format_names, normalise_text
-from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels
+from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels, PixelNames
+from .mapped import BLOCK_BYTES, gather, row_blocks
 
 SIZE_BYTES_MAX = 4 * 2**30
 """Of all members, unpacked."""
@@ -31,6 +32,8 @@ ROW_COUNT_MIN = 20
 CLASS_COUNT_MAX = 256
 CHANNELS_MAX: Final = 4
 """Colours of an image; a volume has more slices."""
+
+_WRONG_LENGTH: Final = "does not have the length stated in its header; fetch the file again"
 
 _Array = npt.NDArray[Any]
 _HEADERS = {
@@ -46,6 +49,10 @@ _SETS: Final[Mapping[str, tuple[str, int]]] = {
 """The arrays that hold rows, each with the prefix of its companion arrays and its set."""
 
 
+class _MemberError(Exception):
+    """A member is no usable array; the message is to follow its name."""
+
+
 class _Part(NamedTuple):
     """One set of one file."""
 
@@ -53,11 +60,12 @@ class _Part(NamedTuple):
     name: str
     """The array of the rows."""
     values: _Array
-    """[n, d], channels before height and width."""
+    """[n, …], channels before the sides of an image."""
     shape: tuple[int, ...]
     """Of an image; empty where a row is none."""
     labels: _Array
-    """[n], numbers or text."""
+    """[n], numbers or text; all 0 if there are targets."""
+    targets: _Array | None
     sites: _Array | None
     patients: _Array | None
     reserved: int
@@ -101,7 +109,7 @@ def read_npz(
     return replace(_join_parts(name, parts, places, merge or {}), remarks=tuple(remarks))
 
 
-def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients"]) -> bool:
+def _in_all(parts: Sequence[_Part], what: Literal["sites", "patients", "targets"]) -> bool:
     """Whether the sets have an optional array.
 
     Raises:
@@ -144,35 +152,39 @@ def _read_members(path: Path, archive: zipfile.ZipFile) -> dict[str, _Array]:
         name = member.filename.removesuffix(".npy")
         try:
             with archive.open(member) as file:
-                arrays[name] = _read_array(file.read(member.file_size))
+                arrays[name] = _read_array(file, member.file_size)
         except (zipfile.BadZipFile, zlib.error, EOFError) as error:
             reason = "bad CRC" if "CRC" in str(error) else str(error).lower()
             raise DataError(
                 f"{path}: member {name!r} is damaged ({reason}); fetch the file again"
             ) from None
-        except DataError as error:
+        except _MemberError as error:
             raise DataError(f"{path}: member {name!r} {error}") from None
     return arrays
 
 
-def _read_array(data: bytes) -> _Array:
-    """Return the array in a member; as many bytes as its header states, and no Python objects.
-
-    Raises:
-        DataError: It holds something else; the message is to follow the member's name.
-    """
-    file = io.BytesIO(data)
+def _read_array(file: IO[bytes], size_bytes: int) -> _Array:
+    """Return the array in a member; as many bytes as its header states, and no Python objects."""
     try:
         read = _HEADERS[np.lib.format.read_magic(file)]
         shape, by_column, kind = read(file)
     except (KeyError, ValueError):
-        raise DataError("is not an array; save it again") from None
+        raise _MemberError("is not an array; save it again") from None
     if kind.hasobject:
-        raise DataError("contains Python objects, which are never loaded; save it as numbers")
-    if math.prod(shape) * kind.itemsize != len(data) - file.tell():
-        raise DataError("does not have the length stated in its header; fetch the file again")
-    flat = np.frombuffer(data, kind, offset=file.tell())
+        raise _MemberError("contains Python objects, which are never loaded; save it as numbers")
+    left = size_bytes - file.tell()
+    if math.prod(shape) * kind.itemsize != left:
+        raise _MemberError(_WRONG_LENGTH)
+    flat = gather(_read_blocks(file, left), (left,), np.uint8).view(kind)
     return flat.reshape(shape, order="F" if by_column else "C")
+
+
+def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
+    while left:
+        if not (block := file.read(min(left, BLOCK_BYTES))):
+            raise _MemberError(_WRONG_LENGTH)
+        left -= len(block)
+        yield np.frombuffer(block, np.uint8)
 
 
 def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
@@ -180,7 +192,7 @@ def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
     with_labels = {
         rows: about
         for rows, about in _SETS.items()
-        if rows in arrays and f"{about[0]}labels" in arrays
+        if rows in arrays and arrays.keys() & {f"{about[0]}labels", f"{about[0]}targets"}
     }
     if "features" in with_labels:
         with_labels = {"features": with_labels["features"]}
@@ -191,14 +203,26 @@ def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
         )
     parts = []
     for name, (start, reserved) in with_labels.items():
-        values, shape = _rows(path, name, arrays.pop(name))
+        targets = None if f"{start}labels" in arrays else arrays.pop(f"{start}targets")
+        values, shape = _rows(path, name, arrays.pop(name), targets)
         beside = {
             each: _column(path, f"{start}{each}", arrays.pop(f"{start}{each}"), len(values))
             for each in ("labels", "sites", "patients")
             if f"{start}{each}" in arrays
         }
-        sites, patients = beside.get("sites"), beside.get("patients")
-        parts.append(_Part(path, name, values, shape, beside["labels"], sites, patients, reserved))
+        parts.append(
+            _Part(
+                path=path,
+                name=name,
+                values=values,
+                shape=shape,
+                labels=beside.get("labels", np.zeros(len(values), np.int64)),
+                targets=None if targets is None else _targets(path, targets, len(values)),
+                sites=beside.get("sites"),
+                patients=beside.get("patients"),
+                reserved=reserved,
+            )
+        )
     return parts
 
 
@@ -220,24 +244,51 @@ def _column(path: Path, name: str, values: _Array, count: int) -> _Array:
     return values.astype(np.int64) if values.dtype.kind == "b" else values
 
 
-def _rows(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...]]:
-    """Return rows with channels before height and width, and the shape if they are images."""
-    if values.dtype.kind not in "iubf" or values.ndim < 2:
+def _targets(path: Path, values: _Array, count: int) -> _Array:
+    """Return the targets of each row: masks as uint8[n, *sides], others as float32[n, k]."""
+    if values.dtype.kind not in "iubf" or values.shape[:1] != (count,):
+        raise DataError(
+            f"{path}: targets are {values.dtype}{list(values.shape)} for {count} rows; give "
+            "numbers for each row"
+        )
+    if values.ndim <= 2:
+        if not np.isfinite(values).all():
+            raise DataError(f"{path}: some targets are not finite; leave such rows out")
+        return values.reshape(count, -1).astype(np.float32)
+    masks = values[:, 0] if values.ndim > 3 and values.shape[1] == 1 else values
+    if not all(np.isin(block, range(CLASS_COUNT_MAX)).all() for block in _blocks(masks)):
+        raise DataError(f"{path}: expected masks of the labels 0 to {CLASS_COUNT_MAX - 1}")
+    return gather(_blocks(masks), masks.shape, np.uint8)
+
+
+def _rows(
+    path: Path, name: str, values: _Array, targets: _Array | None
+) -> tuple[_Array, tuple[int, ...]]:
+    """Return rows with channels before the sides, and the shape if they are images or volumes."""
+    if values.dtype.kind not in "iubf" or not 2 <= values.ndim <= 5:
         raise DataError(f"{path}: {name} are not rows of numbers; save them as an array")
-    shape: tuple[int, ...] = ()
-    if values.ndim == 3:
-        shape = (1, *values.shape[1:])
-    elif values.ndim > 3:
-        first, last = values.shape[1] <= CHANNELS_MAX, values.shape[-1] <= CHANNELS_MAX
-        if values.ndim > 4 or not (first or last):
-            raise DataError(
-                f"{path}: {name} have the shape {list(values.shape)}: volumes are not read; give "
-                f"slices, or save each volume as one row of numbers"
-            )
-        if last and not (first and name == "features"):
-            values = np.moveaxis(values, -1, 1)
-        shape = values.shape[1:]
-    return values.reshape(len(values), math.prod(values.shape[1:])), shape
+    if values.ndim == 2:
+        return values, ()
+    first, last = values.shape[1] <= CHANNELS_MAX, values.shape[-1] <= CHANNELS_MAX
+    is_like_mask = targets is not None and targets.shape == values.shape and values.shape[1] > 1
+    if values.ndim == 3 or (values.ndim == 4 and (is_like_mask or not (first or last))):
+        values = values[:, None]
+    elif last and not (first and name == "features"):
+        values = np.moveaxis(values, -1, 1)
+    return values, values.shape[1:]
+
+
+def _blocks(values: _Array) -> Iterator[_Array]:
+    return (values[rows] for rows in row_blocks(len(values), values[:1].nbytes))
+
+
+def _concatenate(arrays: Sequence[_Array], row_shape: tuple[int, ...]) -> _Array:
+    """Return the rows of several arrays in one, without a copy of all in memory."""
+    shape = (sum(map(len, arrays)), *row_shape)
+    if len(arrays) == 1 and arrays[0].flags.c_contiguous:
+        return arrays[0].reshape(shape)
+    blocks = (block for each in arrays for block in _blocks(each))
+    return gather(blocks, shape, np.result_type(*arrays))
 
 
 def _join_parts(
@@ -252,7 +303,9 @@ def _join_parts(
             )
         if part.pixel_max != first.pixel_max:
             raise DataError(f"{part.path}: {part.name} are bytes in some sets and not in others")
-        if part.values.dtype.kind == "f" and not np.isfinite(part.values).all():
+        if part.values.dtype.kind == "f" and not all(
+            np.isfinite(x).all() for x in _blocks(part.values)
+        ):
             raise DataError(
                 f"{part.path}: some {part.name} are not finite; only tables can have missing values"
             )
@@ -260,7 +313,8 @@ def _join_parts(
     if not ROW_COUNT_MIN <= count <= ROW_COUNT_MAX:
         raise DataError(f"{path}: {count} rows; give {ROW_COUNT_MIN} to {ROW_COUNT_MAX}")
     classes = sort_names(f"{path}, labels", _names(path, "labels", [each.labels for each in parts]))
-    if not 2 <= len(classes.texts) <= CLASS_COUNT_MAX:
+    targets = _join_targets(parts)
+    if targets is None and not 2 <= len(classes.texts) <= CLASS_COUNT_MAX:
         raise DataError(f"{path}: {len(classes.texts)} classes; give 2 to {CLASS_COUNT_MAX}")
     sites = None
     if places:
@@ -269,20 +323,45 @@ def _join_parts(
     reserved = np.repeat(
         np.array([part.reserved for part in parts], np.int8), [len(part.labels) for part in parts]
     )
-    values = [part.values for part in parts]
+    width, has_masks = math.prod(first.values.shape[1:]), targets is not None and targets.ndim > 2
     return Dataset(
-        name,
-        values[0] if len(values) == 1 else np.concatenate(values),
-        classes.codes,
-        tuple(f"x{column}" for column in range(first.values.shape[1])),
-        classes.texts,
+        name=name,
+        measurements=_concatenate([part.values for part in parts], (width,)),
+        labels=classes.codes,
+        feature_names=PixelNames(width) if first.shape else tuple(PixelNames(width)),
+        class_names=classes.texts,
         sites=None if sites is None else sites.codes,
         site_names=() if sites is None else sites.texts,
         patients=_number_patients(parts, None if sites is None else sites.codes),
         reserved=reserved if reserved.any() else None,
         image_shape=first.shape,
         pixel_max=first.pixel_max,
+        normalisation="channel" if has_masks or len(first.shape) > 3 else None,
+        targets=targets,
+        target_names=() if targets is None else _name_targets(targets),
     )
+
+
+def _join_targets(parts: Sequence[_Part]) -> _Array | None:
+    """Return the targets of all sets; None if they have labels."""
+    if not _in_all(parts, "targets"):
+        return None
+    targets = [part.targets for part in parts if part.targets is not None]
+    for part, own in zip(parts, targets, strict=True):
+        expected = part.shape[1:] if own.ndim > 2 else targets[0].shape[1:]
+        if own.shape[1:] != expected:
+            raise DataError(
+                f"{part.path}: expected targets of the shape {list(expected)} for each row of "
+                f"{part.name}, found {list(own.shape[1:])}"
+            )
+    return _concatenate(targets, targets[0].shape[1:])
+
+
+def _name_targets(targets: _Array) -> tuple[str, ...]:
+    """Name the labels of masks, or the columns of other targets."""
+    if targets.ndim > 2:
+        return ("background", *map(str, range(1, int(targets.max()) + 1)))
+    return tuple(f"y{column}" for column in range(targets.shape[1]))
 
 
 def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:

@@ -1,5 +1,6 @@
 """A data set divided over hospitals and ready to learn from."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -30,7 +31,7 @@ class Cohort:
     """The name of the data set."""
     class_names: tuple[str, ...]
     """One name per class index."""
-    feature_names: tuple[str, ...]
+    feature_names: Sequence[str]
     """One name per column of the features as they are learned from."""
     global_set: Samples
     """G: shared by all hospitals, and never trained on."""

@@ -147,6 +147,21 @@ def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> s
     return "There are too few patients for G, T and one hospital; add rows"
 
 
+def infer_image_roles(table: Table, declared: TableSpec) -> tuple[TableSpec, tuple[str, ...]]:
+    """Propose outcome, site and patient for a table whose columns of images are declared."""
+    for column, what in declared.named():
+        table.check(column, what)
+    paths = tuple(name for name in (declared.image, declared.mask) if name)
+    spec = replace(declared, drop=(*declared.drop, *paths))
+    remarks: list[str] = []
+    for name in paths:
+        table.check(name, "column of paths")
+        spec = _drop_incomplete(table, spec, name)
+    if spec.mask is None:
+        spec = _infer_label(table, spec, remarks)
+    return replace(_infer_site_and_patient(table, spec, remarks), drop=()), tuple(remarks)
+
+
 def _gaps_in(table: Table) -> Iterator[str]:
     """Yield the markers of missing values in any column, except words that may be categories."""
     for column in table.columns:

@@ -134,9 +134,9 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"
-    for index, name in enumerate(dataset.feature_names):
-        if index in dataset.rules and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
-            yield f"{name}: {_ROW_COUNTER}"
+    for index in dataset.rules:
+        if _counts_rows(dataset.measurements[:ROWS_MAX, index]):
+            yield f"{dataset.feature_names[index]}: {_ROW_COUNTER}"
 
 
 def _counts_rows(column: Measurements) -> bool:

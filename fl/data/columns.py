@@ -50,7 +50,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     read_count = sum(map(len, tables.values()))
     tables = {site: drop_incomplete_rows(table, spec) for site, table in tables.items()}
     each = list(tables.values())
-    features = list_features(each[0], spec)
+    features = () if spec.image else list_features(each[0], spec)
     count = sum(map(len, each))
     check_length(first.path, count)
     measurements = np.empty((count, len(features)))

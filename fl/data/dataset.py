@@ -7,7 +7,7 @@ before use).
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Literal, overload
 
 import numpy as np
 import numpy.typing as npt
@@ -24,6 +24,8 @@ Measurements = npt.NDArray[np.float64]
 Labels = npt.NDArray[np.int64]
 Rows = npt.NDArray[np.int64]
 """Numbers of rows, from 0."""
+Normalisation = Literal["image", "channel"]
+"""Whose mean and deviation a channel loses: its own in each image, or that of all fitted rows."""
 
 
 @dataclass(frozen=True, slots=True, eq=False, weakref_slot=True)
@@ -84,6 +86,24 @@ def concatenate_samples(sets: Sequence[Samples]) -> Samples:
     return Samples(features, labels, targets=np.concatenate(targets) if targets else None)
 
 
+@dataclass(frozen=True, slots=True)
+class PixelNames(Sequence[str]):
+    """The names `x0`, `x1` … of the values of an image, made on demand: a volume has millions."""
+
+    length: int
+
+    def __len__(self) -> int:
+        return self.length
+
+    @overload
+    def __getitem__(self, index: int) -> str: ...
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[str]: ...
+    def __getitem__(self, index: int | slice) -> str | Sequence[str]:
+        chosen = range(self.length)[index]
+        return f"x{chosen}" if isinstance(chosen, int) else [f"x{each}" for each in chosen]
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Dataset:
     """Rows as they were measured, in the order of the source, with names of columns and classes."""
@@ -96,7 +116,7 @@ class Dataset:
     category. Arrays keep their type: pixels are bytes."""
     labels: Labels
     """int64[n], a class index from 0."""
-    feature_names: tuple[str, ...]
+    feature_names: Sequence[str]
     """One name per feature column."""
     class_names: tuple[str, ...]
     """One name per class index."""
@@ -113,7 +133,7 @@ class Dataset:
     """int8[n]: `FREE`, or the set that the file keeps a row for; None where it keeps none."""
 
     image_shape: tuple[int, ...] = ()
-    """Channels, height and width, where a row is an image; empty where it is none."""
+    """Channels, then the two or three sides, where a row is an image; empty where it is none."""
     pixel_max: int = 1
     """The divisor of the measurements: 255 for bytes of images."""
     remarks: tuple[str, ...] = ()
@@ -130,6 +150,8 @@ class Dataset:
     """What is learned from the rows."""
     dropped_rows: int = 0
     """How many rows of the files were left out because they lack a required value."""
+    normalisation: Normalisation | None = None
+    """How its images are standardised by default; None for each column or pixel by itself."""
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -152,6 +174,13 @@ class Dataset:
         """The rows of a run in which all are there from the start, and none is withdrawn."""
         dropped = self.dropped_rows
         return RowCounts(read=len(self) + dropped, dropped=dropped, used=len(self))
+
+    def gaps(self, rows: Rows | slice) -> npt.NDArray[np.bool_]:
+        """Return which values of some rows are missing, bool[k, d]; an image lacks none."""
+        if self.image_shape:
+            return np.broadcast_to(False, (len(self.labels[rows]), self.measurements.shape[1]))
+        missing: npt.NDArray[np.bool_] = np.isnan(self.measurements[rows])
+        return missing
 
     def measured(self, rows: Rows | slice) -> Measurements:
         """Return the measurements of some rows, float64[k, d]."""

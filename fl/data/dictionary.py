@@ -25,7 +25,7 @@ from .spec import TableSpec
 if TYPE_CHECKING:
     from ..readers.table import Table
 
-Role = Literal["outcome", "site", "patient", "arrival", "feature", "dropped"]
+Role = Literal["outcome", "site", "patient", "arrival", "feature", "image", "mask", "dropped"]
 Kind = Literal["numbers", "categories", "names", "dates"]
 
 NAMES_MAX: Final = 50
@@ -106,6 +106,8 @@ def build_dictionary(
         spec.label: "outcome",
         spec.site: "site",
         spec.patient: "patient",
+        spec.image: "image",
+        spec.mask: "mask",
     }
     entries = []
     for name in tables[0].names:
@@ -166,7 +168,7 @@ def _describe_names(
 
     def counted(rows: Labels) -> ValueSummary:
         missing = int((rows < 0).sum())
-        if role == "patient" or (role == "dropped" and len(texts) > NAMES_MAX):
+        if role in ("patient", "image", "mask") or (role == "dropped" and len(texts) > NAMES_MAX):
             return ValueSummary(missing)  # ids and free text may identify patients
         counts = np.bincount(rows[rows >= 0], minlength=len(texts))
         most = np.argsort(-counts, kind="stable")[:NAMES_MAX]

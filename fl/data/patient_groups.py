@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from .dataset import Dataset, Labels, Rows
-from .preprocessing import BLOCK_BYTES
+from .mapped import row_blocks
 
 REPEATS_MAX = 0.1
 """Where more of the rows than this have an equal one, the measurements are coarse, and equal rows
@@ -75,10 +75,9 @@ def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
     words = np.dtype(f"u{rows.dtype.itemsize}")
     rng = np.random.default_rng(0)
     weights = rng.integers(0, 2**64, rows.shape[1], dtype=np.uint64)
-    size = max(1, BLOCK_BYTES // (8 * max(1, rows.shape[1])))
     blocks = [
-        np.ascontiguousarray(rows[start : start + size]).view(words).astype(np.uint64) @ weights
-        for start in range(0, len(rows), size)
+        np.ascontiguousarray(rows[block]).view(words).astype(np.uint64) @ weights
+        for block in row_blocks(len(rows), 8 * rows.shape[1])
     ]
     return np.concatenate(blocks)
 

@@ -12,13 +12,12 @@ from typing import Final, Literal
 import numpy as np
 
 from ..errors import DataError, SpecError
-from .dataset import Dataset, Features, Measurements, Rows
+from .dataset import Dataset, Features, Measurements, Normalisation, Rows
+from .mapped import row_blocks
+from .normalisation import ImageScaling, fit_channels, no_scaling
 
 DEVIATIONS_MAX: Final = 10.0
 """Values are clipped at this distance from the mean, so that no row makes a model overflow."""
-
-BLOCK_BYTES: Final = 2**22
-"""Of features before they are scaled; they need more than afterwards."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +33,8 @@ class Preparation:
     """Whether a column that has gaps gets another one that says where."""
     scale: bool = True
     """Whether columns are brought to mean 0 and deviation 1; else they stay as measured."""
+    normalise: Normalisation | None = None
+    """How images are scaled; None for the default of their data set."""
 
     def __post_init__(self) -> None:
         if self.fit == "federated" and self.impute == "median":
@@ -79,9 +80,11 @@ class FittedPreprocessing:
     """The features; None where each column is one as it is."""
     scale: tuple[Measurements, Measurements] | None = None
     """Means and deviations, float64[d'] each; None where features stay as measured."""
+    images: ImageScaling | None = None
+    """The scaling of whole images, which replaces that of single features."""
 
     @property
-    def names(self) -> tuple[str, ...]:
+    def names(self) -> Sequence[str]:
         """One per feature."""
         if self.columns is None:
             return self.dataset.feature_names
@@ -97,15 +100,16 @@ class FittedPreprocessing:
                 with np.errstate(over="ignore"):
                     scaled = (block - mean) / deviation
                 block = np.clip(scaled, -DEVIATIONS_MAX, DEVIATIONS_MAX)
+            if self.images is not None:
+                block = self.images.apply(block)
             matrix[start : start + len(block)] = block
             start += len(block)
         return matrix
 
     def blocks(self, rows: Rows) -> Iterator[Measurements]:
         """Yield the features of some rows before they are scaled, float64[b, d'], few at a time."""
-        size = max(1, BLOCK_BYTES // (8 * len(self.names)))
-        for start in range(0, len(rows), size):
-            values = self.dataset.measured(rows[start : start + size])
+        for block in row_blocks(len(rows), 8 * len(self.names)):
+            values = self.dataset.measured(rows[block])
             if self.columns is not None:
                 values = np.column_stack([column.of(values) for column in self.columns])
             yield values
@@ -122,10 +126,18 @@ def fit_preprocessing(
         how: The preparation.
 
     Raises:
-        DataError: A column has no value in any of them.
+        DataError: A column has no value in any of them, or a table is to be scaled as images.
     """
-    values = dataset.measurements
-    complete = values.dtype.kind != "f" or not np.isnan(values).any()
+    if normalisation := how.normalise or dataset.normalisation:
+        if not dataset.image_shape:
+            raise DataError(f"data.prepare.normalise: {dataset.name} has no images; remove it")
+        channels = dataset.image_shape[0]
+        if not how.scale:
+            return FittedPreprocessing(dataset, None, images=no_scaling(channels))
+        if normalisation == "image":
+            return FittedPreprocessing(dataset, None, images=ImageScaling(channels, None))
+        return FittedPreprocessing(dataset, None, images=fit_channels(dataset, fit_rows))
+    complete = not dataset.gaps(slice(None)).any()
     columns = None if complete and not dataset.categories else _fit_columns(dataset, fit_rows, how)
     unscaled = FittedPreprocessing(dataset, columns)
     return replace(unscaled, scale=_fit_scale(unscaled, fit_rows)) if how.scale else unscaled
@@ -186,8 +198,9 @@ def _fit_scale(
     )
     deviation = np.sqrt(squares / count)
     # A constant column: compare values, for the computed deviation may be a rounding error.
-    ends = [(x.min(axis=0), x.max(axis=0)) for rows in fit_rows for x in unscaled.blocks(rows)]
-    least, most = np.min([low for low, _ in ends], axis=0), np.max([top for _, top in ends], axis=0)
+    least, most = np.full_like(mean, np.inf), np.full_like(mean, -np.inf)
+    for block in (block for rows in fit_rows for block in unscaled.blocks(rows)):
+        least, most = np.minimum(least, block.min(axis=0)), np.maximum(most, block.max(axis=0))
     deviation[least == most] = 1.0
     return mean, deviation
 

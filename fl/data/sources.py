@@ -1,5 +1,6 @@
 """Chooses the reader of a data file by its suffix."""
 
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -10,6 +11,7 @@ from ..readers.suffixes import ARRAYS_SUFFIX, HEART_SUFFIX, WORKBOOK_SUFFIXES, s
 from .arrays import read_npz
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
+from .images.sources import read_folders, with_listed_images
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -22,13 +24,14 @@ def read_files(files: Mapping[str, Path], spec: TableSpec | None) -> Dataset:
 
 
 def read_described(
-    files: Mapping[str, Path], spec: TableSpec | None
+    files: Mapping[str, Path], spec: TableSpec | None, image_size: tuple[int, ...] | None = None
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     """Read a data set with the tables that it is made of, and what is known of their columns.
 
     Args:
-        files: By site; of a single file the key says nothing.
+        files: Files or folders by site; of a single one the key says nothing.
         spec: The roles of the columns; None for arrays and known data sets.
+        image_size: The size that image files are brought to; by default it follows from them.
 
     Raises:
         DataError: One sentence with the file, the line and the column of the first problem.
@@ -36,8 +39,11 @@ def read_described(
     paths = list(files.values())
     name = paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
     suffixes = set(map(suffix_of, paths))
+    merge = {} if spec is None else spec.merge
+    if all(map(os.path.isdir, paths)) and not (spec and spec.label):
+        return read_folders(files, name, merge, image_size), (), None
     if ARRAYS_SUFFIX in suffixes:
-        return read_npz(files, name, {} if spec is None else spec.merge), (), None
+        return read_npz(files, name, merge), (), None
     if suffixes == {HEART_SUFFIX}:
         spec = HEART if spec is None else replace(HEART, merge=spec.merge)
     if spec is None:
@@ -45,7 +51,9 @@ def read_described(
     from .columns import build_dataset  # loads Arrow, which only tables need
 
     tables = {site: read_table(path, spec) for site, path in files.items()}
-    return build_dataset(name, tables, spec), list(tables.values()), spec
+    dataset = build_dataset(name, tables, spec)
+    dataset = with_listed_images(dataset, list(tables.values()), spec, image_size)
+    return dataset, list(tables.values()), spec
 
 
 def read_table(path: Path, spec: TableSpec) -> "Table":

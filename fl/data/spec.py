@@ -47,6 +47,10 @@ class TableSpec:
     """The sheet of a workbook, if several hold a table."""
     arrival: str | None = None
     """The column with the date on which a row arrived; it is among `dates`."""
+    image: str | None = None
+    """The column with the path of each row's image, which is then its only feature."""
+    mask: str | None = None
+    """The column with the path of each image's mask."""
 
     def gaps(self, name: str) -> MissingValues:
         """Return the markers of missing values in a column."""

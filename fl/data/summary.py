@@ -25,15 +25,14 @@ def summarise_set(dataset: Dataset, rows: Rows) -> SetSummary:
     """Count what is in a set."""
     whose = rows if dataset.patients is None else dataset.patients[rows]
     counts = np.bincount(dataset.labels[rows], minlength=len(dataset.class_names))
-    missing = int(np.isnan(dataset.measurements[rows]).sum())
+    missing = int(dataset.gaps(rows).sum())
     return SetSummary(len(rows), len(np.unique(whose)), tuple(counts.tolist()), missing)
 
 
 def missing_by_column(dataset: Dataset, rows: Rows) -> dict[str, int]:
     """Count the missing values of each column that has any in the whole data set."""
-    gaps = np.isnan(dataset.measurements)
+    gaps = dataset.gaps(slice(None))
     return {
-        name: int(gaps[rows, column].sum())
-        for column, name in enumerate(dataset.feature_names)
-        if gaps[:, column].any()
+        dataset.feature_names[column]: int(gaps[rows, column].sum())
+        for column in np.flatnonzero(gaps.any(axis=0)).tolist()
     }

@@ -19,6 +19,15 @@ ARRAYS_SUFFIX: Final = ".npz"
 
 DATA_SUFFIXES: Final = (*TABLE_SUFFIXES, ARRAYS_SUFFIX, HEART_SUFFIX)
 
+FOLDER_SUFFIX: Final = "/"
+"""Of a folder of images, once a scenario is loaded; a user may leave it out."""
+
+SOURCE_SUFFIXES: Final = (*DATA_SUFFIXES, FOLDER_SUFFIX)
+
+VOLUME_SUFFIXES: Final = (".nii", ".nii.gz")
+
+IMAGE_SUFFIXES: Final = (".png", ".jpg", ".jpeg", *VOLUME_SUFFIXES)
+
 UNREAD_SUFFIXES: Final = (
     *(".xls", ".xlsb", ".ods", ".numbers", ".sav", ".dta", ".sas7bdat", ".rds", ".feather"),
     *(".pkl", ".npy", ".h5", ".gz", ".zip"),
@@ -29,3 +38,13 @@ UNREAD_SUFFIXES: Final = (
 def suffix_of(path: Path) -> str:
     """Return how a file's name ends; `.CSV` is `.csv`."""
     return path.suffix.lower()
+
+
+def is_volume(path: Path) -> bool:
+    """Whether an image file is NIfTI."""
+    return path.name.lower().endswith(VOLUME_SUFFIXES)
+
+
+def image_stem(path: Path) -> str:
+    """Return the name of an image file without its suffix, which may have two parts."""
+    return Path(path.stem).stem if suffix_of(path) == ".gz" else path.stem

@@ -62,18 +62,42 @@ def test_images_know_their_sites_and_patients(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("shape", "problem"),
+    ("shape", "image_shape"),
     [
-        ((30, 12, 12, 12), "have the shape [30, 12, 12, 12]: volumes are not read; give slices"),
-        ((30, 1, 8, 8, 8), "have the shape [30, 1, 8, 8, 8]: volumes are not read"),
+        ((30, 12, 12, 12), (1, 12, 12, 12)),
+        ((30, 1, 8, 8, 8), (1, 8, 8, 8)),
+        ((30, 8, 7, 6, 2), (2, 8, 7, 6)),
     ],
 )
 @pytest.mark.parametrize("name", ["features", "train_images"])
-def test_volumes_are_no_images_of_many_colours(
-    tmp_path: Path, name: str, shape: tuple[int, ...], problem: str
-) -> None:
+def test_volumes_are_no_images_of_many_colours(tmp_path, name, shape, image_shape):
     labels = {"features": "labels", "train_images": "train_labels"}[name]
     path = saved(tmp_path, **{name: np.zeros(shape), labels: np.arange(30) % 2})
+    assert read_files({"": path}, None).image_shape == image_shape
+
+
+@pytest.mark.parametrize("sides", [(6, 5), (6, 5, 7), (3, 5, 7)])
+def test_masks_replace_the_labels(tmp_path, sides):
+    masks = CHANCE.integers(0, 3, (30, *sides))
+    dataset = read_files({"": saved(tmp_path, features=masks / 2, targets=masks)}, None)
+    assert dataset.image_shape == (1, *sides)
+    assert dataset.target_names == ("background", "1", "2")
+    assert dataset.targets.dtype == np.uint8
+    assert (dataset.targets == masks).all()
+
+
+@pytest.mark.parametrize(
+    ("targets", "problem"),
+    [
+        (np.ones((30, 5, 6)), "expected targets of the shape [6, 5] for each row of features"),
+        (np.full((30, 6, 5), 0.5), "expected masks of the labels 0 to 255"),
+        (np.full((30, 6, 5), 256), "expected masks of the labels 0 to 255"),
+        (np.ones((29, 6, 5)), "targets are float64[29, 6, 5] for 30 rows"),
+        (np.full(30, np.nan), "some targets are not finite"),
+    ],
+)
+def test_targets_that_do_not_fit_are_refused(tmp_path, targets, problem):
+    path = saved(tmp_path, features=np.zeros((30, 6, 5)), targets=targets)
     with pytest.raises(DataError, match=re.escape(problem)):
         read_files({"": path}, None)
 

@@ -91,7 +91,7 @@ def problems_in_data(data: DataSection) -> Iterator[Problem]:
         return
     yield from problems_in_source(data)
     suffixes = set(map(suffix_of, data.files.values()))
-    if suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
+    if not data.folders and suffixes <= {*DATA_SUFFIXES} - {*TABLE_SUFFIXES}:
         arrays = "; an .npz file stores `sites` and `patients` next to `labels`"
         for key in table_settings(data):
             more = arrays if ARRAYS_SUFFIX in suffixes and key in ("site", "patient") else ""

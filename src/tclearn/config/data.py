@@ -6,7 +6,6 @@ Error messages name the scenario's keys.
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from hashlib import file_digest
 from typing import TYPE_CHECKING, Final
 
 from tclearn.fl.data import (
@@ -33,6 +32,7 @@ from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.arrivals import first_block
 from tclearn.fl.data.column_warnings import collect_warnings
 from tclearn.fl.data.expert_sets import with_expert_sets
+from tclearn.fl.data.lesion_masks import lesion_masks
 from tclearn.fl.data.patient_ids import ids_in_tables
 from tclearn.fl.data.scanners import centred, low_dose, scanners
 from tclearn.fl.data.sources import read_described as files_described
@@ -40,11 +40,11 @@ from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
 from tclearn.fl.planning.patients import dose_planning
-from tclearn.fl.readers.files import FILE_BYTES_MAX
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.watermarking.signed_files import check_signed
 
 from .checks import Path as YamlPath
+from .data_digest import source_digest
 from .data_section import DataSection, LabelSection
 from .errors import MisfitError, ScenarioError
 from .rng import stream, stream_seed
@@ -75,6 +75,7 @@ _BY_NAME: Final[Mapping[str, Callable[..., Dataset]]] = {
     "breast-cancer": breast_cancer,
     "centred-lesions": centred,
     "dose-planning": dose_planning,
+    "lesion-masks": lesion_masks,
     "low-dose": low_dose,
     "scanners": scanners,
     "zkfl-pq": zkfl_pq,
@@ -108,15 +109,10 @@ def _content_key(data: DataSection) -> tuple[object, ...] | None:
     """Identify the data by the bytes of their files; None if they must be read every time."""
     if not data.files or data.signer is not None:
         return None
-    digests = []
-    for path in data.files.values():
-        try:
-            if not path.is_file() or path.stat().st_size > FILE_BYTES_MAX:
-                return None
-            with path.open("rb") as file:
-                digests.append(file_digest(file, "sha256").digest())
-        except OSError:
-            return None  # the reader reports it
+    try:
+        digests = [source_digest(data, path) for path in data.files.values()]
+    except (DataError, ScenarioError):
+        return None  # the reader reports it
     return data.model_dump_json(exclude={*_OF_THE_DIVISION, "sha256"}), *digests
 
 
@@ -156,7 +152,7 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
     if data.signer is not None and not data.digests:  # a stated digest makes the seal unnecessary
         for file in data.files.values():
             check_signed(file, data.signer)
-    return files_described(data.files, optional_table_spec(data))
+    return files_described(data.files, optional_table_spec(data), data.image_size)
 
 
 def make_caching_reader() -> Read:
@@ -236,7 +232,9 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
 
 def _preparation(data: DataSection) -> Preparation:
     prepare = data.prepare
-    return Preparation(prepare.fit, prepare.impute, prepare.indicators, prepare.scale)
+    return Preparation(
+        prepare.fit, prepare.impute, prepare.indicators, prepare.scale, prepare.normalise
+    )
 
 
 def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
@@ -264,7 +262,11 @@ def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
 
 def optional_table_spec(data: DataSection) -> TableSpec | None:
     """Return the column rules of a scenario; None if its source needs none."""
-    return None if data.label is None and not data.merge else build_table_spec(data)
+    return (
+        None
+        if data.label is None and data.mask is None and not data.merge
+        else build_table_spec(data)
+    )
 
 
 def build_table_spec(data: DataSection) -> TableSpec:
@@ -289,6 +291,8 @@ def build_table_spec(data: DataSection) -> TableSpec:
         units=data.columns.units,
         dates=dates,
         arrival=arrival,
+        image=data.image,
+        mask=data.mask,
         merge=data.merge,
         decimal=data.decimal,
         encoding=data.encoding,

@@ -9,16 +9,27 @@ from typing import TYPE_CHECKING, Any, Final
 
 from tclearn.fl.data import Dataset, Fractions, hospital_count
 from tclearn.fl.data.dictionary import ColumnDictionary, build_dictionary
+from tclearn.fl.data.images.folders import list_folder
+from tclearn.fl.data.images.pixels import propose_size
+from tclearn.fl.data.images.sources import find_path_columns, read_paths
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, UNREAD_SUFFIXES, suffix_of
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.suffixes import (
+    DATA_SUFFIXES,
+    IMAGE_SUFFIXES,
+    TABLE_SUFFIXES,
+    UNREAD_SUFFIXES,
+    suffix_of,
+)
 from tclearn.fl.row_counts import RowCounts
 
-from .data import account_for_rows, build_table_spec, fractions_of, read_data, read_described
-from .data_section import describe_unsupported_file
+from .data import account_for_rows, build_table_spec, fractions_of, read_described
+from .data_section import DATA_SETS, DataSection, describe_unsupported_file
+from .document import is_folder
 from .errors import ScenarioError
 from .fields import NAME_PATTERN
-from .load import parse_document, validate_document
+from .load import library, parse_document, validate_document
 from .scenario import BY_SITE, Scenario
 from .site_names import name_hospitals_by_site
 from .yaml_loader import as_yaml
@@ -53,8 +64,10 @@ class DataCheck:
 
 
 def is_data_file(name: str) -> bool:
-    """Whether the path names a data file rather than a scenario."""
-    return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES)
+    """Whether the path names a data file or a folder of images, rather than a scenario."""
+    if is_folder(Path(name)):
+        return name not in {entry.name for entry in library()} and name not in DATA_SETS
+    return suffix_of(Path(name)) in (*DATA_SUFFIXES, *UNREAD_SUFFIXES, *IMAGE_SUFFIXES)
 
 
 def inspect_scenario_data(scenario: Scenario) -> DataCheck:
@@ -90,25 +103,88 @@ def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
         ScenarioError: An override is invalid.
     """
     path = Path(name)
-    if suffix_of(path) in UNREAD_SUFFIXES:
+    if suffix_of(path) in (*UNREAD_SUFFIXES, *IMAGE_SUFFIXES) and not is_folder(path):
         raise ScenarioError(describe_unsupported_file(name))
     document = parse_document(
         as_yaml({"scenario": "x", "data": {"source": name}}), name, Path(), overrides
     )
     is_table = suffix_of(path) in TABLE_SUFFIXES
     section = document.tree["data"]
-    if is_table and isinstance(section, dict):
+    if is_table and isinstance(section, dict) and "mask" not in section:
         section.setdefault("label", _UNKNOWN)
     data = validate_document(document).data
+    if data.folders:
+        paths = [each.path for each in list_folder(data.files[""]).images]
+        return _inspect_source(data, {"source": name}, paths)
     if not is_table:
-        dataset = read_data(data)
-        count = hospital_count(dataset, fractions_of(data))
-        first = _propose_scenario(path.stem, count, {"source": name})
-        return DataCheck(dataset, build_dictionary(dataset), {}, first)
+        return _inspect_source(data, {"source": name})
     declared_section = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
     declared = build_table_spec(declared_section)
     table = read_table(next(iter(data.files.values()), path), declared)
-    return inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
+    with_paths = find_path_columns(table, declared)
+    if with_paths.image is None:
+        return inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
+    try:
+        return _inspect_image_table(data, table, with_paths, name)
+    except DataError as error:
+        if declared.image is None:  # a table of measurements may name the images that they are from
+            with suppress(DataError):
+                check = inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
+                return _with_remarks(check, [f"the images are not used: {error}"])
+        raise
+
+
+def _with_remarks(check: DataCheck, remarks: Sequence[str]) -> DataCheck:
+    described = replace(check.dictionary, remarks=(*check.dictionary.remarks, *remarks))
+    return replace(check, dictionary=described)
+
+
+def _inspect_image_table(
+    data: DataSection, table: "Table", declared: TableSpec, source: str
+) -> DataCheck:
+    """Describe a table with the paths of images, and guess the roles of its other columns."""
+    from tclearn.fl.data.column_inference import infer_image_roles  # Arrow loads here
+
+    spec, remarks = infer_image_roles(table, declared)
+    if spec.image is None or not (spec.label or spec.mask):
+        raise DataError(
+            f"{source}: found no labels; name their column with --set data.label=COLUMN"
+        )
+    keys = {"source": source, "image": spec.image, "mask": spec.mask, **_as_scenario_keys(spec)}
+    keys = _compact(keys)
+    stated = DataSection.model_validate({**keys, "source": data.source})
+    data = data.model_copy(update={key: getattr(stated, key) for key in ("label", *keys)})
+    return _with_remarks(_inspect_source(data, keys, read_paths(table, spec.image, spec)), remarks)
+
+
+def _inspect_source(
+    data: DataSection, keys: Mapping[str, Any], images: Sequence[Path] = ()
+) -> DataCheck:
+    """Describe a source whose columns need no guess, with a scenario that has these data keys."""
+    if size := data.image_size or (propose_size(images) if images else None):
+        data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
+    dataset, tables, spec = read_described(data)
+    count = hospital_count(dataset, fractions_of(data))
+    first = _propose_scenario(dataset.name, count, keys, _propose_learning(dataset))
+    return DataCheck(dataset, build_dictionary(dataset, tables, spec), {}, first)
+
+
+def _propose_learning(dataset: Dataset) -> dict[str, Any]:
+    """Return the sections that learn from image files, volumes or masks; none for other data."""
+    if dataset.normalisation is None:
+        return {}
+    batch_size = 2 if len(dataset.image_shape) > 3 else 8
+    training = {"scheme": "fedavg", "optimizer": "adam", "batch_size": batch_size}
+    if dataset.targets is not None and dataset.targets.ndim > 2:
+        return {
+            "task": "segmentation",
+            "model": {"kind": "unet"},
+            "training": {**training, "learning_rate": 0.01, "epochs": 3},
+        }
+    return {
+        "model": {"kind": "cnn"},
+        "training": {**training, "learning_rate": 0.001, "epochs": 1},
+    }
 
 
 def inspect_table(
@@ -177,7 +253,12 @@ def _compact(value: Any) -> Any:
     return list(value) if isinstance(value, tuple) else value
 
 
-def _propose_scenario(name: str, hospital_count: int | None, data: Mapping[str, Any]) -> str:
+def _propose_scenario(
+    name: str,
+    hospital_count: int | None,
+    data: Mapping[str, Any],
+    more: Mapping[str, Any] | None = None,
+) -> str:
     """Return a scenario that trains on the data; empty if there are too few patients."""
     if hospital_count == 0:
         return ""
@@ -186,5 +267,6 @@ def _propose_scenario(name: str, hospital_count: int | None, data: Mapping[str, 
         "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
         "hospitals": BY_SITE if hospital_count is None else hospital_count,
         "data": data,
+        **(more or {}),
     }
     return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)

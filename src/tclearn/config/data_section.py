@@ -8,7 +8,15 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
 from tclearn.fl.readers.encodings import is_encoding
 from tclearn.fl.readers.rules import DateOrder, DecimalSeparator
-from tclearn.fl.readers.suffixes import DATA_SUFFIXES, TABLE_SUFFIXES, WORKBOOK_SUFFIXES, suffix_of
+from tclearn.fl.readers.suffixes import (
+    DATA_SUFFIXES,
+    FOLDER_SUFFIX,
+    IMAGE_SUFFIXES,
+    SOURCE_SUFFIXES,
+    TABLE_SUFFIXES,
+    WORKBOOK_SUFFIXES,
+    suffix_of,
+)
 
 from .fields import (
     LINE_MAX,
@@ -31,13 +39,14 @@ DATA_SETS: Final = (
     "breast-cancer",
     "centred-lesions",
     "dose-planning",
+    "lesion-masks",
     "low-dose",
     "scanners",
     "zkfl-pq",
 )
 """The built-in data sets; any other source is the path of one or more files."""
 
-REDRAWN: Final = ("centred-lesions", "low-dose", "scanners")
+REDRAWN: Final = ("centred-lesions", "lesion-masks", "low-dose", "scanners")
 """The data sets that can be generated from any seed."""
 
 PLANNING: Final = "dose-planning"
@@ -151,6 +160,10 @@ class PrepareSection(Section):
     scale: bool = True
     """Whether to standardise every feature to mean 0 and standard deviation 1."""
 
+    normalise: Literal["image", "channel"] | None = None
+    """Standardise each channel of an image by its own mean and deviation (the default for NIfTI),
+    or by those of all images (the default for PNG and JPEG)."""
+
 
 class DriftSection(Section):
     """How later records differ from earlier ones."""
@@ -199,11 +212,12 @@ class DataSection(Section):
         ],
         Discriminator(_form),
     ] = "breast-cancer"
-    """The name of a built-in data set, the path of a file, or one path for each site."""
+    """The name of a built-in data set, the path of a file or of a folder of images, or one path
+    for each site."""
 
     redraw: bool = False
-    """Whether `scanners`, `low-dose` or `centred-lesions` is generated anew from the seed, so that
-    the replications of a study are independent samples."""
+    """Whether `scanners`, `low-dose`, `centred-lesions` or `lesion-masks` is generated anew from
+    the seed, so that the replications of a study are independent samples."""
 
     label: (
         Annotated[
@@ -219,6 +233,24 @@ class DataSection(Section):
 
     patient: Column | None = None
     """The column with the patient's id; all rows of a patient stay in one set."""
+
+    image: Column | None = None
+    """The column with the path of each row's image, from the table's folder. The image is then the
+    only feature."""
+
+    mask: Column | None = None
+    """The column with the path of each image's mask, for segmentation."""
+
+    image_size: (
+        Annotated[
+            tuple[Annotated[int, Field(ge=1, le=16_384)], ...],
+            Listed,
+            Field(min_length=2, max_length=3),
+        ]
+        | None
+    ) = None
+    """The size to which pictures are resized, or volumes padded or cropped around their centre. By
+    default that of the median picture, or one that holds every volume."""
 
     missing: MissingSection = Field(default_factory=MissingSection)
     """Markers of missing values; an undeclared missing value is an error."""
@@ -296,8 +328,14 @@ class DataSection(Section):
     def files(self) -> Mapping[str, Path]:
         """The files by site; a single file has the empty site. Empty for a built-in data set."""
         if isinstance(self.source, str):
-            return {"": Path(self.source)} if self.source.lower().endswith(DATA_SUFFIXES) else {}
+            return {"": Path(self.source)} if self.source.lower().endswith(SOURCE_SUFFIXES) else {}
         return {site: Path(file) for site, file in self.source.items()}
+
+    @property
+    def folders(self) -> frozenset[str]:
+        """The sites whose entry in `files` is a folder."""
+        paths = {"": self.source} if isinstance(self.source, str) else self.source
+        return frozenset(site for site, path in paths.items() if path.endswith(FOLDER_SUFFIX))
 
     @property
     def digests(self) -> Mapping[str, str]:
@@ -309,7 +347,9 @@ class DataSection(Section):
     def moved(self, files: Mapping[str, Path]) -> "DataSection":
         """The same section with other paths."""
         several = not isinstance(self.source, str)
-        places = {site: str(file) for site, file in files.items()}
+        places = {
+            site: f"{file}{FOLDER_SUFFIX * (site in self.folders)}" for site, file in files.items()
+        }
         return self.model_copy(update={"source": places if several else places[""]})
 
 
@@ -317,8 +357,11 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     """Check that the source is known, and that column keys are used only with a table."""
     if data.redraw and data.source not in REDRAWN:
         yield ("data", "redraw"), f"needs a generated data set: {', '.join(REDRAWN)}"
+    yield from _problems_in_images(data)
     files = data.files
-    if not files:
+    if files and data.sha256 is not None and data.digests.keys() != files.keys():
+        yield ("data", "sha256"), "expected the SHA-256 of each file under its site, or none"
+    if not files or data.folders:
         return
     suffixes = set(map(suffix_of, files.values()))
     for site, file in files.items():
@@ -330,16 +373,37 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     if data.sheet is not None and suffixes.isdisjoint(WORKBOOK_SUFFIXES):
         yield ("data", "sheet"), "only a workbook has sheets; remove it"
     is_table = suffixes <= set(TABLE_SUFFIXES)
-    if is_table and data.label is None:
+    if is_table and data.label is None and data.mask is None:
         yield ("data", "label"), "missing; name the label column of the file"
     if len(suffixes) > 1 and not is_table:
         yield ("data", "source"), "expected files of one kind, found several"
-    if data.sha256 is not None and data.digests.keys() != files.keys():
-        yield ("data", "sha256"), "expected the SHA-256 of each file under its site, or none"
+
+
+def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Check that the keys for image files are used with them, and only those."""
+    has_images = bool(data.folders) or data.image is not None
+    if data.image_size is not None and not has_images:
+        yield ("data", "image_size"), "applies to a folder of images or to data.image; remove it"
+    if data.signer is not None and has_images:
+        yield ("data", "signer"), "image files cannot be sealed; state data.sha256 instead"
+    if data.mask is not None and data.image is None:
+        yield ("data", "image"), "missing; name the column with the images of the masks"
+    if data.mask is not None and data.label is not None:
+        yield ("data", "label"), "expected either a label or a mask, found both"
+    if not data.folders:
+        return
+    for site in sorted(data.files.keys() - data.folders):
+        yield ("data", "source", site), "expected a folder, as at the other sites"
+    for key in table_settings(data):
+        yield ("data", key), "applies to a table only; remove it, or list the images in a table"
 
 
 def describe_unsupported_file(file: str) -> str:
     """The error message for an unsupported file type."""
+    if not Path(file).suffix:
+        return f"expected a data file or a folder of images, found neither at '{file}'"
+    if file.lower().endswith(IMAGE_SUFFIXES):
+        return f"expected a folder of images, found the single image '{file}'"
     ends = ", ".join(DATA_SUFFIXES)
     return f"expected a file that ends in {ends}, found '{file}'; save it as .csv or .xlsx"
 
@@ -350,6 +414,8 @@ def table_settings(data: DataSection) -> dict[str, Any]:
         "label": data.label,
         "site": data.site,
         "patient": data.patient,
+        "image": data.image,
+        "mask": data.mask,
         "missing": data.missing if data.missing != MissingSection() else None,
         "columns": data.columns if data.columns != ColumnsSection() else None,
         "decimal": data.decimal,

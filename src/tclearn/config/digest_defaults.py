@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final, TypeAlias
 
-from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection
+from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection, PrepareSection
 from .faults import Poison
 from .fields import Section
 from .learning_sections import TrainingSection
@@ -33,10 +33,14 @@ _LATER: Final = later_keys(
             "decimal": None,
             "encoding": None,
             "expert_fraction": 0,
+            "image": None,
+            "image_size": None,
+            "mask": None,
             "random_salts": False,
             "redraw": False,
             "sheet": None,
         },
+        PrepareSection: {"normalise": None},
         LabelSection: {"negative": []},
         MissingSection: {"drop_rows": []},
         ColumnsSection: {"dates": {}, "limits": [], "units": {}},

@@ -14,10 +14,12 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
+from tclearn.fl.readers.suffixes import DATA_SUFFIXES, FOLDER_SUFFIX
 from tclearn.fl.text import normalise_text
 from tclearn.ledger.storage.durability import open_regular
 
 from .checks import Path as YamlPath
+from .data_section import DATA_SETS
 from .error_messages import Grammar, default_at, describe_errors
 from .errors import MisfitError, ScenarioError, sanitise_input
 from .fields import describe_value
@@ -101,6 +103,14 @@ def is_file(path: Path) -> bool:
     """Whether the path is a regular file, not a folder, pipe or device."""
     try:
         return path.is_file()
+    except OSError:
+        return False
+
+
+def is_folder(path: Path) -> bool:
+    """Whether the path is a folder that can be looked at."""
+    try:
+        return path.is_dir()
     except OSError:
         return False
 
@@ -306,9 +316,10 @@ def anchor_paths(
             section: Any = at(document.tree, path[:-1])
             value = section[path[-1]]
             file, name = file_part(value) if isinstance(value, str) else ("", "")
-            if file.lower().endswith(suffixes):
-                base = Path() if document.set_on_command_line(path) else folder
-                absolute = str(_resolve_path(base, file))
+            base = Path() if document.set_on_command_line(path) else folder
+            names_folder = FOLDER_SUFFIX in suffixes and _names_folder(base, file)
+            if names_folder or file.lower().endswith(suffixes):
+                absolute = str(_resolve_path(base, file)) + FOLDER_SUFFIX * names_folder
                 if value.isprintable() and not absolute.isprintable():
                     raise ScenarioError(
                         f"{document.place(path)}: {dotted(path)}: the name of its folder is not "
@@ -318,6 +329,13 @@ def anchor_paths(
                 section[path[-1]] = absolute + name
     for key, value in document.tree.items():
         document.tree[key] = _normalise(key, value)
+
+
+def _names_folder(base: Path, value: str) -> bool:
+    """Whether a source of data is a folder; the name of a built-in data set never is one."""
+    if not value or value.lower().endswith(DATA_SUFFIXES) or value in DATA_SETS:
+        return False
+    return value.endswith(FOLDER_SUFFIX) or is_folder(_resolve_path(base, value))
 
 
 def _resolve_path(folder: Path, value: str) -> Path:

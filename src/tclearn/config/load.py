@@ -9,10 +9,11 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from tclearn.crypto.digest import Digest, digest, sha256
-from tclearn.fl.readers.suffixes import DATA_SUFFIXES
+from tclearn.fl.readers.suffixes import SOURCE_SUFFIXES
 
 from .checks import PROFILE_SUFFIX, problems_in_data, suggest_known
 from .checks import Path as YamlPath
+from .data_digest import FILE_SIZE_MAX, source_digest
 from .data_section import DataSection
 from .digest_defaults import drop_unused
 from .document import (
@@ -21,9 +22,9 @@ from .document import (
     at,
     canonical,
     is_file,
+    is_folder,
     matches,
     override,
-    read_bytes,
     read_document,
     report,
     without_none,
@@ -45,17 +46,14 @@ from .source import open_document
 from .withdrawals import LIST_SUFFIXES
 from .yaml_loader import as_yaml, dotted
 
-FILE_SIZE_MAX: Final = 2**30
-"""The largest data file or cost profile, in bytes."""
-
 DIGEST_LABEL: Final = "tclearn/scenario/v1"
 
 DATA: Final[YamlPath] = ("data", "source")
 """The field that names the data; below it each site may have a file."""
 
 FILES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
-    DATA: DATA_SUFFIXES,
-    (*DATA, "*"): DATA_SUFFIXES,
+    DATA: SOURCE_SUFFIXES,
+    (*DATA, "*"): SOURCE_SUFFIXES,
     ("costs",): (PROFILE_SUFFIX,),
     ("model", "file"): (SUFFIX,),
     ("model", "kind"): (SUFFIX,),
@@ -119,9 +117,11 @@ def check(document: Document) -> Scenario:
     except ValidationError as error:
         raise ScenarioError(report(document, error, grammar())) from None
     for path, file in iter_files(scenario):
-        if not is_file(file):
+        names_folder = is_data(path) and site_of(path) in scenario.data.folders
+        if not (is_folder if names_folder else is_file)(file):
             where = f"{document.place(path)}: {dotted(path)}"
-            raise ScenarioError(f"{where}: expected a file, found none at '{file}'")
+            kind = "folder" if names_folder else "file"
+            raise ScenarioError(f"{where}: expected a {kind}, found none at '{file}'")
     _check_data(document, scenario)
     fault = check_files(scenario.network, scenario.hospitals)
     if fault is not None:
@@ -143,7 +143,9 @@ def _name_hospitals(document: Document) -> None:
         data = DataSection.model_validate(document.tree.get("data", {}))
     except ValidationError:
         return  # reported later with all other errors
-    if any(problems_in_data(data)) or not all(map(is_file, data.files.values())):
+    if any(problems_in_data(data)) or not all(
+        map(is_folder if data.folders else is_file, data.files.values())
+    ):
         return  # likewise
     sites = read_data(data).site_names
     if not sites:
@@ -164,7 +166,7 @@ def _name_hospitals(document: Document) -> None:
 def _check_data(document: Document, scenario: Scenario) -> None:
     for site, stated in scenario.data.digests.items():
         file = scenario.data.files[site]
-        actual = sha256(read_bytes(file, str(file), FILE_SIZE_MAX)).hex()
+        actual = source_digest(scenario.data, file).hex()
         if actual != stated:
             path: YamlPath = ("data", "sha256", *filter(None, (site,)))
             where = f"{document.place(path)}: {dotted(path)}"
@@ -230,10 +232,12 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):
-        stated = scenario.data.digests.get(site_of(path)) if is_data(path) else None
-        file_digest = (
-            sha256(read_content(file, FILE_SIZE_MAX)) if stated is None else bytes.fromhex(stated)
-        )
+        if not is_data(path):
+            file_digest = sha256(read_content(file, FILE_SIZE_MAX))
+        elif stated := scenario.data.digests.get(site_of(path)):
+            file_digest = Digest(bytes.fromhex(stated))
+        else:
+            file_digest = source_digest(scenario.data, file)
         section = at(fields, path[:-1])
         _, name = file_part(section[path[-1]])
         section[path[-1]] = ["sha256", file_digest, *([name[1:]] if name else [])]

@@ -60,6 +60,21 @@ class CnnModel(Section):
     """The channels of each convolution."""
 
 
+class UnetModel(Section):
+    """A U-Net, for segmentation."""
+
+    kind: Literal["unet"]
+    """A 2-D or 3-D U-Net; each level halves the image, the first one too."""
+
+    channels: Annotated[
+        tuple[Annotated[int, Field(ge=1, le=1024)], ...], Listed, Field(min_length=1, max_length=6)
+    ] = (8, 16)
+    """The channels of each level."""
+
+    norm: Literal["batch", "group"] = "batch"
+    """The normalisation layers. `group` has no running statistics for updates to carry."""
+
+
 def _python_file(value: str) -> str:
     if not value.endswith(SUFFIX):
         raise refusal(
@@ -114,7 +129,7 @@ def _accept_plugin(value: object) -> object:
 
 
 Model: TypeAlias = Annotated[
-    MlpModel | LogisticModel | CnnModel | ModuleModel,
+    MlpModel | LogisticModel | CnnModel | UnetModel | ModuleModel,
     Field(discriminator="kind"),
     BeforeValidator(_accept_plugin),
 ]

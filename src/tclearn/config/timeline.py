@@ -80,7 +80,7 @@ def build_timeline(
         features = ready.features(rows)
         if drift:
             features = apply_drift(features, blocks[rows].astype(np.float64) * drift, direction)
-        gaps = np.isnan(dataset.measurements[rows]).mean(axis=1)
+        gaps = dataset.gaps(rows).mean(axis=1)
         return RecordSet(
             samples=dataset.samples(rows, features, gaps),
             ids=names[rows],

@@ -23,6 +23,7 @@ from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
 from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.row_counts import RowCounts
+from tclearn.fl.text import format_names
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
@@ -184,8 +185,11 @@ def describe_dataset(dataset: Dataset) -> str:
     again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
     columns = f"{len(dataset.feature_names)} features"
     if dataset.image_shape:
-        channels, height, width = dataset.image_shape
-        columns = f"images of {height} x {width}" + (f" with {channels} channels" * (channels > 1))
+        channels, *sides = dataset.image_shape
+        columns = f"{'volumes' if len(sides) == 3 else 'images'} of {' x '.join(map(str, sides))}"
+        columns += f" with {channels} channels" * (channels > 1)
+        if dataset.targets is not None and dataset.targets.ndim > 2:
+            columns += f", masks of {format_names(dataset.target_names)}"
     return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
 
 

@@ -7,11 +7,13 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.document import canonical, is_file
-from tclearn.config.load import FILE_SIZE_MAX, FILES
+from tclearn.config.data_digest import FILE_SIZE_MAX, folder_digest
+from tclearn.config.document import canonical, is_file, is_folder
+from tclearn.config.load import FILES
 from tclearn.config.plugin_refs import file_part
 from tclearn.config.plugins import read_content
 from tclearn.crypto.digest import digest, sha256
+from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 
 from .cell import versions
 from .plan import StudyPlan
@@ -62,6 +64,8 @@ def _by_content(value: Any) -> Any:
     path, name = file_part(value) if isinstance(value, str) else ("", "")
     if path.lower().endswith(_SUFFIXES):
         file = Path(path)
+        if file.is_absolute() and path.endswith(FOLDER_SUFFIX) and is_folder(file):
+            return ["sha256", folder_digest(file)]
         if file.is_absolute() and is_file(file):
             file_digest = sha256(read_content(file, FILE_SIZE_MAX))
             return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]

@@ -23,7 +23,7 @@ DataArgument = Annotated[
     str,
     typer.Argument(
         metavar="FILE",
-        help="A table, an .npz file, or a scenario (a file or a name from `tclearn list`).",
+        help="A table, an .npz file, a folder of images, or a scenario (a file or a name).",
         autocompletion=complete_scenarios,
     ),
 ]
@@ -38,7 +38,7 @@ SignerOption = Annotated[
 def check(data: DataArgument, overrides: SetOption = None) -> Output:
     """Summarise each column, by site, and flag suspicious values.
 
-    For a table, also print a starter scenario that trains on it.
+    For data without a scenario, also print a starter scenario that trains on them.
 
     Exit status: 0 usable, 2 not usable.
     """

@@ -2,8 +2,6 @@
 
 from dataclasses import asdict
 
-import numpy as np
-
 from tclearn.config.data import cohort_seed, divide_dataset, draw_data
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Dataset
@@ -36,14 +34,13 @@ def _remarks(scenario: Scenario, dataset: Dataset) -> str:
     """The guarantees of the split, and remarks on it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
     gaps = (
-        "Missing values are imputed and features"
-        if np.isnan(dataset.measurements).any()
-        else "Features"
+        "Missing values are imputed and features" if dataset.gaps(slice(None)).any() else "Features"
     )
-    remark = (
-        "No row and no patient is in two sets. "
-        f"{gaps} are scaled by {fitted[scenario.data.prepare.fit]}."
-    )
+    prepare = scenario.data.prepare
+    scaling = f"{gaps} are scaled by {fitted[prepare.fit]}."
+    if (prepare.normalise or dataset.normalisation) == "image":
+        scaling = "Each image is scaled by its own mean and deviation."
+    remark = f"No row and no patient is in two sets. {scaling if prepare.scale else ''}".strip()
     if not scenario.data.test_fraction_ppm and dataset.reserved is None:
         remark += " There is no test set T; set data.test_fraction to hold one out."
     return remark

@@ -294,7 +294,7 @@ def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
     if section is None:
         return None
     _, *sides = cohort.image_shape or (0,)
-    if len(set(sides)) > 1:
+    if len(set(sides)) > 1 or len(sides) > 2:
         actual = f"'{cohort.dataset}' has images of {' x '.join(map(str, sides))}"
         raise MisfitError(("review",), f"expected a table or square images; {actual}")
     if sides and scenario.withdraw and section.images == "records":

@@ -11,10 +11,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from tclearn.config.document import at, read_file
+from tclearn.config.data_digest import FILE_SIZE_MAX, source_digest
+from tclearn.config.data_section import DataSection
+from tclearn.config.document import at, is_folder, read_file
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import (
-    FILE_SIZE_MAX,
     is_data,
     iter_files,
     parse_document,
@@ -27,8 +28,8 @@ from tclearn.config.plugins import read_content
 from tclearn.config.scenario import Scenario
 from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.config.yaml_loader import as_yaml, dotted
-from tclearn.ledger.errors import BlobError
-from tclearn.ledger.storage.blobs import file_digest
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 
 from ..engine.directory import INPUTS_FOLDER, SCENARIO_FILE
@@ -38,16 +39,17 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
     """Return a scenario as it is stored in a run's directory, and the files that go with it.
 
     Raises:
-        BlobError: The data cannot be read.
-        ScenarioError: Another file cannot be read.
+        DataError: The images of the data are not all there.
+        ScenarioError: A file cannot be read.
     """
     tree = resolve_scenario(scenario)
     files: dict[str, bytes] = {}
     for path, file in iter_files(scenario):
         section = at(tree, path[:-1])
         if is_data(path):
-            site, sha256 = site_of(path), file_digest(file).hex()
-            section[path[-1]] = _relative_path(run, file)
+            site, sha256 = site_of(path), source_digest(scenario.data, file).hex()
+            names_folder = site in scenario.data.folders
+            section[path[-1]] = _relative_path(run, file) + FOLDER_SUFFIX * names_folder
             digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
             digests[site or "sha256"] = sha256
         else:
@@ -136,14 +138,16 @@ def locate_run_data(scenario: Scenario, run: Path, data_path: Path | None) -> Sc
         return scenario
     locations = {}
     for site, wanted in data.digests.items():
-        location = _locate_file(data.files[site], wanted, run, data_path)
+        location = _locate_file(data, data.files[site], wanted, run, data_path)
         if location is None:
             return None
         locations[site] = location.absolute()
     return scenario.model_copy(update={"data": data.moved(locations)})
 
 
-def _locate_file(file: Path, wanted: str, run: Path, data_path: Path | None) -> Path | None:
+def _locate_file(
+    data: DataSection, file: Path, wanted: str, run: Path, data_path: Path | None
+) -> Path | None:
     """Find one file by its digest; where the user names a folder, in there.
 
     Raises:
@@ -151,10 +155,13 @@ def _locate_file(file: Path, wanted: str, run: Path, data_path: Path | None) -> 
     """
     if data_path is None:
         return next(
-            (each for each in _candidate_paths(file, run) if _hash_file(each) == wanted), None
+            (each for each in _candidate_paths(file, run) if _hash_source(data, each) == wanted),
+            None,
         )
-    location = data_path / file.name if data_path.is_dir() else data_path
-    digest = _hash_file(location)
+    inside = data_path / file.name
+    is_inside = is_folder(inside) if data.folders else data_path.is_dir()
+    location = inside if is_inside else data_path
+    digest = _hash_source(data, location)
     if digest == wanted:
         return location
     raise ScenarioError(
@@ -169,11 +176,10 @@ def _candidate_paths(file: Path, run: Path) -> Iterator[Path]:
     yield Path(file.name)
 
 
-def _hash_file(file: Path) -> str | None:
-    """SHA-256 of a file; None where it cannot be read or is larger than data can be."""
-    with suppress(OSError, BlobError):
-        if file.stat().st_size <= FILE_SIZE_MAX:
-            return file_digest(file).hex()
+def _hash_source(data: DataSection, path: Path) -> str | None:
+    """The digest of a source; None where it cannot be read or is larger than data can be."""
+    with suppress(DataError, ScenarioError):
+        return source_digest(data, path).hex()
     return None
 
 

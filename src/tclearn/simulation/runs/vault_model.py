@@ -18,6 +18,8 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
     prepared = run.model()
     if len(prepared.classes) != 2:
         raise VaultError(f"{directory}: expected 2 classes, found {len(prepared.classes)}")
+    if "normalise" in prepared.preprocessing:
+        raise VaultError(f"{directory}: a vault holds measurements, and this run learned images")
     weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
     folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
     return ModelFile(public.owner, prepared.classes[1], encrypt_weights(folded, public.encryption))

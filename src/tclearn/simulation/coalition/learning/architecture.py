@@ -7,12 +7,13 @@ from math import prod
 from typing import Any, Final
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.models import CnnModel, LogisticModel, MlpModel, Model, ModuleModel
+from tclearn.config.models import CnnModel, LogisticModel, MlpModel, Model, ModuleModel, UnetModel
 from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, describe_net
 from tclearn.fl.net import Net, build_net, convolutions
+from tclearn.fl.unet import UNet
 
 _ALIASES: Final = {
     "inputs": (
@@ -51,6 +52,13 @@ def build_architecture(section: Model, cohort: Cohort) -> ModelSpec:
                     name, lambda: convolutions(shape, channels, classes), shape, outputs
                 )
                 return describe_net(layers, task)
+            case UnetModel(channels=channels, norm=norm):
+                if len(shape) < 3 or outputs[1:] != shape[1:]:
+                    what = "'unet' is for the task segmentation, on images with masks"
+                    raise MisfitError(("model", "kind"), f"{what}; use cnn, logistic or mlp")
+                name = f"unet of {', '.join(map(str, channels))} channels"
+                make = partial(UNet, shape, channels, classes, norm)
+                return describe_net(build_net(name, make, shape, outputs), task)
             case ModuleModel(name=name):
                 plugin = load_plugin(f"{section.file}:{name}", repeatable=False)
                 return describe_net(_own_net(plugin, section.arguments, shape, outputs), task)

@@ -1,0 +1,213 @@
+"""Decodes one file: a picture (PNG, JPEG) with Pillow, or a volume (NIfTI) with nibabel.
+
+Headers are read first, so that an oversized file is refused before it is unpacked.
+"""
+
+import logging
+import math
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from tclearn.installing import pip_install
+
+from ...errors import DataError
+from ...readers.suffixes import is_volume
+
+if TYPE_CHECKING:
+    from PIL.Image import Image
+
+VALUE_COUNT_MAX: Final = 2**28
+"""Of one image, with all its channels."""
+
+COLOUR: Final = 2**24
+"""Added to the RGB code of a colour in a mask, to tell it from a grey level."""
+
+_GREY_MODES: Final = ("1", "L", "LA")
+_DEEP_MODES: Final = ("I", "I;16", "I;16B")
+"""Pillow's modes of 16-bit grey."""
+_EXIF_ORIENTATION: Final = 0x0112
+_QUARTER_TURNS: Final = (5, 6, 7, 8)
+"""The EXIF orientations that exchange height and width."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Header:
+    """What a file says about its image, after it is turned upright."""
+
+    channels: int
+    size: tuple[int, ...]
+    """Height and width of a picture; the voxels along the axes R, A and S of a volume."""
+    dtype: type[np.number[Any]]
+    """uint8 or uint16 for a picture, float32 for a volume."""
+    spacing: tuple[float, ...] = ()
+    """The edges of a voxel."""
+    axes: str = ""
+    """The directions of a volume's axes in its file, such as `LPS`."""
+
+
+def read_header(path: Path) -> Header:
+    """Describe an image without decoding it.
+
+    Raises:
+        DataError: It cannot be read or is too large, or the library for it is not installed.
+    """
+    with _decoding(path):
+        header = _volume_header(path) if is_volume(path) else _picture_header(path)
+    if not 0 < header.channels * math.prod(header.size) <= VALUE_COUNT_MAX:
+        raise DataError(
+            f"{path}: expected 1 to {VALUE_COUNT_MAX:,} values, found an image of "
+            f"{format_size(header.size)}; cut it into tiles or scale it down"
+        )
+    return header
+
+
+def format_size(size: tuple[int, ...]) -> str:
+    """Write a size as `28 x 28`."""
+    return " x ".join(map(str, size))
+
+
+def read_picture(path: Path, wanted: Header) -> npt.NDArray[Any]:
+    """Return a picture with the wanted channels, size and type, as [channels, height, width]."""
+    from PIL.Image import Resampling
+
+    with _decoding(path), _open_picture(path) as file:
+        picture = _upright(file)
+        is_deep = picture.mode in _DEEP_MODES
+        mode = "F" if is_deep else "L" if picture.mode in _GREY_MODES else "RGB"
+        height, width = wanted.size
+        pixels = np.asarray(picture.convert(mode).resize((width, height), Resampling.BILINEAR))
+    if is_deep:
+        pixels = pixels.round().astype(np.uint16)
+    elif wanted.dtype is np.uint16:
+        pixels = pixels.astype(np.uint16) * 257  # white stays white
+    return np.broadcast_to(
+        np.moveaxis(np.atleast_3d(pixels), -1, 0), (wanted.channels, *wanted.size)
+    )
+
+
+def read_volume(path: Path) -> npt.NDArray[np.float32]:
+    """Return a volume in the orientation RAS, as [channels, x, y, z]; NaN where not finite."""
+    from nibabel.orientations import apply_orientation, io_orientation
+
+    with _decoding(path):
+        volume = _open_volume(path)
+        voxels = np.asarray(volume.dataobj).astype(np.float32).reshape(*_sides(volume), -1)
+        voxels = apply_orientation(voxels, io_orientation(volume.affine))  # type: ignore[no-untyped-call]  # nibabel
+    return np.moveaxis(np.where(np.isfinite(voxels), voxels, np.float32("nan")), -1, 0)
+
+
+def read_mask(path: Path) -> npt.NDArray[np.int64]:
+    """Return the label of each pixel: its number, or `COLOUR` plus its RGB code.
+
+    Raises:
+        DataError: The file cannot be read, or holds something else than labels.
+    """
+    if is_volume(path):
+        voxels = read_volume(path)
+        labels = voxels.round()
+        is_label = (np.abs(voxels - labels) < 0.01) & (labels >= 0) & (labels < COLOUR)
+        if len(voxels) > 1 or not is_label.all():
+            found = f"{len(voxels)} channels" if len(voxels) > 1 else f"{voxels[~is_label][0]:g}"
+            raise DataError(
+                f"{path}: expected one label (0, 1, 2 …) for each voxel, found {found}; "
+                "save the mask as whole numbers"
+            )
+        whole: npt.NDArray[np.int64] = labels[0].astype(np.int64)
+        return whole
+    with _decoding(path), _open_picture(path) as file:
+        if file.format != "PNG":
+            raise DataError(f"{path}: JPEG blurs the labels of a mask; save it as PNG")
+        picture = _upright(file)
+        if picture.mode in ("P", *_DEEP_MODES):
+            return np.asarray(picture).astype(np.int64)
+        red, green, blue = np.moveaxis(np.asarray(picture.convert("RGB")).astype(np.int64), -1, 0)
+    code = COLOUR + (red << 16 | green << 8 | blue)
+    return np.asarray(np.where((red == green) & (red == blue), red, code), np.int64)
+
+
+def _picture_header(path: Path) -> Header:
+    with _open_picture(path) as picture:
+        turned = _orientation(picture) in _QUARTER_TURNS
+        return Header(
+            channels=1 if picture.mode in (*_GREY_MODES, *_DEEP_MODES) else 3,
+            size=picture.size if turned else picture.size[::-1],
+            dtype=np.uint16 if picture.mode in _DEEP_MODES else np.uint8,
+        )
+
+
+def _open_picture(path: Path) -> "Image":
+    from PIL import Image
+
+    return Image.open(path, formats=("PNG", "JPEG"))
+
+
+def _orientation(picture: "Image") -> int:
+    """The EXIF orientation in the header; 1 is upright."""
+    return picture.getexif().get(_EXIF_ORIENTATION, 1) if "exif" in picture.info else 1
+
+
+def _upright(picture: "Image") -> "Image":
+    from PIL.ImageOps import exif_transpose
+
+    return picture if _orientation(picture) == 1 else exif_transpose(picture)
+
+
+def _volume_header(path: Path) -> Header:
+    from nibabel.affines import voxel_sizes
+    from nibabel.orientations import aff2axcodes, io_orientation
+
+    volume = _open_volume(path)
+    if volume.get_data_dtype().kind not in "iuf":
+        raise DataError(f"{path}: the voxels are not real numbers; save one number per channel")
+    order = np.argsort(io_orientation(volume.affine)[:, 0])  # type: ignore[no-untyped-call]  # nibabel
+    spacing = voxel_sizes(volume.affine)  # type: ignore[no-untyped-call]  # nibabel
+    return Header(
+        channels=math.prod(volume.shape[3:]),
+        size=tuple(_sides(volume)[axis] for axis in order),
+        dtype=np.float32,
+        spacing=tuple(spacing[order].tolist()),
+        axes="".join(aff2axcodes(volume.affine)),  # type: ignore[no-untyped-call]  # nibabel
+    )
+
+
+def _open_volume(path: Path) -> Any:
+    from nibabel.loadsave import load
+
+    return load(path, mmap=False)
+
+
+def _sides(volume: Any) -> tuple[int, ...]:
+    """The three spatial sizes; a single slice has a depth of 1."""
+    return (*volume.shape, 1, 1)[:3]
+
+
+@contextmanager
+def _decoding(path: Path) -> Iterator[None]:
+    """Silence the libraries, and turn whatever they raise for a damaged file into a sentence."""
+    module, package = ("nibabel", "nibabel") if is_volume(path) else ("PIL", "pillow")
+    kind = "NIfTI" if is_volume(path) else "PNG or JPEG"
+    if find_spec(module) is None:
+        raise DataError(f"{path}: {kind} files need another package: {pip_install(package)}")
+    disabled = logging.root.manager.disable
+    logging.disable(logging.CRITICAL)
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            yield
+    except (DataError, MemoryError):
+        raise
+    except Exception as error:
+        reason = getattr(error, "strerror", None) or str(error).partition("\n")[0]
+        reason = reason.replace(f" {str(path)!r}", "").replace(f" {path}", "")
+        raise DataError(
+            f"{path}: not a readable {kind} file ({reason}); replace or remove it"
+        ) from None
+    finally:
+        logging.disable(disabled)

@@ -1,0 +1,177 @@
+"""Builds a data set from folders of images, or from tables with the paths of images."""
+
+import os
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ...errors import DataError
+from ...readers.names import Names, rename_names, sort_names
+from ...readers.suffixes import IMAGE_SUFFIXES
+from ...text import format_names, group_spellings, quote_cell
+from ..arrays import CLASS_COUNT_MAX, ROW_COUNT_MIN
+from ..dataset import FREE, Dataset, Labels
+from ..spec import TableSpec
+from .folders import ImageFile, list_folder, merge_label_names
+from .pixels import Size, with_images, with_masks
+
+if TYPE_CHECKING:
+    from ...readers.table import Table
+
+_ROWS_INSPECTED: Final = 100
+"""To tell whether a column holds paths."""
+_MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
+
+
+def read_folders(
+    folders: Mapping[str, Path], name: str, merge: Mapping[str, Sequence[str]], size: Size | None
+) -> Dataset:
+    """Read a folder of images, or one folder of each site.
+
+    Args:
+        folders: By site; of a single folder the key says nothing.
+        name: The name of the data set.
+        merge: Sites that are one, by the name that they get.
+        size: The size that all images get; see `with_images`.
+
+    Raises:
+        DataError: One sentence with the file and the remedy.
+    """
+    images: list[ImageFile] = []
+    remarks: list[str] = []
+    label_names: dict[int, str] = {}
+    for site, folder in folders.items():
+        listing, several = list_folder(folder), len(folders) > 1
+        images += [each._replace(site=site) if several else each for each in listing.images]
+        remarks += [f"{site}: {each}" if several else each for each in listing.remarks]
+        merge_label_names(label_names, listing.label_names, folder)
+    where = ", ".join(map(str, folders.values()))
+    pairs = [(each.path, each.mask) for each in images if each.mask is not None]
+    if 0 < len(pairs) < len(images):
+        raise DataError(f"{where}: expected classes or masks at all sites, found both")
+    labels, class_names = _number([each.label for each in images], f"{where}, classes")
+    if not pairs:
+        _check_classes(where, class_names)
+    if len(images) < ROW_COUNT_MIN:
+        raise DataError(
+            f"{where}: {len(images)} images are too few to split; give at least {ROW_COUNT_MIN}"
+        )
+    reserved = np.array([each.reserved for each in images], np.int8)
+    if FREE not in reserved:
+        raise DataError(f"{where}: all images are for validation or test; add a folder train/")
+    sites, site_names = _read_sites(images, merge)
+    unread = Dataset(
+        name=name,
+        measurements=np.empty((len(images), 0)),
+        labels=labels,
+        feature_names=(),
+        class_names=class_names,
+        sites=sites,
+        site_names=site_names,
+        reserved=reserved if reserved.any() else None,
+        remarks=tuple(remarks),
+    )
+    dataset = with_images(unread, [each.path for each in images], size)
+    return with_masks(dataset, pairs, label_names) if pairs else dataset
+
+
+def with_listed_images(
+    dataset: Dataset, tables: "Sequence[Table]", spec: TableSpec, size: Size | None
+) -> Dataset:
+    """Add to the rows of tables the images and masks that they name, if they name any.
+
+    Raises:
+        DataError: A cell names no image, or a file cannot be read.
+    """
+    if spec.image is None:
+        return dataset
+    paths = [path for table in tables for path in read_paths(table, spec.image, spec)]
+    dataset = with_images(dataset, paths, size)
+    if spec.mask is None:
+        return dataset
+    masks = [path for table in tables for path in read_paths(table, spec.mask, spec)]
+    return with_masks(dataset, list(zip(paths, masks, strict=True)), {})
+
+
+def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:
+    """Add to the declarations the columns of images and masks, if the table has such."""
+    from ...readers.cells import read_names  # Arrow loads here
+
+    def has_paths(name: str) -> bool:
+        cells = table.cells(name)[:_ROWS_INSPECTED]
+        texts = read_names(cells, declared.gaps(name)).texts
+        return 2 * sum(text.lower().endswith(IMAGE_SUFFIXES) for text in texts) > len(texts)
+
+    columns = [name for name in table.names if name not in declared.drop and has_paths(name)]
+    masks = (name for name in columns if _MASK_COLUMN.search(name) and name != declared.image)
+    mask = declared.mask or (None if declared.label or len(columns) < 2 else next(masks, None))
+    image = declared.image or next((name for name in columns if name != mask), None)
+    return replace(declared, image=image, mask=mask)
+
+
+def read_paths(table: "Table", column: str, spec: TableSpec) -> list[Path]:
+    """Return the files that a column names, relative to the folder of its table.
+
+    Raises:
+        DataError: A cell is empty, or names no image file.
+    """
+    from ...readers.cells import as_text  # Arrow loads here
+    from ..columns import drop_incomplete_rows
+
+    for name in (column, *spec.drop_rows):
+        table.check(name, "column")
+    table, paths = drop_incomplete_rows(table, spec), []
+    for row, cell in enumerate(as_text(table.cells(column)).to_pylist()):
+        text = (cell or "").strip().replace("\\", "/")  # as Windows writes paths
+        if not text.lower().endswith(IMAGE_SUFFIXES):
+            advice = "correct it" if text else f"add {column!r} to data.missing.drop_rows"
+            raise DataError(
+                f"{table.at(row, column)}: expected a path that ends in "
+                f"{', '.join(IMAGE_SUFFIXES)}, found {quote_cell(text)}; {advice}"
+            )
+        spellings = [
+            table.path.parent / each for each in (text, unicodedata.normalize("NFD", text))
+        ]
+        if (path := next(filter(os.path.isfile, spellings), None)) is None:
+            raise DataError(
+                f"{table.at(row, column)}: there is no file {str(spellings[0])!r}; paths start "
+                "at the folder of the table"
+            )
+        paths.append(path)
+    return paths
+
+
+def _read_sites(
+    images: Sequence[ImageFile], merge: Mapping[str, Sequence[str]]
+) -> tuple[Labels | None, tuple[str, ...]]:
+    merged = {old: new for new, olds in merge.items() for old in olds}
+    sites = [each.site for each in images]
+    if unknown := sorted(merged.keys() - {*sites}):
+        raise DataError(f"data.merge: there is no site {unknown[0]!r}")
+    if len({*sites}) == 1:  # no folder, or the one that an archive unpacks into
+        return None, ()
+    return _number([merged.get(site, site) for site in sites], "the sites")
+
+
+def _number(texts: Sequence[str], where: str) -> tuple[Labels, tuple[str, ...]]:
+    """Return the index of each text among the sorted distinct ones, and those."""
+    each_own = Names(np.arange(len(texts)), tuple(texts), ())
+    names = sort_names(where, rename_names(each_own, {}))
+    return names.codes, names.texts
+
+
+def _check_classes(where: str, names: Sequence[str]) -> None:
+    for group in group_spellings(names):
+        raise DataError(
+            f"{where}: the classes {format_names(group)} differ in spelling only; rename a folder"
+        )
+    if not 2 <= len(names) <= CLASS_COUNT_MAX:
+        raise DataError(
+            f"{where}: expected 2 to {CLASS_COUNT_MAX} folders of classes, or masks in labels/; "
+            f"found {format_names(names)}"
+        )
