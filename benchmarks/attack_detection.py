@@ -88,7 +88,7 @@ def propose(coalition: Coalition, turn: int, attack: Attack | None, seed: int) -
     """The candidate that the hospital whose turn it is makes."""
     samples = coalition.cohort.shares[turn % HOSPITAL_COUNT].train
     if attack is not None:
-        samples = poison_samples(attack, samples, len(coalition.cohort.class_names), seed)
+        samples = poison_samples(attack, samples, MODEL, seed)
     trained = train(MODEL, coalition.weights, samples, TRAINING, seed)
     delta = difference(trained, coalition.weights)
     if attack is not None:

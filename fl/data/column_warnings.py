@@ -127,9 +127,9 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
     """Yield what a run must not hide: skipped parts of files, and names that may be misread."""
     yield from dataset.remarks
     yield from warn_of_site_names(dataset.site_names)
-    counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
-    yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
     if dataset.targets is None:
+        counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
+        yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
         yield from warn_of_positive(dataset.class_names)
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):

@@ -24,6 +24,7 @@ from .arrivals import find_placeholder_days
 from .dataset import Dataset, Labels, Measurements
 from .roles import locate_row, read_classes, read_patients, read_sites
 from .spec import TableSpec
+from .targets import read_targets, read_test_fold
 
 ROW_COUNT_MIN: Final = 20
 CATEGORY_COUNT_MAX: Final = 1000
@@ -68,6 +69,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         labels, class_names = read_classes(each, spec, places, site_names)
     whose, unknown = read_patients(each, spec, places, site_names)
     days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
+    folds = (read_test_fold(each, *fold, whose) for fold in spec.test.items())
     return Dataset(
         name,
         measurements,
@@ -78,6 +80,9 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         places,
         site_names,
         whose,
+        reserved=next(folds, None),
+        targets=read_targets(each, spec, shown) if spec.targets else None,
+        target_names=spec.targets,
         remarks=(*_remarks(each), *unknown, *odd_days),
         rules={at: spec.rule(name) for at, name in enumerate(features) if at not in categories},
         days=days,
@@ -120,13 +125,12 @@ def list_features(table: Table, spec: TableSpec) -> tuple[str, ...]:
         DataError: There is none.
     """
     non_features = {spec.label, spec.site, spec.patient, spec.arrival, *spec.drop}
-    non_features.update(_unnamed_index(table, spec))
+    non_features.update(spec.targets, spec.test, _unnamed_index(table, spec))
     features = tuple(name for name in table.names if name not in non_features)
     if not features:
         where = f"{table.path}, line {table.header_line}"
-        raise DataError(
-            f"{where}: there is no feature other than {spec.label!r}; add a numeric column"
-        )
+        outcomes = ", ".join(map(repr, spec.outcomes or ("",)))
+        raise DataError(f"{where}: there is no feature other than {outcomes}; add a numeric column")
     return features
 
 

@@ -6,7 +6,7 @@ before use).
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, overload
 
 import numpy as np
@@ -162,6 +162,26 @@ class Dataset:
         if self.targets is None:
             return (len(self.class_names),)
         return self.task.output_shape(self.targets)
+
+    def with_task(self, task: Task) -> "Dataset":
+        """Return the data for a task, whose strata become the classes.
+
+        Raises:
+            DataError: The targets do not fit the task.
+        """
+        if task is CLASSIFICATION and self.targets is None:
+            return self
+        if task is CLASSIFICATION:
+            raise DataError(f"{self.name} has targets instead of classes; name their task")
+        if self.targets is None:
+            raise DataError(
+                f"{task.name} needs targets, and {self.name} has classes; give a table with "
+                "data.targets, or an .npz file with `targets`"
+            )
+        task.output_shape(self.targets)
+        strata = task.strata(self.targets)
+        names = task.stratum_names or tuple(f"stratum {each}" for each in range(strata.max() + 1))
+        return replace(self, labels=strata, class_names=names, task=task)
 
     def samples(self, rows: Rows, features: Features, gaps: Measurements | None) -> Samples:
         """Return some rows as samples, given their preprocessed features."""

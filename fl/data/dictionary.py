@@ -25,7 +25,9 @@ from .spec import TableSpec
 if TYPE_CHECKING:
     from ..readers.table import Table
 
-Role = Literal["outcome", "site", "patient", "arrival", "feature", "image", "mask", "dropped"]
+Role = Literal[
+    "outcome", "site", "patient", "arrival", "test fold", "feature", "image", "mask", "dropped"
+]
 Kind = Literal["numbers", "categories", "names", "dates"]
 
 NAMES_MAX: Final = 50
@@ -103,6 +105,7 @@ def build_dictionary(
 
     tables = [drop_incomplete_rows(table, spec) for table in tables]
     roles: dict[str | None, Role] = {
+        **dict.fromkeys(spec.test, "test fold"),
         spec.label: "outcome",
         spec.site: "site",
         spec.patient: "patient",
@@ -116,6 +119,10 @@ def build_dictionary(
         elif name == spec.arrival and dataset.days is not None:
             distinct, values = len(np.unique(dataset.days)), _describe_numbers(dataset.days)
             entries.append(ColumnSummary(name, "arrival", "dates", distinct, values))
+        elif name in spec.targets and dataset.targets is not None:
+            targets = Dataset("", dataset.targets, dataset.labels, dataset.target_names, ())
+            entry = _describe_feature(targets, spec.targets.index(name), by_site)
+            entries.append(replace(entry, role="outcome", remarks=()))
         elif all(name in table.names for table in tables):
             cell_names = concatenate_names(
                 [read_names(table.cells(name), spec.gaps(name)) for table in tables]

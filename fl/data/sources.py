@@ -64,7 +64,7 @@ def read_table(path: Path, spec: TableSpec) -> "Table":
     """
     from ..readers.delimited import read_delimited
 
-    suffix = suffix_of(path)
+    suffix, outcome = suffix_of(path), next(iter(spec.outcomes), "")
     if suffix == ".parquet":
         from ..readers.parquet import read_parquet
 
@@ -72,9 +72,9 @@ def read_table(path: Path, spec: TableSpec) -> "Table":
     if suffix in WORKBOOK_SUFFIXES:
         from ..readers.workbook import read_workbook
 
-        return read_workbook(path, spec.label, spec.decimal, spec.sheet)
+        return read_workbook(path, outcome, spec.decimal, spec.sheet)
     names = HEART_COLUMNS if suffix == HEART_SUFFIX else ()
-    return read_delimited(path, spec.label, names, encoding=spec.encoding, decimal=spec.decimal)
+    return read_delimited(path, outcome, names, encoding=spec.encoding, decimal=spec.decimal)
 
 
 def from_csv(path: Path | str, spec: str | TableSpec) -> Dataset:

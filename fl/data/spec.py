@@ -51,6 +51,15 @@ class TableSpec:
     """The column with the path of each row's image, which is then its only feature."""
     mask: str | None = None
     """The column with the path of each image's mask."""
+    targets: tuple[str, ...] = ()
+    """Instead of a label, the columns that another task predicts."""
+    test: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """At most one column, with the values that reserve a row for T."""
+
+    @property
+    def outcomes(self) -> tuple[str, ...]:
+        """The label or the targets; empty if nothing can be learned."""
+        return (self.label,) if self.label else self.targets
 
     def gaps(self, name: str) -> MissingValues:
         """Return the markers of missing values in a column."""
@@ -66,6 +75,8 @@ class TableSpec:
         """Return every column that is named, and what it is to be."""
         roles = ((self.site, "site column"), (self.patient, "patient column"))
         several = (
+            (self.targets, "target column"),
+            (self.test, "column of the test fold"),
             (self.drop, "column to drop"),
             (self.categories, "column of categories"),
             (self.missing_where, "column with missing values"),

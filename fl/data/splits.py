@@ -182,7 +182,9 @@ def hospital_count(dataset: Dataset, fractions: Fractions) -> int | None:
 
 
 def _check_classes(dataset: Dataset, name: str, counts: Labels) -> None:
-    """Check that a set which all are measured on has every class."""
+    """Check that a set which all are measured on has every class; strata may be absent."""
+    if dataset.targets is not None and counts.any():
+        return
     which = "G" if name == "global_ppm" else "T"
     for label in np.unique(dataset.labels):
         if counts[label] == 0:

@@ -33,6 +33,8 @@ class Task(ABC):
     """The names of its scores; hospitals vote on the first by default."""
     reported: str = "likelihood"
     """The score that results report on T."""
+    stratum_names: tuple[str, ...] = ()
+    """The name of each group of `strata`; by default they are numbered."""
 
     @property
     def meaning(self) -> str:

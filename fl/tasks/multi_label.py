@@ -20,6 +20,7 @@ class MultiLabel(Task):
     name = "multi-label"
     scores = ("likelihood", "auroc")
     reported = "auroc"
+    stratum_names = ("no label", "some label")
     meaning = "a logit for each label: its sigmoid is the probability"
 
     def output_shape(self, targets: Targets) -> tuple[int, ...]:

@@ -30,6 +30,7 @@ class Regression(Task):
     name = "regression"
     scores = ("fit", "r2")
     reported = "r2"
+    stratum_names = ("quarter 1", "quarter 2", "quarter 3", "quarter 4")
 
     @property
     def meaning(self) -> str:

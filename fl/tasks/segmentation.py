@@ -30,6 +30,7 @@ class Segmentation(Task):
     name = "segmentation"
     scores = ("likelihood", "dice")
     reported = "dice"
+    stratum_names = ("empty", "labelled")
     meaning = "a logit for each label at each pixel or voxel; label 0 is the background"
 
     def output_shape(self, targets: Targets) -> tuple[int, ...]:

@@ -36,6 +36,7 @@ class Survival(Task):
     name = "survival"
     scores = ("c-index",)
     reported = "c-index"
+    stratum_names = ("censored", "event")
     meaning = "the logarithm of the relative hazard: a higher value predicts an earlier event"
 
     def output_shape(self, targets: Targets) -> tuple[int, ...]:

@@ -18,6 +18,7 @@ from tclearn.fl.attack import (
 )
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
+from tclearn.fl.model import ModelSpec
 from tclearn.fl.training.numerics import pin
 
 pin()
@@ -44,7 +45,9 @@ def test_a_label_flip_changes_the_fraction_of_labels_each_to_another_class(
     labels: list[int], fraction: float, seed: int
 ) -> None:
     samples = samples_of(labels)
-    poisoned = poison_samples(Attack("label-flip", fraction), samples, 4, seed)
+    poisoned = poison_samples(
+        Attack("label-flip", fraction), samples, ModelSpec("logistic", 1, 4), seed
+    )
     assert int((poisoned.labels != samples.labels).sum()) == int(len(labels) * fraction)
     assert set(poisoned.labels.tolist()) <= {0, 1, 2, 3}
     assert np.array_equal(poisoned.features, samples.features)
@@ -52,7 +55,7 @@ def test_a_label_flip_changes_the_fraction_of_labels_each_to_another_class(
 
 
 def test_a_full_label_flip_of_two_classes_swaps_them() -> None:
-    poisoned = poison_samples(Attack("label-flip", 1.0), SAMPLES, 2, 1)
+    poisoned = poison_samples(Attack("label-flip", 1.0), SAMPLES, ModelSpec("logistic", 1, 2), 1)
     assert np.array_equal(poisoned.labels, 1 - SAMPLES.labels)
 
 
@@ -93,7 +96,9 @@ def test_an_attack_is_decided_by_its_seed_and_leaves_its_inputs_and_the_other_ta
     one, two = (poison_delta(attack, delta, 3) for _ in range(2))
     assert one.numpy().tobytes() == two.numpy().tobytes()
     assert torch.equal(delta, DELTA)
-    first, second = (poison_samples(attack, SAMPLES, 2, 3) for _ in range(2))
+    first, second = (
+        poison_samples(attack, SAMPLES, ModelSpec("logistic", 1, 2), 3) for _ in range(2)
+    )
     assert bytes_of(first) == bytes_of(second)
     match ATTACKS[attack.kind]:
         case DataPoisoning():
@@ -108,16 +113,22 @@ def test_an_attack_is_decided_by_its_seed_and_leaves_its_inputs_and_the_other_ta
 
 
 def test_a_class_is_missed_and_no_other_label_changes() -> None:
-    found = poison_samples(Attack("missed-class", 1.0, Target(0, 1)), SAMPLES, 2, 1)
+    found = poison_samples(
+        Attack("missed-class", 1.0, Target(0, 1)), SAMPLES, ModelSpec("logistic", 1, 2), 1
+    )
     assert not found.labels.any()
-    found = poison_samples(Attack("missed-class", 0.5, Target(0, 1)), SAMPLES, 2, 1)
+    found = poison_samples(
+        Attack("missed-class", 0.5, Target(0, 1)), SAMPLES, ModelSpec("logistic", 1, 2), 1
+    )
     assert int(found.labels.sum()) == 10
     assert not found.labels[SAMPLES.labels == 0].any()
 
 
 def test_a_backdoor_adds_marked_patients_of_other_classes_and_leaves_the_true_ones() -> None:
     target = Target(0, None, ((0, -7.0),))
-    found = poison_samples(Attack("backdoor", 0.25, target), SAMPLES, 2, 1)
+    found = poison_samples(
+        Attack("backdoor", 0.25, target), SAMPLES, ModelSpec("logistic", 1, 2), 1
+    )
     assert np.array_equal(found.labels[:40], SAMPLES.labels)
     assert np.array_equal(found.features[:40], SAMPLES.features)
     assert found.features[40:, 0].tolist() == [-7.0] * 5
@@ -132,7 +143,7 @@ def test_another_seed_gives_another_attack(kind: str) -> None:
     attack = Attack(kind, 0.5, target)  # type: ignore[arg-type] # a key of ATTACKS
     outcomes = {
         poison_delta(attack, DELTA, seed).numpy().tobytes()
-        + poison_samples(attack, SAMPLES, 2, seed).labels.tobytes()
+        + poison_samples(attack, SAMPLES, ModelSpec("logistic", 1, 2), seed).labels.tobytes()
         for seed in range(5)
     }
     assert len(outcomes) == 5

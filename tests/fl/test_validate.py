@@ -228,7 +228,9 @@ def test_the_first_failing_check_is_the_verdict() -> None:
 )
 def test_an_attack_on_a_good_model_is_refused(spec: ModelSpec, attack: Attack) -> None:
     base, samples = GOOD[spec], COHORT.shares[0].train
-    trained = train(spec, base, poison_samples(attack, samples, 2, 7), TRAINING, 7)
+    trained = train(
+        spec, base, poison_samples(attack, samples, ModelSpec("logistic", 1, 2), 7), TRAINING, 7
+    )
     delta = poison_delta(attack, difference(trained, base), 7)
     candidate = apply(spec, base, delta)
     result = verdict(*honest_claim(spec, candidate), spec=spec)

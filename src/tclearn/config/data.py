@@ -34,6 +34,7 @@ from tclearn.fl.data.column_warnings import collect_warnings
 from tclearn.fl.data.expert_sets import with_expert_sets
 from tclearn.fl.data.lesion_masks import lesion_masks
 from tclearn.fl.data.patient_ids import ids_in_tables
+from tclearn.fl.data.relapse import relapse
 from tclearn.fl.data.scanners import centred, low_dose, scanners
 from tclearn.fl.data.sources import read_described as files_described
 from tclearn.fl.data.spec import TableSpec
@@ -41,6 +42,7 @@ from tclearn.fl.data.timeline import Timeline
 from tclearn.fl.errors import DataError, SplitError
 from tclearn.fl.planning.patients import dose_planning
 from tclearn.fl.row_counts import RowCounts
+from tclearn.fl.tasks import TASKS
 from tclearn.fl.watermarking.signed_files import check_signed
 
 from .checks import Path as YamlPath
@@ -77,6 +79,7 @@ _BY_NAME: Final[Mapping[str, Callable[..., Dataset]]] = {
     "dose-planning": dose_planning,
     "lesion-masks": lesion_masks,
     "low-dose": low_dose,
+    "relapse": relapse,
     "scanners": scanners,
     "zkfl-pq": zkfl_pq,
 }
@@ -145,6 +148,29 @@ def draw_data(data: DataSection, seed: int) -> Dataset:
     return read_data(data)
 
 
+def load_dataset(scenario: Scenario, seed: int) -> Dataset:
+    """Read the data of one run for its task. Raises what `read_data` and `apply_task` do."""
+    return apply_task(draw_data(scenario.data, seed), scenario.task)
+
+
+def apply_task(dataset: Dataset, name: str) -> Dataset:
+    """Give a data set the task of a scenario, built in or from a user's file.
+
+    Raises:
+        MisfitError: The data do not fit the task.
+        PluginError: The user's task is not allowed, or fails.
+    """
+    task = TASKS.get(name)
+    if task is None:
+        from .own_task import OwnTask  # loads torch
+
+        task = OwnTask(name)
+    try:
+        return dataset.with_task(task)
+    except DataError as error:
+        raise MisfitError(("task",), str(error)) from None
+
+
 def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     """Read the data together with their source tables and column rules."""
     if isinstance(data.source, str) and data.source in _BY_NAME:
@@ -176,8 +202,11 @@ def check_data(scenario: Scenario, read: Read = read_data) -> None:
         MisfitError: There are too few patients.
     """
     data = scenario.data
+    dataset = read(data)
+    if scenario.task in TASKS:  # a check runs no code
+        dataset = apply_task(dataset, scenario.task)
     with _as_misfit_error():
-        check_rows(read(data), len(scenario.hospitals), _partition(data), fractions_of(data))
+        check_rows(dataset, len(scenario.hospitals), _partition(data), fractions_of(data))
 
 
 def cohort_seed(scenario: Scenario) -> int:
@@ -197,7 +226,7 @@ def split_cohort(scenario: Scenario) -> Cohort:
     seed = cohort_seed(scenario)
     if scenario.keeps_blocks:
         return load_timeline(scenario, seed).cohort_at(scenario.rounds)
-    dataset = draw_data(scenario.data, seed)
+    dataset = load_dataset(scenario, seed)
     cohort = build_cohort(
         dataset, divide_dataset(scenario, dataset, seed), _preparation(scenario.data)
     )
@@ -217,6 +246,7 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
     else:
         dataset, tables, _ = read_described(data)
         ids = ids_in_tables(tables, build_table_spec(data), data.patient)
+    dataset = apply_task(dataset, scenario.task)
     division = divide_dataset(scenario, dataset, seed)
     return build_timeline(scenario, dataset, division, ids, _preparation(data), seed)
 
@@ -224,7 +254,7 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
 def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
     """Return the preprocessing of a scenario's features; raises like `split_cohort`."""
     seed = cohort_seed(scenario)
-    dataset = draw_data(scenario.data, seed)
+    dataset = load_dataset(scenario, seed)
     division = divide_dataset(scenario, dataset, seed)
     first = first_block(division, assign_blocks(scenario, dataset, division, seed))
     return fit_on_division(dataset, first, _preparation(scenario.data))
@@ -262,11 +292,7 @@ def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:
 
 def optional_table_spec(data: DataSection) -> TableSpec | None:
     """Return the column rules of a scenario; None if its source needs none."""
-    return (
-        None
-        if data.label is None and data.mask is None and not data.merge
-        else build_table_spec(data)
-    )
+    return build_table_spec(data) if data.names_outcome or data.merge else None
 
 
 def build_table_spec(data: DataSection) -> TableSpec:
@@ -280,6 +306,8 @@ def build_table_spec(data: DataSection) -> TableSpec:
         label=declared.column if declared else str(label or ""),
         positive=declared.positive if declared else (),
         negative=declared.negative if declared else (),
+        targets=data.targets,
+        test=data.test,
         site=data.site,
         patient=data.patient,
         missing=data.missing.values,

@@ -23,8 +23,9 @@ from tclearn.fl.readers.suffixes import (
     suffix_of,
 )
 from tclearn.fl.row_counts import RowCounts
+from tclearn.fl.tasks import TASKS
 
-from .data import account_for_rows, build_table_spec, fractions_of, read_described
+from .data import account_for_rows, apply_task, build_table_spec, fractions_of, read_described
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
 from .document import is_folder
 from .errors import ScenarioError
@@ -79,6 +80,8 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     """
     data = scenario.data
     dataset, tables, spec = read_described(data)
+    if scenario.task in TASKS:
+        dataset = apply_task(dataset, scenario.task)
     by_site = data.partition == BY_SITE and data.wards == 1
     hospitals = scenario.hospitals if by_site else ()
     names: dict[str, str] = dict(zip(dataset.site_names, hospitals, strict=False))

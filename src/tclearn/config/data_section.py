@@ -41,6 +41,7 @@ DATA_SETS: Final = (
     "dose-planning",
     "lesion-masks",
     "low-dose",
+    "relapse",
     "scanners",
     "zkfl-pq",
 )
@@ -228,6 +229,14 @@ class DataSection(Section):
     ) = None
     """The outcome column, required for a table; a section also names the positive values."""
 
+    targets: OneOrMore = ()
+    """Instead of `label`, the columns that another task predicts; for `survival` the time, and then
+    the event (1) or censoring (0)."""
+
+    test: Annotated[Mapping[str, OneOrMore], Field(max_length=1)] = Field(default={})
+    """A column with the values that put a row into T: `{fold: test}`. It replaces `test_fraction`,
+    and is not a feature."""
+
     site: Column | None = None
     """The column with the site of each row."""
 
@@ -338,6 +347,11 @@ class DataSection(Section):
         return frozenset(site for site, path in paths.items() if path.endswith(FOLDER_SUFFIX))
 
     @property
+    def names_outcome(self) -> bool:
+        """Whether it names the columns to predict, as it does for a table only."""
+        return self.label is not None or self.mask is not None or bool(self.targets)
+
+    @property
     def digests(self) -> Mapping[str, str]:
         """The stated SHA-256 of each file, by site as in `files`."""
         if self.sha256 is None:
@@ -373,8 +387,11 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
     if data.sheet is not None and suffixes.isdisjoint(WORKBOOK_SUFFIXES):
         yield ("data", "sheet"), "only a workbook has sheets; remove it"
     is_table = suffixes <= set(TABLE_SUFFIXES)
-    if is_table and data.label is None and data.mask is None:
+    if is_table and not data.names_outcome:
         yield ("data", "label"), "missing; name the label column of the file"
+    for column, values in data.test.items():
+        if not values:
+            yield ("data", "test", column), "missing; name the value of the test rows"
     if len(suffixes) > 1 and not is_table:
         yield ("data", "source"), "expected files of one kind, found several"
 
@@ -412,6 +429,8 @@ def table_settings(data: DataSection) -> dict[str, Any]:
     """The column keys that are set, with their values."""
     keys = {
         "label": data.label,
+        "targets": data.targets or None,
+        "test": data.test or None,
         "site": data.site,
         "patient": data.patient,
         "image": data.image,

@@ -6,7 +6,7 @@ from typing import Final, TypeAlias
 from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection, PrepareSection
 from .faults import Poison
 from .fields import Section
-from .learning_sections import TrainingSection
+from .learning_sections import CLASSIFICATION, TrainingSection, ValidationSection
 from .notices import Opinion
 from .reviews import ReviewSection
 from .scenario import Scenario
@@ -27,7 +27,7 @@ def later_keys(table: LaterKeys) -> LaterKeys:
 
 _LATER: Final = later_keys(
     {
-        Scenario: {"recall": None, "withdraw": []},
+        Scenario: {"recall": None, "task": CLASSIFICATION, "withdraw": []},
         DataSection: {
             "arrivals": None,
             "decimal": None,
@@ -39,6 +39,8 @@ _LATER: Final = later_keys(
             "random_salts": False,
             "redraw": False,
             "sheet": None,
+            "targets": [],
+            "test": {},
         },
         PrepareSection: {"normalise": None},
         LabelSection: {"negative": []},
@@ -54,6 +56,7 @@ _LATER: Final = later_keys(
             "steps": None,
             "weight_decay": "0.0",
         },
+        ValidationSection: {"batch_size": None},
         ProtocolSection: {"read_only_after": None},
         ProofSection: {"adaptive": None},
         ProtectionSection: {"search": None},

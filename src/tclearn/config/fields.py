@@ -53,6 +53,9 @@ _TYPOGRAPHIC: Final = re.compile(r"[\u00a0\u2009\u202f\u3000\u200c\u200d]")
 NEVER: Final = "never"
 """The keyword for a partition that does not heal."""
 
+AUTO: Final = "auto"
+"""The keyword for a tolerance that follows the sampling error."""
+
 UNLIMITED: Final = "unlimited"
 """The keyword for a bandwidth without a limit."""
 
@@ -207,6 +210,17 @@ FractionPpm: TypeAlias = Annotated[
 ]
 OpenFractionPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_open_fraction)]
 PartPpm: TypeAlias = Annotated[FractionPpm, AfterValidator(_check_part)]
+
+TolerancePpm: TypeAlias = Annotated[
+    FractionPpm | None,
+    _or_word(AUTO),
+    PlainSerializer(
+        lambda loss_ppm: AUTO if loss_ppm is None else units.format_fraction(loss_ppm),
+        return_type=str,
+        when_used="json",
+    ),
+    WithJsonSchema({"anyOf": [{"const": AUTO}, *_FRACTION_SCHEMA["anyOf"]]}),
+]
 
 HealUs: TypeAlias = Annotated[
     DurationUs | None,

@@ -1,12 +1,22 @@
 """The sections of a scenario file on learning: training, combination, privacy, validation."""
 
 import re
+from collections.abc import Mapping
 from typing import Annotated, Final, Literal, TypeAlias, get_args
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, WithJsonSchema
 
 from .errors import sanitise_input
-from .fields import FractionPpm, Listed, OpenFractionPpm, Section, refusal, yaml_default
+from .fields import (
+    NAME_PATTERN,
+    FractionPpm,
+    Listed,
+    OpenFractionPpm,
+    Section,
+    TolerancePpm,
+    refusal,
+    yaml_default,
+)
 from .plugin_refs import or_plugin, reference_validator
 
 BuiltInRule: TypeAlias = Literal[
@@ -32,6 +42,27 @@ def _known_device(device: str) -> str:
     if not re.fullmatch(r"cpu|mps|cuda(:(0|[1-9][0-9]?))?", device):
         raise refusal(f"expected cpu, cuda, cuda:N or mps, found '{sanitise_input(device)}'")
     return device
+
+
+CLASSIFICATION: Final = "classification"
+
+TASK_SCORES: Final[Mapping[str, tuple[str, ...]]] = {
+    CLASSIFICATION: (
+        *("accuracy", "balanced-accuracy", "likelihood", "class-likelihood", "auroc", "return"),
+    ),
+    "survival": ("c-index",),
+    "segmentation": ("likelihood", "dice"),
+    "regression": ("fit", "r2"),
+    "multi-label": ("likelihood", "auroc"),
+}
+"""The scores of `fl.tasks`, which loading a scenario does not import; the first is the default."""
+
+TaskName: TypeAlias = or_plugin(TASK_SCORES, "a task")  # type: ignore[valid-type]
+
+_SCORES: Final = [*dict.fromkeys(each for scores in TASK_SCORES.values() for each in scores)]
+ScoreName: TypeAlias = Annotated[
+    str, WithJsonSchema({"anyOf": [{"enum": _SCORES}, {"type": "string", "pattern": NAME_PATTERN}]})
+]
 
 
 def _above_zero(fraction_ppm: int) -> int:
@@ -202,17 +233,22 @@ class UsualLengthSection(Section):
 class ValidationSection(Section):
     """The checks of a candidate."""
 
-    score: Literal["accuracy", "balanced-accuracy", "likelihood", "class-likelihood", "return"] = (
-        "accuracy"
-    )
-    """The metric. `likelihood` is exp(-cross-entropy), `class-likelihood` is that of the worst
-    class, and `return` is the expected outcome of a policy."""
+    score: ScoreName = "accuracy"
+    """The score that hospitals vote on; by default the task's first. Classification: `accuracy`,
+    `balanced-accuracy`, `auroc`, `likelihood` (exp(-loss)), `class-likelihood` (that of the worst
+    class), `return` (of a policy). Survival: `c-index`. Segmentation: `likelihood`, `dice`.
+    Regression: `fit`, `r2`. Multi-label: `likelihood`, `auroc`."""
 
-    epsilon_global_ppm: FractionPpm = Field(default=yaml_default("3 %"), alias="epsilon_global")
-    """The tolerated loss of score on G, compared with the best accepted model."""
+    epsilon_global_ppm: TolerancePpm = Field(default=yaml_default("3 %"), alias="epsilon_global")
+    """The tolerated loss of score on G, compared with the best accepted model. `auto` follows the
+    sampling error, and is the default of every task but classification."""
 
-    epsilon_local_ppm: FractionPpm = Field(default=yaml_default("20 %"), alias="epsilon_local")
-    """The tolerated loss of score on L, compared with the last accepted model."""
+    epsilon_local_ppm: TolerancePpm = Field(default=yaml_default("20 %"), alias="epsilon_local")
+    """The same on L, compared with the last accepted model."""
+
+    batch_size: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """Rows that are scored at once; by default all, and 8 for segmentation. The last digits of a
+    score depend on it."""
 
     conformal: ConformalSection | None = None
     """Thresholds learned from history; off if absent."""

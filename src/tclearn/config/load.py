@@ -54,6 +54,7 @@ DATA: Final[YamlPath] = ("data", "source")
 FILES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
     DATA: SOURCE_SUFFIXES,
     (*DATA, "*"): SOURCE_SUFFIXES,
+    ("task",): (SUFFIX,),
     ("costs",): (PROFILE_SUFFIX,),
     ("model", "file"): (SUFFIX,),
     ("model", "kind"): (SUFFIX,),

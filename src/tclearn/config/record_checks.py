@@ -52,7 +52,7 @@ def _breaks_in_arrivals(scenario: RecordContext) -> Iterator[Problem]:
         )
     if section.column is None:
         return
-    if scenario.data.label is None:
+    if not scenario.data.names_outcome:
         yield (*path, "column"), "requires a table as data.source; give a rate instead"
     if section.rate_ppm is not None:
         yield (*path, "rate"), "give either a rate or a column of dates"
@@ -67,7 +67,7 @@ def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
             yield from unknown_hospital((*path, "hospital"), each.hospital, scenario.hospitals)
         elif named:
             yield (*path, "hospital"), "missing; name the hospital that keeps these ids"
-        if named and scenario.data.label is not None and scenario.data.patient is None:
+        if named and scenario.data.names_outcome and scenario.data.patient is None:
             yield (*path, "patients"), "ids require their column: name it in data.patient"
         if each.from_round > scenario.rounds:
             problem = f"at most {scenario.rounds}, found {each.from_round}"

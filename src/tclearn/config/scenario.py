@@ -35,9 +35,11 @@ from .fields import (
     yaml_default,
 )
 from .learning_sections import (
+    CLASSIFICATION,
     AdmissionSection,
     CombinationSection,
     PrivacySection,
+    TaskName,
     TrainingSection,
     ValidationSection,
 )
@@ -56,6 +58,12 @@ from .sections import (
     ProtectionSection,
     ProtocolSection,
     ScreeningSection,
+)
+from .task_checks import (
+    problems_in_score,
+    problems_in_targets,
+    problems_without_classes,
+    with_task_defaults,
 )
 from .training_checks import problems_in_rounds, problems_in_training
 from .withdrawals import Withdrawals
@@ -143,6 +151,10 @@ class Scenario(Section):
 
     protocol: ProtocolSection = Field(default_factory=ProtocolSection)
     """The agreement protocol and its quorums."""
+
+    task: TaskName = CLASSIFICATION
+    """What the model predicts, which decides the loss and the scores; or your own file with a class
+    `Task`."""
 
     data: DataSection = Field(default_factory=DataSection)
     """The data set and its partition."""
@@ -273,6 +285,11 @@ class Scenario(Section):
             notices=self.notices,
         )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _add_task_defaults(cls, tree: object) -> object:
+        return with_task_defaults(tree)
+
     @model_validator(mode="after")
     def _check_relations(self) -> Self:
         breaks = (
@@ -288,6 +305,19 @@ class Scenario(Section):
             ),
             *problems_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
             *problems_in_data(self.data),
+            *problems_in_targets(self.task, self.data),
+            *problems_in_score(self.task, self.validation),
+            *problems_without_classes(
+                self.task,
+                {
+                    "admission": self.admission,
+                    "recall": self.recall,
+                    "review": self.review,
+                    "screening": self.screening,
+                },
+                self.privacy,
+                self.faults,
+            ),
             *problems_in_records(self._record_context()),
             *problems_in_planning(
                 self.data,

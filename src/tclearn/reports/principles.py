@@ -51,8 +51,14 @@ class Principle:
         return "covered" if all(met) else "partly" if any(met) else "uncovered"
 
 
-def principles(measured: RunMeasurements, tolerated_loss_ppm: int) -> tuple[Principle, ...]:
-    """Assess the seven principles. `tolerated_loss_ppm` is the run's own ε_L."""
+_USUAL_LOSS_PPM = 200_000
+"""The default of a fixed ε_L."""
+
+
+def principles(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> tuple[Principle, ...]:
+    """Assess the seven principles. `tolerated_loss_ppm` is the run's own ε_L; None for `auto`."""
+    if tolerated_loss_ppm is None:
+        tolerated_loss_ppm = _USUAL_LOSS_PPM
     return (
         Principle(
             "I",

@@ -18,7 +18,7 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 }
 
 
-def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int) -> Iterator[Part]:
+def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> Iterator[Part]:
     """The six measures with their formulas, and the principles."""
     metrics = score_security(measured)
     yield _bars(metrics)

@@ -69,11 +69,13 @@ def test_a_file_attacks_data_updates_and_rounds_and_one_is_meant_by_its_name(
     file = written(tmp_path, "mine.py", "import torch\n" + ATTACKS)
     data, update, together = load_attacks(file)
     before = PATIENTS.features.copy()
-    poisoned = [poison_samples(data, PATIENTS, 2, seed) for seed in (3, 3, 4)]
+    poisoned = [
+        poison_samples(data, PATIENTS, ModelSpec("logistic", 1, 2), seed) for seed in (3, 3, 4)
+    ]
     assert [len(each) for each in poisoned] == [2, 2, 2]
     assert (poisoned[0].features == poisoned[1].features).all(), "chance follows from the seed"
     assert (PATIENTS.features == before).all()
-    assert poison_samples(update, PATIENTS, 2, 1) is PATIENTS
+    assert poison_samples(update, PATIENTS, ModelSpec("logistic", 1, 2), 1) is PATIENTS
     assert poison_delta(update, UPDATES[0], 1).tolist() == [-1, -2]
     scene = AttackerKnowledge(UPDATES[:2], UPDATES[2:3], lambda each: each)  # type: ignore[arg-type, return-value]
     assert collude(together, scene).tolist() == [4.5, 5.5]
@@ -116,7 +118,7 @@ def test_what_is_wrong_with_an_attack_on_data_is_told(line: str, tmp_path: Path)
     text = f"def poison_data(features, labels, chance):\n    {line}\n"
     (attack,) = load_attacks(written(tmp_path, "mine.py", text))
     with pytest.raises(PluginError) as caught:
-        poison_samples(attack, PATIENTS, 2, 1)
+        poison_samples(attack, PATIENTS, ModelSpec("logistic", 1, 2), 1)
     assert str(caught.value).startswith(f"mine.py:1: {WRONG_DATA[line]}")
 
 

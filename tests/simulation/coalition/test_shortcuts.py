@@ -39,7 +39,7 @@ def test_a_trace_line_is_that_of_json(time_us, event, lines):
 def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
     coalition = bootstrap(parse(QUICK, "quick.yaml"))
     plan, file, claim = coalition.plan, coalition.first_model.file, coalition.first_model.claim
-    plain = measure(plan.model, file, claim, plan.thresholds.score, plan.global_set)
+    plain = measure(plan.model, file, claim, plan.thresholds, plan.global_set)
     assert plan.on_g(file).global_ppm == plain.global_ppm
     first = plan.measure(file, claim)
     assert isinstance(first, ScoredCandidate)

@@ -29,6 +29,7 @@ from .poisoning import (
     AdaptiveAttack,
     Attack,
     Backdoor,
+    BitFlip,
     Gaussian,
     InnerProduct,
     LabelFlip,
@@ -41,6 +42,8 @@ from .poisoning import (
     Scaling,
     Scanner,
     SignFlip,
+    StaleModel,
+    WrongPreprocessing,
 )
 
 __all__ = [
@@ -51,6 +54,7 @@ __all__ = [
     "Attack",
     "Backdoor",
     "Bias",
+    "BitFlip",
     "Collude",
     "Crash",
     "Delay",
@@ -79,8 +83,10 @@ __all__ = [
     "Silence",
     "Slices",
     "Split",
+    "StaleModel",
     "StatementKind",
     "Twin",
+    "WrongPreprocessing",
     "hospital_of",
     "twin_of",
 ]

@@ -66,7 +66,7 @@ class LabelFlip(Poison):
     """Trains on flipped labels."""
 
     attack: Literal["label-flip"]
-    """The hospital trains on flipped labels."""
+    """The hospital trains on flipped labels; times and numbers are reversed in order."""
 
     fraction_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="fraction")
     """The fraction of its training labels that are flipped."""
@@ -154,6 +154,34 @@ class NotANumber(Poison):
     """One value of the update is NaN; with `proof` it becomes 0."""
 
 
+class BitFlip(Poison):
+    """Submits an update that faulty memory has damaged."""
+
+    attack: Literal["bit-flip"]
+    """An accident: random bits of the update's 32-bit numbers flip before it is signed."""
+
+    bits: Annotated[int, Field(ge=1, le=1_000_000)] = 8
+    """The number of values in which one bit flips."""
+
+
+class StaleModel(Poison):
+    """Trains an outdated model."""
+
+    attack: Literal["stale-model"]
+    """An accident: the hospital never loads a new model. It trains the first one, and submits the
+    result in place of a trained current model."""
+
+
+class WrongPreprocessing(Poison):
+    """Trains on features of the wrong scale."""
+
+    attack: Literal["wrong-preprocessing"]
+    """An accident: the hospital trains on features in another unit."""
+
+    factor: Factor = 10.0
+    """The factor applied to the preprocessed features."""
+
+
 class Mimic(Poison):
     """Submits a copy of another hospital's update."""
 
@@ -224,6 +252,9 @@ Attack: TypeAlias = Annotated[
     | Scaling
     | Gaussian
     | NotANumber
+    | BitFlip
+    | StaleModel
+    | WrongPreprocessing
     | Mimic
     | ALIE
     | InnerProduct

@@ -2,7 +2,7 @@
 
 from dataclasses import asdict
 
-from tclearn.config.data import cohort_seed, divide_dataset, draw_data
+from tclearn.config.data import cohort_seed, divide_dataset, load_dataset
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.summary import summarise_set
@@ -15,7 +15,7 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
     """Show the sets that a run of the scenario works with."""
     seed = cohort_seed(scenario)
     if scenario.data.redraw:
-        dataset = draw_data(scenario.data, seed)
+        dataset = load_dataset(scenario, seed)
     division = divide_dataset(scenario, dataset, seed)
     rows = {"G": division.global_rows, "T": division.test_rows, "root": division.root_rows}
     sets = {key: summarise_set(dataset, each) for key, each in rows.items() if len(each)}

@@ -13,10 +13,12 @@ from tclearn.fl.attack import Target, apply_trigger
 from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
-from tclearn.fl.validate import Score, evaluate
+from tclearn.fl.scoring import evaluate
+from tclearn.fl.tasks import CLASSIFICATION
 
 from .baselines import measure_baselines
 from .bootstrap import Coalition
+from .learning.scorable import reported_score
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,12 +28,12 @@ class HeldOutScores:
     coalition: int
     """Of the last accepted model."""
     recalls: Mapping[str, int]
-    """Its recall by class; for a policy, the expected outcome by class."""
+    """Its recall by class; for a policy, the expected outcome by class. Empty without classes."""
     triggered: int | None
     """The share of targeted patients that get the attacker's class; None without a backdoor."""
     certified: Mapping[int, int]
     """By number of hospitals: the share classified correctly for any updates of that many in the
-    last round. Only for linear models with norm proofs."""
+    last round. Only for linear classifiers with norm proofs."""
     without: Mapping[str, int]
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`."""
@@ -57,17 +59,22 @@ def evaluate_on_test(
                 Samples(test_set.features[labels == label], labels[labels == label])
             )
             for label in np.unique(labels).tolist()
+            if plan.model.task is CLASSIFICATION
         },
         trigger_success(coalition, weights),
         _certify(coalition, weights, updates),
-        measure_baselines(scenario, coalition, reported_score(plan.thresholds.score)),
+        measure_baselines(
+            scenario, coalition, reported_score(plan.model.task, plan.thresholds.score)
+        ),
     )
 
 
 def score_on_test(coalition: Coalition, weights: Weights) -> int:
     """The score of a model on T, in millionths."""
     plan, test_set = coalition.plan, coalition.cohort.test_set
-    return evaluate(plan.model, weights, test_set, reported_score(plan.thresholds.score))
+    return evaluate(
+        plan.model, weights, test_set, reported_score(plan.model.task, plan.thresholds.score)
+    )
 
 
 def trigger_success(coalition: Coalition, weights: Weights) -> int | None:
@@ -77,14 +84,10 @@ def trigger_success(coalition: Coalition, weights: Weights) -> int | None:
     return max((evaluate(spec, weights, each, "accuracy") for each in triggered), default=None)
 
 
-def reported_score(score: Score) -> Score:
-    """The score that results report: in patients, also if hospitals validate by likelihood."""
-    return score if score in ("balanced-accuracy", "return") else "accuracy"
-
-
 def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[int, int]:
     plan, norm = coalition.plan, coalition.plan.norm
-    if norm is None or not plan.model.is_linear or not updates:
+    is_linear_classifier = plan.model.is_linear and plan.model.task is CLASSIFICATION
+    if norm is None or not is_linear_classifier or not updates:
         return {}
     if plan.server is not None:  # the norm bound does not limit FedAdam's step
         return {}

@@ -13,7 +13,7 @@ from tclearn.fl.data.timeline import NEVER, Timeline
 from tclearn.fl.dp import number_patients
 from tclearn.fl.model import from_bytes
 from tclearn.fl.row_counts import RowCounts
-from tclearn.fl.validate import evaluate
+from tclearn.fl.scoring import try_evaluate
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.data_commitments import UNLEARNING
@@ -24,8 +24,8 @@ from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.storage.blobs import BlobStore
 
 from ..coalition.bootstrap import Coalition, bootstrap
-from ..coalition.evaluation import reported_score
 from ..coalition.fl_only import models_by_round
+from ..coalition.learning.scorable import reported_score
 from .records import RecordsResult, UnlearningCost, YearScore
 from .walk import ChainStep, walk
 
@@ -57,8 +57,8 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
         if not len(samples):
             return None
         file = model if isinstance(model, bytes) else blobs.get(model.model.file)
-        kind = reported_score(plan.thresholds.score)
-        return evaluate(plan.model, from_bytes(plan.model, file), samples, kind)
+        kind = reported_score(plan.model.task, plan.thresholds.score)
+        return try_evaluate(plan.model, from_bytes(plan.model, file), samples, kind)
 
     moments = []
     for step in walk(choose_reference(run).directory):

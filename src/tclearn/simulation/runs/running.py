@@ -25,6 +25,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 
 from ..coalition.costs import load_profile
+from ..coalition.learning.scorable import find_unscored, reported_score
 from ..engine.directory import SCENARIO_FILE, RunDirectory, replica_name
 from ..engine.findings import Ending
 from ..engine.resume_point import Barrier
@@ -255,6 +256,14 @@ def _with_measurements(
             summary = replace(summary, bounds=bounds)
         if norm.rule.search is not None:
             summary = replace(summary, search=search_result(outcome.defences))
+    plan = coalition.plan
+    name = reported_score(plan.model.task, plan.thresholds.score)
+    unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
+    summary = replace(
+        summary,
+        test_score_name=None if name.endswith("accuracy") or name == "return" else name,
+        unscored=tuple(unscored) or None,
+    )
     if scenario.validation.score == "return" and summary.test_recalls:
         summary = replace(
             summary, dosing=measure_dosing_baselines(coalition.cohort, summary.test_recalls)

@@ -175,6 +175,10 @@ class Summary:
     """On G."""
     test_score: Mapping[str, int] | None = None
     """On T, in millionths: of the coalition's model, and of models trained without one."""
+    test_score_name: str | None = None
+    """The score on T, unless it is an accuracy or the outcome of a policy: `c-index`."""
+    unscored: tuple[str, ...] | None = None
+    """The hospitals whose L has no score, and which therefore judged on G alone."""
     test_recalls: Mapping[str, int] | None = None
     """The model's recall of each class on T, in millionths."""
     certified: Mapping[str, int] | None = None

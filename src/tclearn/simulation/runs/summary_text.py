@@ -62,6 +62,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
         yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected; score on G {score}"
+    if facts.unscored:
+        yield "votes", unscored_words(facts.unscored)
     if facts.proofs is not None:
         yield from proof_rows(facts.proofs)
     if facts.screening is not None:
@@ -71,7 +73,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.test_score is not None:
         scores = {name: percent(score) for name, score in facts.test_score.items()}
         classes = (f"{name} {percent(part)}" for name, part in (facts.test_recalls or {}).items())
-        yield "on T", f"{scores.get('coalition', '-')} ({', '.join(classes)})"
+        details = ", ".join(filter(None, (facts.test_score_name, *classes)))
+        yield "on T", f"{scores.get('coalition', '-')} ({details})"
         baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
         yield "baselines", ", ".join(baselines) or "not trained"
     if facts.rows is not None:
@@ -100,6 +103,11 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield from cheat_rows(facts.cheats)
     if facts.simulated_us is not None:
         yield "simulated", f"{seconds(facts.simulated_us)}, {facts.trace_events} events"
+
+
+def unscored_words(hospitals: Iterable[str]) -> str:
+    """Name the hospitals that judge on G alone."""
+    return f"on G alone at {', '.join(hospitals)}: L has too few different outcomes for a score"
 
 
 def secrecy_limit(scenario: Scenario) -> str | None:

@@ -6,7 +6,7 @@ from tclearn.config.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes
-from tclearn.fl.validate import evaluate
+from tclearn.fl.scoring import try_evaluate
 from tclearn.ledger.format.notice import OpinionNotice
 from tclearn.ledger.state import ChainState
 
@@ -47,12 +47,14 @@ class Experts:
         return (each for each in answers if each not in self._decided)
 
     def _rate(self) -> int:
-        """The score on the experts' own patients, or on L while they have none."""
+        """The score on the experts' own patients, or on L while these give none."""
         mine, plan, cases = self._mine, self._mine.data.plan, self._own_patients()
-        if cases is None or not len(cases):
-            return mine.validator.local_score(mine.replica.model)
-        weights = from_bytes(plan.model, mine.replica.model)
-        return evaluate(plan.model, weights, cases, plan.thresholds.score)
+        if cases is not None and len(cases):
+            weights = from_bytes(plan.model, mine.replica.model)
+            score = try_evaluate(plan.model, weights, cases, plan.thresholds.score)
+            if score is not None:
+                return score
+        return mine.validator.local_score(mine.replica.model)
 
     def _own_patients(self) -> Samples | None:
         mine, coalition = self._mine, self._mine.shared.coalition

@@ -22,7 +22,7 @@ from tclearn.fl.model import flatten, from_bytes
 from tclearn.fl.round import make_acceptance_test
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
-from .plan import TrainingPlan
+from .plan import TrainingPlan, first_weights
 from .poisoning import Poisoning
 from .round_numbers import RoundNumbers
 
@@ -183,9 +183,10 @@ class BatchTraining:
                 pairs = zip(bare, chances, strict=True)
                 deltas = [clip_and_noise(delta, privacy, rng) for delta, rng in pairs]
             else:
+                starts = self._starts(slot, base, instances)
                 deltas = [
-                    train_privately(plan.model, base, samples, plan.training, privacy, rng) - base
-                    for samples, rng in zip(sets, chances, strict=True)
+                    train_privately(plan.model, start, samples, plan.training, privacy, rng) - base
+                    for start, samples, rng in zip(starts, sets, chances, strict=True)
                 ]
         return {
             instance: self._poison(instance, slot, delta)
@@ -198,9 +199,17 @@ class BatchTraining:
         """The delta of each instance, without noise."""
         plan = self._plan
         seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
-        keys, every = np.array(seeds, dtype=np.uint64), base.expand(len(instances), -1)
+        keys, every = np.array(seeds, dtype=np.uint64), self._starts(slot, base, instances)
         training = replace(plan.training, round_number=self.round_numbers.of(slot))
         return list(learn(plan.model, every, sets, keys, training, plan.thresholds.score) - base)
+
+    def _starts(self, slot: int, base: torch.Tensor, instances: Sequence[str]) -> torch.Tensor:
+        """The weights that each instance trains from: the first model's, if its own are stale."""
+        kinds = [{attack.kind for attack in self._attacks(each, slot)} for each in instances]
+        if not any("stale-model" in each for each in kinds):
+            return base.expand(len(instances), -1)
+        first = flatten(first_weights(self._plan.seed, self._plan.model))
+        return torch.stack([first if "stale-model" in each else base for each in kinds])
 
     def samples(self, instance: str, slot: int, part: Samples | None = None) -> Samples:
         """An instance's training set in a round, or a `part` of it, with its faults applied."""
@@ -208,9 +217,7 @@ class BatchTraining:
         samples = job.samples if part is None else part
         for number, attack in enumerate(self._attacks(instance, slot)):
             seed = stream_seed(plan.seed, instance, "poison-data", slot, number)
-            samples = poison_samples(
-                attack, samples, plan.class_count, seed, self._global_sets[instance]
-            )
+            samples = poison_samples(attack, samples, plan.model, seed, self._global_sets[instance])
         return samples
 
     def _attacks(self, instance: str, slot: int) -> tuple[Attack, ...]:

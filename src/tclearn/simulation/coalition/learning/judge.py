@@ -4,15 +4,15 @@ from dataclasses import dataclass, field, replace
 
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
-from tclearn.fl.model import from_bytes
+from tclearn.fl.sampling_error import Estimate
 from tclearn.fl.validate import (
     AcceptanceThreshold,
     Reason,
     ScoredCandidate,
     Validation,
     advance_threshold,
-    evaluate,
     judge,
+    score_on_local,
 )
 from tclearn.ledger.format.verdict_scores import THRESHOLDS
 
@@ -36,14 +36,16 @@ class Judge:
     """The checks and thresholds for candidates."""
     local_set: Samples
     """The hospital's own L."""
-    _on_l: dict[bytes, int] = field(default_factory=dict, init=False, repr=False, compare=False)
+    _on_l: dict[bytes, Estimate] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
     """The scores on L of the current model and of the candidate validated since, by file."""
 
     def validate(self, file: bytes, claimed: ModelClaim, bar: AcceptanceThreshold) -> Validation:
         """Validate a candidate on G, then on L, against a threshold."""
         validation = self.judge(self.plan.measure(file, claimed), bar)
-        if "local" in validation.scores and len(self._on_l) < 2:
-            self._on_l[file] = validation.scores["local"]
+        if validation.local is not None and len(self._on_l) < 2:
+            self._on_l[file] = validation.local
         return validation
 
     def judge(self, measured: ScoredCandidate | Validation, bar: AcceptanceThreshold) -> Validation:
@@ -64,12 +66,7 @@ class Judge:
         """The threshold for a current model, given the best score on G so far, if any."""
         if best_score is None:
             return replace(FIRST_THRESHOLD, changes=bar.changes)
-        plan, measured, local = self.plan, self.plan.on_g(file), self._on_l.get(file)
-        if local is None:
-            local = evaluate(plan.model, measured.weights, self.local_set, plan.thresholds.score)
-        self._on_l.clear()
-        self._on_l[file] = local
-        return AcceptanceThreshold(best_score, local, measured.global_ppm, file, bar.changes)
+        return self._based_on(file, best_score, bar, self._on_l.get(file))
 
     def raised(
         self,
@@ -83,12 +80,32 @@ class Judge:
         Raises:
             WeightsError: The file does not hold the plan's model.
         """
-        plan = self.plan
-        if local_score is None:
-            weights = from_bytes(plan.model, file)
-            local_score = evaluate(plan.model, weights, self.local_set, plan.thresholds.score)
+        is_complete = self.plan.thresholds.epsilon_local_ppm is not None  # needs no replicates
+        local = Estimate(local_score) if is_complete and local_score is not None else None
         best = max(bar.best_global_ppm, global_score)
-        return AcceptanceThreshold(best, local_score, global_score, file, bar.changes)
+        return self._based_on(file, best, bar, local or self._on_l.get(file))
+
+    def local_estimate(self, file: bytes) -> Estimate | None:
+        """The score of a model on L; None if this L has no score."""
+        plan = self.plan
+        return score_on_local(plan.model, plan.on_g(file).weights, plan.thresholds, self.local_set)
+
+    def _based_on(
+        self, file: bytes, best_score: int, bar: AcceptanceThreshold, local: Estimate | None
+    ) -> AcceptanceThreshold:
+        """The threshold of a current model, whose score on L may be known already."""
+        measured, local = self.plan.on_g(file), local or self.local_estimate(file) or Estimate(0)
+        self._on_l.clear()
+        self._on_l[file] = local
+        return AcceptanceThreshold(
+            best_global_ppm=best_score,
+            last_local_ppm=local.ppm,
+            last_global_ppm=measured.global_ppm,
+            model=file,
+            changes=bar.changes,
+            global_replicates=measured.replicates,
+            local_replicates=local.replicates,
+        )
 
     def tried(self, bar: AcceptanceThreshold, file: bytes) -> AcceptanceThreshold:
         """The threshold after a candidate was put to the vote, whatever the outcome."""

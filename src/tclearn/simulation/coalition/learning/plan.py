@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 import torch
 
+from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
@@ -13,7 +14,7 @@ from tclearn.fl.direction import descent_direction
 from tclearn.fl.dp import Privacy
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.fedadam import FedAdam
-from tclearn.fl.model import ModelSpec, flatten, from_bytes, to_bytes
+from tclearn.fl.model import ModelSpec, Weights, flatten, from_bytes, initial_weights, to_bytes
 from tclearn.fl.round import Combination, step
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import Update, apply
@@ -22,9 +23,9 @@ from tclearn.fl.validate import (
     ScoredCandidate,
     Thresholds,
     Validation,
-    evaluate,
     loss,
     measure,
+    score_on_global,
 )
 from tclearn.ledger.format.update_rules import DIRECTION_NORM_MAX
 from tclearn.ledger.poisoner_search import SearchStage
@@ -34,6 +35,11 @@ from .plugins import Check as OwnCheck
 
 _MODELS_KEPT = 2
 """The current model and a candidate."""
+
+
+def first_weights(seed: int, spec: ModelSpec) -> Weights:
+    """The untrained weights of a run with this master seed."""
+    return initial_weights(spec, stream_seed(seed, "first-model"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +72,6 @@ class TrainingPlan:
     """The validation sets, G or L or both, on which a candidate is measured."""
     global_set: Samples
     """G."""
-    class_count: int
-    """Classes in the data."""
     norm: Norm | None = None
     """The quantisation and the norm rule; None without proofs."""
     combination: Combination | None = None
@@ -171,7 +175,7 @@ class TrainingPlan:
         cached = self._measured.get(file)
         if cached is not None and cached[0] == claimed:
             return cached[1]
-        measured = measure(self.model, file, claimed, self.thresholds.score, self.global_set)
+        measured = measure(self.model, file, claimed, self.thresholds, self.global_set)
         if isinstance(measured, ScoredCandidate):
             self._measured.clear()
             self._measured[file] = claimed, measured
@@ -187,17 +191,15 @@ class TrainingPlan:
         if file in self._measured:
             measured = self._measured[file][1]
         elif measured is None:
-            weights, score = from_bytes(self.model, file), self.thresholds.score
-            measured = ScoredCandidate(
-                weights, evaluate(self.model, weights, self.global_set, score)
-            )
+            weights = from_bytes(self.model, file)
+            measured = score_on_global(self.model, weights, self.thresholds, self.global_set)
         if len(self._on_g) >= _MODELS_KEPT:
             del self._on_g[next(iter(self._on_g))]
         self._on_g[file] = measured
         return measured
 
     def global_loss(self, file: bytes) -> float | None:
-        """The mean cross-entropy of a model on G; None for a policy or an unreadable model."""
+        """The mean loss of a model on G; None for a policy or an unreadable model."""
         if self.thresholds.score == "return":
             return None
         try:

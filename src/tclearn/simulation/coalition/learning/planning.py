@@ -17,7 +17,6 @@ from tclearn.fl.errors import SpecError
 from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import (
     ModelSpec,
-    initial_weights,
     parameter_count,
     to_bytes,
     zero_moments,
@@ -34,9 +33,10 @@ from tclearn.ledger.format.norm import NormRule, derive_proof_params
 from .architecture import build_architecture
 from .local_training import make_training_spec
 from .norms import Norm, adaptive_rule, search_rule
-from .plan import TrainingPlan
+from .plan import TrainingPlan, first_weights
 from .plugins import Check, load_check, load_rule
 from .privacy import calibrate_privacy
+from .scorable import check_public_sets
 
 
 def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
@@ -44,17 +44,18 @@ def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
     validation, training = scenario.validation, scenario.training
     model = build_architecture(scenario.model, cohort)
     server = None if training.server is None else FedAdam(**training.server.model_dump())
-    model = replace(model, has_moments=server is not None)
+    model = replace(model, has_moments=server is not None, evaluation_batch=validation.batch_size)
+    thresholds = _thresholds(validation)
+    check_public_sets(model, thresholds, cohort)
     norm = _norm(scenario, model)
     how = make_training_spec(training, model, cohort.shares[0].train)
     return TrainingPlan(
         scenario.seed,
         model,
         how,
-        _thresholds(validation),
+        thresholds,
         frozenset(each for each in validation.checks if not is_plugin(each)),
         cohort.global_set,
-        len(cohort.class_names),
         norm,
         _combination(scenario, cohort.root_set, how),
         calibrate_privacy(scenario, model, cohort, norm),
@@ -123,7 +124,7 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
 
 def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:
     """The untrained model of the genesis, with its score on G."""
-    weights = initial_weights(plan.model, stream_seed(seed, "first-model"))
+    weights = first_weights(seed, plan.model)
     file = to_bytes({**weights, **zero_moments(plan.model)})
     score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
     return Candidate(file, make_claim(file, score))

@@ -26,6 +26,7 @@ from tclearn.fl.attack import Attack, CollusionAttack, DataPoisoning, ModelPoiso
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
+from tclearn.fl.tasks.segmentation import Segmentation
 
 _MEANINGLESS: Final = "without meaning", 1.0
 """The meaning of the strength of a user's attack, and its maximum."""
@@ -52,13 +53,19 @@ class _DataPlugin:
     function: Plugin
 
     def __call__(
-        self, samples: Samples, class_count: int, _: Attack, rng: np.random.Generator
+        self, samples: Samples, spec: ModelSpec, _: Attack, rng: np.random.Generator
     ) -> Samples:
-        features, labels = torch.tensor(samples.features), torch.tensor(samples.labels)
+        features, labels = torch.tensor(samples.features), torch.tensor(samples.truth)
         result = self.function(features, labels, _make_torch_rng(rng))
         if not isinstance(result, tuple | list) or len(result) != 2:
             self.function.refuse("features and labels", _describe(result))
         rows = _to_tensor(result[0], (-1, *features.shape[1:]), self.function, finite=True)
+        if samples.targets is not None:
+            targets = _to_tensor(
+                result[1], (len(rows), *labels.shape[1:]), self.function, finite=True
+            )
+            return self._with_targets(rows, targets.to(labels.dtype), spec)
+        class_count = spec.class_count
         classes = _to_tensor(result[1], (len(rows),), self.function, finite=True)
         if not len(rows) or not set(classes.tolist()) <= set(range(class_count)):
             wanted = f"rows with labels of 0 to {class_count - 1}"
@@ -66,6 +73,12 @@ class _DataPlugin:
                 wanted, f"{len(rows)} rows, labels {sorted(set(classes.tolist()))}"
             )
         return Samples(rows.numpy(), classes.numpy().astype(np.int64))
+
+    def _with_targets(self, rows: torch.Tensor, targets: torch.Tensor, spec: ModelSpec) -> Samples:
+        is_mask = isinstance(spec.task, Segmentation)
+        if not len(rows) or (is_mask and int(targets.max()) >= spec.class_count):
+            self.function.refuse(f"rows with targets of {spec.task.name}", _describe(targets))
+        return Samples(rows.numpy(), np.zeros(len(rows), np.int64), targets=targets.numpy())
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from tclearn.config.faults import (
     ALIE,
     AdaptiveAttack,
     Backdoor,
+    BitFlip,
     Fault,
     Gaussian,
     InnerProduct,
@@ -22,6 +23,8 @@ from tclearn.config.faults import (
     Scaling,
     Scanner,
     SignFlip,
+    StaleModel,
+    WrongPreprocessing,
 )
 from tclearn.config.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
@@ -119,6 +122,12 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return (Attack("gaussian", fault.sigma),)
         case NotANumber():
             return (Attack("nan"),)
+        case BitFlip():
+            return (Attack("bit-flip", fault.bits),)
+        case StaleModel():
+            return (Attack("stale-model"),)
+        case WrongPreprocessing():
+            return (Attack("wrong-preprocessing", fault.factor),)
         case Mimic():
             return (Attack("mimic"),)
         case ALIE():

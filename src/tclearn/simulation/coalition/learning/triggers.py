@@ -28,7 +28,7 @@ def target_of(trigger: Trigger) -> Target:
 def is_valid_trigger(plan: TrainingPlan, trigger: Trigger) -> bool:
     """Whether the class and the features of a trigger exist."""
     last_column, _ = trigger.features[-1]
-    return trigger.label < plan.class_count and last_column < plan.model.input_count
+    return trigger.label < plan.model.class_count and last_column < plan.model.input_count
 
 
 def responds_to_triggers(plan: TrainingPlan, weights: Weights, triggers: Iterable[Trigger]) -> bool:

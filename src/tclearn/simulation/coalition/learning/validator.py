@@ -32,8 +32,9 @@ class Validator:
         return self._judge.judge(measured, self.threshold)
 
     def local_score(self, file: bytes) -> int:
-        """The score of a model on this hospital's own L, in millionths."""
-        return self._judge.threshold_after(FIRST_THRESHOLD, file, 0).last_local_ppm
+        """The score of a model on this hospital's own L, or on G if L has none; in millionths."""
+        local = self._judge.local_estimate(file)
+        return self._data.plan.on_g(file).global_ppm if local is None else local.ppm
 
     def is_loss(self, before: bytes, after: bytes, best_score: int | None) -> bool:
         """Whether a model would fail on G or L after another, whichever checks the run uses."""

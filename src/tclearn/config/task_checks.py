@@ -1,0 +1,78 @@
+"""The relations of `task` to the rest of a scenario: its defaults, and what needs classes."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from .checks import Problem, find_repeats
+from .data_section import DataSection
+from .errors import sanitise_input, suggestion
+from .faults import Backdoor, Fault, MissedClass
+from .fields import AUTO
+from .learning_sections import CLASSIFICATION, TASK_SCORES, PrivacySection, ValidationSection
+from .plugin_refs import is_plugin
+
+_MASKS_AT_ONCE: Final = 8
+"""The default `validation.batch_size` of segmentation, whose outputs are as large as its images."""
+
+
+def with_task_defaults(tree: object) -> object:
+    """Complete `validation` in the values of a scenario whose task is not classification."""
+    if not isinstance(tree, dict):
+        return tree
+    task, validation = tree.get("task", CLASSIFICATION), tree.get("validation", {})
+    if task == CLASSIFICATION or not isinstance(task, str) or not isinstance(validation, dict):
+        return tree
+    defaults = {
+        "score": TASK_SCORES.get(task, ("likelihood",))[0],
+        "epsilon_global": AUTO,
+        "epsilon_local": AUTO,
+        **({"batch_size": _MASKS_AT_ONCE} if task == "segmentation" else {}),
+    }
+    return {**tree, "validation": defaults | validation}
+
+
+def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Problem]:
+    """Check that a built-in task has the score, and that `auto` has rows to resample."""
+    score, scores = validation.score, TASK_SCORES.get(task, ())
+    if not is_plugin(task) and score not in scores:
+        expected = f"expected one of {', '.join(scores)} for the task '{task}'"
+        actual = f"found '{sanitise_input(score)}'{suggestion(score, scores)}"
+        yield ("validation", "score"), f"{expected}, {actual}"
+    tolerances = {"global": validation.epsilon_global_ppm, "local": validation.epsilon_local_ppm}
+    for name, tolerance in tolerances.items():
+        if score == "return" and tolerance is None:
+            yield ("validation", f"epsilon_{name}"), "a policy needs a fixed tolerance, such as 3 %"
+
+
+def problems_in_targets(task: str, data: DataSection) -> Iterator[Problem]:
+    """Check that a table names a label for classification, and targets for any other task."""
+    if task == CLASSIFICATION and data.targets:
+        others = ", ".join(each for each in TASK_SCORES if each != CLASSIFICATION)
+        yield ("task",), f"data.targets needs one of {others}; to classify, use data.label"
+    elif task != CLASSIFICATION and data.label is not None:
+        yield ("data", "label"), "applies to classification; name the columns under data.targets"
+    elif task == "survival" and data.targets and len(data.targets) != 2:
+        actual = f"found {len(data.targets)}"
+        yield ("data", "targets"), f"expected two columns, the time and then the event, {actual}"
+    for index in find_repeats(data.targets):
+        yield ("data", "targets", index), f"'{data.targets[index]}' is listed twice"
+
+
+def problems_without_classes(
+    task: str,
+    sections: Mapping[str, object | None],
+    privacy: PrivacySection | None,
+    faults: Sequence[Fault],
+) -> Iterator[Problem]:
+    """Refuse the `sections`, privacy levels and attacks that need classes, if there are none."""
+    if task == CLASSIFICATION:
+        return
+    problem = f"needs classes, found task '{task.rpartition('/')[2]}'"
+    for key, section in sections.items():
+        if section is not None:
+            yield (key,), f"{problem}; remove it"
+    if privacy is not None and privacy.level != "hospital":
+        yield ("privacy", "level"), f"the privacy of patients or records {problem}; use 'hospital'"
+    for index, fault in enumerate(faults):
+        if isinstance(fault, Backdoor | MissedClass):
+            yield ("faults", index, "attack"), f"'{fault.attack}' {problem}; use 'label-flip'"

@@ -1,0 +1,57 @@
+"""Finds the sets on which a score cannot rank models, such as one without events."""
+
+from collections.abc import Sequence
+
+from tclearn.config.errors import MisfitError
+from tclearn.fl.data import Cohort
+from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.scoring import Score, try_evaluate
+from tclearn.fl.tasks import CLASSIFICATION, Task
+from tclearn.fl.validate import Thresholds, estimate, score_on_local
+
+
+def reported_score(task: Task, score: Score) -> Score:
+    """The score that results report on T, if hospitals vote on `score`."""
+    return task.reported if score in ("likelihood", "class-likelihood", "fit") else score
+
+
+def check_public_sets(spec: ModelSpec, thresholds: Thresholds, cohort: Cohort) -> None:
+    """Check that the task has the score, and that G and T can be scored.
+
+    Raises:
+        MisfitError: One of these does not hold.
+    """
+    score, scores = thresholds.score, spec.task.scores
+    if _always_scores(spec, thresholds):
+        return
+    if score not in scores:
+        problem = f"expected one of {', '.join(scores)} for the task '{spec.task.name}'"
+        raise MisfitError(("validation", "score"), f"{problem}, found {score!r:.60}")
+    weights, on_g, on_t = initial_weights(spec, 0), cohort.global_set, cohort.test_set
+    if estimate(spec, weights, on_g, score, thresholds.epsilon_global_ppm) is None:
+        problem = f"the {len(on_g)} rows of G have too few different outcomes for the {score}"
+        raise MisfitError(("data", "global_fraction"), f"{problem}; raise it")
+    score = reported_score(spec.task, score)
+    if len(on_t) and try_evaluate(spec, weights, on_t, score) is None:
+        problem = f"the {len(on_t)} rows of T have too few different outcomes for the {score}"
+        raise MisfitError(("data", "test_fraction"), f"{problem}; raise it, or enlarge data.test")
+
+
+def find_unscored(
+    spec: ModelSpec, thresholds: Thresholds, cohort: Cohort, hospitals: Sequence[str]
+) -> list[str]:
+    """The hospitals whose L has no score, so that they judge on G alone."""
+    if _always_scores(spec, thresholds):
+        return []
+    weights = initial_weights(spec, 0)
+    return [
+        hospital
+        for hospital, share in zip(hospitals, cohort.shares, strict=True)
+        if score_on_local(spec, weights, thresholds, share.local) is None
+    ]
+
+
+def _always_scores(spec: ModelSpec, thresholds: Thresholds) -> bool:
+    """Whether one row is enough, whatever its class."""
+    is_fixed = None not in (thresholds.epsilon_global_ppm, thresholds.epsilon_local_ppm)
+    return is_fixed and spec.task is CLASSIFICATION and thresholds.score != "auroc"
