@@ -6,6 +6,7 @@ has one threshold, which bisection can find.
 
 from collections import Counter
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Final, Literal
 
 from tclearn.config.quorum_sets import declared_quorum_sets
@@ -22,7 +23,7 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.analysis.deadline import after
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
-from tclearn.consensus.quorums.sets import QuorumSets
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.adversaries.splitting import minimum_splitting
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
@@ -113,21 +114,24 @@ def _order(
             order = stream(seed, "placement").permutation(len(names))
             return tuple(names[int(index)] for index in order)
         case "leaders":
-            return _list_leaders(
-                sets, by_lot=isinstance(among, Scenario) and among.protocol.name == "scp"
-            )
+            by_lot = isinstance(among, Scenario) and among.protocol.name == "scp"
+            return _list_leaders(tuple(sets.items()), by_lot=by_lot)
         case "targeted":
             deletion = isinstance(among, Scenario) and among.protocol.name == "scp"
             wanted = _find_smallest(sets, purpose, deletion=deletion)
             return tuple(sorted(names, key=lambda each: each not in wanted))
 
 
-def _list_leaders(sets: QuorumSets, *, by_lot: bool) -> tuple[NodeId, ...]:
+@lru_cache(maxsize=16)  # every batch of a cell asks again
+def _list_leaders(
+    declared: tuple[tuple[NodeId, QuorumSet], ...], *, by_lot: bool
+) -> tuple[NodeId, ...]:
     """The successive leaders of the first slot: in rotation, or by SCP's nomination.
 
     SCP's draws are public once the slot before is decided, so an attacker can look at them first.
     Each hospital draws for itself; most of them follow the leaders named here.
     """
+    sets = dict(declared)
     turns = tuple(sorted(sets, key=natural_sort_key))
     if not by_lot:
         return turns
