@@ -1,15 +1,18 @@
 """Worker processes on this machine, for studies and calibration.
 
 Workers are spawned, because torch does not survive a fork. They leave Ctrl-C to their parent, and
-they exit with it, even if it is killed.
+they exit with it, even if it is killed. They do not run the parent's main script, so a script needs
+no ``if __name__ == "__main__"``; what they are to call must be in a module.
 """
 
 import multiprocessing
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, ProcessPoolExecutor
+from types import ModuleType
 from typing import Final, ParamSpec, TypeVar
 
 from tclearn.config.permission import allow_code, code_is_allowed
@@ -40,9 +43,11 @@ class WorkerPool(ProcessPoolExecutor):
     ) -> Future[_Result]:
         """Schedule a call. A worker that this starts inherits a blocked SIGINT while it loads."""
         before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        script, sys.modules["__main__"] = sys.modules["__main__"], ModuleType("__main__")
         try:
             return super().submit(fn, *args, **kwargs)
         finally:
+            sys.modules["__main__"] = script
             signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
     def close(self) -> None:
