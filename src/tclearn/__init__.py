@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from tclearn.simulation.runs.results import RunResult
     from tclearn.studies.errors import StudyError
     from tclearn.studies.results import StudyResults
+    from tclearn.studies.tolerance.result import FaultTolerance
 
 __all__ = [
     "DataError",
@@ -52,6 +53,7 @@ __all__ = [
     "quorums",
     "run",
     "study",
+    "threshold",
 ]
 
 _ERRORS: Final = {
@@ -149,6 +151,7 @@ def study(
     settings: "Settings" = (),
     seed: int | None = None,
     workers: int | None = None,
+    quick: bool = False,
     allow_code: bool = False,
 ) -> "StudyResults":
     """Run or resume a study, and return its results.
@@ -159,6 +162,7 @@ def study(
         settings: See `run`.
         seed: Replaces the study's seed.
         workers: Local processes; by default one per CPU.
+        quick: Stop after the first passes, with provisional thresholds.
         allow_code: Whether the Python files that the study names may run.
 
     Raises:
@@ -170,8 +174,44 @@ def study(
 
     with code_allowed(allow_code):
         return run_study_from_source(
-            name, None if out is None else Path(out), settings, seed, workers
+            name, None if out is None else Path(out), settings, seed, workers, quick
         )
+
+
+def threshold(
+    scenario: "str | Path | Mapping[str, Any]",
+    out: str | Path | None = None,
+    *,
+    margin: float = 3,
+    seeds: int = 3,
+    settings: "Settings" = (),
+    seed: int | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "FaultTolerance":
+    """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
+
+    Args:
+        scenario: See `run`. Its own faults are left out.
+        out: The directory to write; by default ``studies/NAME-threshold``. If it exists, the next
+            free number is used.
+        margin: The tolerated drop of the score on T, in points.
+        seeds: The training runs behind each mean score.
+        settings: See `run`.
+        seed: Replaces the scenario's seed.
+        workers: Local processes; by default one per CPU.
+        allow_code: Whether the Python files that the scenario names may run.
+
+    Raises:
+        ScenarioError: The scenario is invalid, or cannot be studied.
+        StoreError: The results cannot be written.
+    """
+    from tclearn.api.running import measure_tolerance_of_source
+    from tclearn.config.permission import code_allowed
+
+    with code_allowed(allow_code):
+        place = None if out is None else Path(out)
+        return measure_tolerance_of_source(scenario, place, settings, seed, margin, seeds, workers)
 
 
 def load_run(directory: str | Path) -> "RunResult":

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from pandas import DataFrame
 
     from tclearn.studies.results import StudyResults
+    from tclearn.studies.tolerance.result import FaultTolerance
 
 
 def run_from_source(
@@ -72,7 +73,12 @@ def run_from_source(
 
 
 def run_study_from_source(
-    source: Source, out: Path | None, settings: Settings, seed: int | None, workers: int | None
+    source: Source,
+    out: Path | None,
+    settings: Settings,
+    seed: int | None,
+    workers: int | None,
+    quick: bool,
 ) -> "StudyResults":
     """Run a study, given in any form; resume it if `out` is not empty."""
     from tclearn.studies.plan import plan
@@ -101,6 +107,7 @@ def run_study_from_source(
                 planned,
                 place,
                 resume=_is_taken(place),
+                quick=quick,
                 workers=workers,
                 stopped=stop.asked,
                 repeat=repeat,
@@ -109,6 +116,31 @@ def run_study_from_source(
         write_stderr(f"to resume, call study() again with out={str(place)!r}")
         signal.raise_signal(stop.signal() or signal.SIGINT)
         raise
+
+
+def measure_tolerance_of_source(
+    source: Source,
+    out: Path | None,
+    settings: Settings,
+    seed: int | None,
+    margin: float,
+    seeds: int,
+    workers: int | None,
+) -> "FaultTolerance":
+    """Measure a scenario in a free folder. `tclearn.threshold` describes the arguments."""
+    from tclearn.studies.running import STUDIES_FOLDER
+    from tclearn.studies.tolerance.measuring import measure_tolerance
+
+    from .tolerance import present_tolerance
+
+    document, place = _open_source(
+        source, "scenario", lambda name: _free(out or STUDIES_FOLDER / f"{name}-threshold", ("",))
+    )
+    overrides = to_cli_settings(settings, place)
+    scenario = scenario_from(document, overrides if seed is None else (*overrides, f"seed={seed}"))
+    return present_tolerance(
+        measure_tolerance(scenario, place, margin=margin, seeds=seeds, workers=workers)
+    )
 
 
 def _open_source(

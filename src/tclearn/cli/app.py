@@ -13,6 +13,7 @@ from .commands import (
     reports,
     runs,
     studies,
+    threshold,
     unlearning,
     vault,
 )
@@ -21,6 +22,7 @@ from .root import create_root_app
 app = create_root_app()
 app.add_typer(runs.commands)
 app.add_typer(audit.commands)
+app.add_typer(threshold.commands)
 app.add_typer(studies.commands)
 app.add_typer(explore.commands)
 app.add_typer(unlearning.commands)

@@ -16,7 +16,7 @@ from rich.progress import (
     TimeRemainingColumn,
 )
 
-from tclearn.formatting.parts import Text
+from tclearn.formatting.parts import Part
 from tclearn.formatting.terminal import write
 from tclearn.osutil.signals import write_stderr
 
@@ -35,8 +35,8 @@ class Bar(Progress):
         self._speaks = not moves and not hidden
         self._spoke_s = monotonic()
 
-    def tell(self, line: Text) -> None:
-        """Print a line above the bar."""
+    def tell(self, line: Part) -> None:
+        """Print a line or a table above the bar."""
         self._spoke_s = monotonic()
         write(self.console, line)
 
@@ -61,7 +61,8 @@ class Bar(Progress):
         if self._speaks and monotonic() - self._spoke_s >= SILENCE_MAX_S:
             self._spoke_s = monotonic()
             task = self._tasks[task_id]
-            write_stderr(f"{task.description}, {task.percentage:.0f} %")
+            done = "" if task.total is None else f", {task.percentage:.0f} %"
+            write_stderr(task.description + done)
 
 
 def progress_bar(

@@ -6,7 +6,7 @@ from typing import Final
 USES: Final = (
     ("run a coalition", "tclearn run quickstart"),
     ("audit its ledger", "tclearn audit runs/quickstart"),
-    ("find its limits", "tclearn study two-thirds"),
+    ("find its limits", "tclearn threshold quickstart"),
 )
 """The three uses of the program, each with a first command."""
 

@@ -1,23 +1,32 @@
 """Progress of a study: a bar with the remaining time on a terminal, occasional lines elsewhere."""
 
+from time import monotonic
+
 from tclearn.studies.axes import name_cell
 from tclearn.studies.family import Cell, Family
+from tclearn.studies.passes import PASSES, QUICK_PASSES
 from tclearn.studies.plan import StudyPlan
+from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.scheduler import Progress
 from tclearn.studies.statistics import probes_max
 from tclearn.studies.stopping import choose_stopping_rule
+from tclearn.studies.tables import ROW_COUNT_MAX, threshold_table
 from tclearn.studies.work import Job, SafetyThresholdSearch, Search, Source
 
 from .bar import Bar
 
 LINE_COUNT_MAX = 60
 """The most lines of a whole study."""
+PROVISIONAL_AFTER_S = 2
+"""A study that has run for less prints no provisional table."""
 
 
 class StudyProgress(Progress):
     """Counts replications, weighted by their cost, and prints findings."""
 
-    def __init__(self, plan: StudyPlan, progress: Bar) -> None:
+    def __init__(self, plan: StudyPlan, progress: Bar, *, quick: bool = False) -> None:
+        self._started_s = monotonic()
+        self._tables_left = len(QUICK_PASSES) - 1 if quick else len(PASSES)
         self._progress = progress
         self._done_of: dict[int, float] = {}
         self._expected = {each.number: _count_expected(plan, each) for each in plan.families}
@@ -55,6 +64,13 @@ class StudyProgress(Progress):
             self._progress.update(self._task, advance=self._expected[family.number] - before)
             self._done_of[family.number] = self._expected[family.number]
             self._say(name_cell(family.axes), _describe_search(source))
+
+    def provisional(self, facts: StudyFacts) -> None:
+        """Print the thresholds of an early pass, unless they are the result."""
+        self._tables_left -= 1
+        if self._tables_left >= 0 and monotonic() - self._started_s >= PROVISIONAL_AFTER_S:
+            self._progress.tell(f"provisional, with {facts.provisional}:")
+            self._progress.tell(threshold_table(facts, ROW_COUNT_MAX))
 
     def _say(self, where: str, what: str) -> None:
         self._results += 1

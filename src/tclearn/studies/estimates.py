@@ -110,7 +110,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
     question = cell.question
     theory = None
     interval: Interval | None
-    match question.kind:
+    match question.kind if question.margin_ppm is None else "mean":
         case "rate" | "threshold":
             hits = sum(row[question.of] == question.status for row in rows)
             value: float | None = hits / len(rows) if rows else None
@@ -128,14 +128,14 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
         case _:
             ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
             value, interval = quantile_interval(ordered, question.quantile, question.confidence)
-    return CellEstimate(of=question.of, **_with_interval(value, interval), theory=theory)
+    return CellEstimate(of=question.of, **with_interval(value, interval), theory=theory)
 
 
 def estimate_mean(of: str, cell: Cell, numbers: Sequence[float]) -> Estimate:
     """Return the mean of a measure as `value`, with `low` and `high`."""
     confidence = cell.question.confidence
     interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
-    return _with_interval(fmean(numbers) if numbers else None, interval)
+    return with_interval(fmean(numbers) if numbers else None, interval)
 
 
 def _reuse(of: str, cell: Cell) -> float:
@@ -148,7 +148,8 @@ def _reuse(of: str, cell: Cell) -> float:
     return measuring / (PPM - measuring)
 
 
-def _with_interval(value: float | None, interval: Interval | None) -> Estimate:
+def with_interval(value: float | None, interval: Interval | None) -> Estimate:
+    """Return a value with its interval; infinite ends become None."""
     return {
         "value": _finite(value),
         "low": None if interval is None else _finite(interval.low),
@@ -200,7 +201,7 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         violations=count_violations(rows, family.question),
     )
     if cell.question.kind == "mean" and cell.question.against:
-        gap = _with_interval(*difference(cell.question.of, cell, rows, others))
+        gap = with_interval(*difference(cell.question.of, cell, rows, others))
         return result.model_copy(update={"difference": gap})
     return result
 

@@ -39,6 +39,8 @@ class Question:
     """For a difference: in what the cells differ that each is compared with."""
     worst_over: str | None = None
     """The axis over which the worst value counts, if there is one."""
+    margin_ppm: int | None = None
+    """For the threshold of a score: the tolerated drop of its mean."""
 
     @property
     def breaks_once(self) -> bool:
@@ -108,7 +110,8 @@ class Family:
     @property
     def bisects(self) -> bool:
         """Whether a threshold is searched for: probes stop as soon as they are decided."""
-        return self.question.kind == "threshold" and not (self.climbs or self._looks_at_all)
+        is_status = self.question.kind == "threshold" and self.question.margin_ppm is None
+        return is_status and not (self.climbs or self._looks_at_all)
 
     @property
     def climbs(self) -> bool:

@@ -128,7 +128,9 @@ class Combination:
             raise self._own_fault(("faulty", "population"), needs)
         family = replace(family, counts=self._counts(faulty, family))
         self._check_faults(family)
-        if question.kind == "threshold" and not question.breaks_once:
+        if question.margin_ppm is not None:
+            family = replace(family, counts=tuple(sorted({0, *(family.counts or ())})))
+        elif question.kind == "threshold" and not question.breaks_once:
             self._check_decides(family)
         return family
 

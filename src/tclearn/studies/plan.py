@@ -5,7 +5,7 @@ hospitals is a *family*; its cells differ in that number only.
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from tclearn.config.checks import suggest_known
@@ -17,6 +17,7 @@ from .errors import StudyError
 from .expectations import check_expectations
 from .family import Family
 from .grid import Combination
+from .margins import group_rivals
 from .schema import (
     CELLS_MAX,
     OWN_KEYS,
@@ -67,6 +68,7 @@ def plan(file: StudyFile) -> StudyPlan:
         for number, points in enumerate(combinations(file.axes), 1)
     )
     _check_apart(file, families)
+    _check_rivals(file, families)
     kinds = {family.question.kind for family in families}
     if len(kinds) > 1:
         raise StudyError(
@@ -106,6 +108,24 @@ def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
                 "are the same cells; "
                 "remove one, or let the axis set what differs"
             )
+
+
+def _check_rivals(file: StudyFile, families: Sequence[Family]) -> None:
+    """Check that all cells or none have a margin, and that rivals can share their control."""
+    place = file.document.place(("question",))
+    with_margin = [each for each in families if each.question.margin_ppm is not None]
+    if 0 < len(with_margin) < len(families):
+        raise StudyError(f"{place}: question.margin: expected in all cells; write a study for each")
+    for first, *others in group_rivals(with_margin):
+        for other in others:
+            control = replace(other.task, fault=first.task.fault, placement=first.task.placement)
+            if replace(control, code=first.task.code) != first.task or (
+                other.question != first.question
+            ):
+                raise StudyError(
+                    f"{place}: question.worst_over: with a margin, this axis may set only "
+                    "'faulty.fault' and 'faulty.placement'"
+                )
 
 
 def _check_size(file: StudyFile, count: int, what: str) -> None:

@@ -33,7 +33,10 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         near = suggest_known(section.of, measures_of(fidelity))
         raise MisfitError(of, f"{what}: '{section.of}'; {near}")
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
-    if measure.kind != wanted and section.kind != "difference":
+    is_score = measure.unit == "ppm" and section.of != "trigger_rate"
+    if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
+        _check_margin(section, is_score=is_score)
+    elif measure.kind != wanted and section.kind != "difference":
         fitting = [each for each in measures_of(fidelity) if MEASURES[each].kind == wanted]
         raise MisfitError(
             of,
@@ -61,7 +64,19 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         section.budget or 0,
         (section.against or {}) if compares else {},
         section.worst_over,
+        section.margin_ppm,
     )
+
+
+def _check_margin(section: QuestionSection, *, is_score: bool) -> None:
+    path: YamlPath = ("question", "margin")
+    if section.margin_ppm is None:
+        raise MisfitError(path, f"missing; give the tolerated drop of '{section.of}', such as 3 %")
+    if section.kind != "threshold" or not is_score:
+        actual = f"found a {section.kind} of '{section.of}'"
+        raise MisfitError(path, f"applies to the threshold of a score, {actual}")
+    if section.level_ppm is not None or section.search == "every":
+        raise MisfitError(path, "cannot be combined with 'level' or 'search'; remove them")
 
 
 def _level(section: QuestionSection) -> float:
@@ -79,7 +94,8 @@ def _check_worst(section: QuestionSection, file: StudyFile) -> None:
     axis_names = [each.name for each in file.axes]
     if axis not in axis_names:
         raise MisfitError(path, f"no axis '{axis}'; {suggest_known(axis, axis_names)}")
-    if section.kind != "mean" or MEASURES[section.of or ""].unit != "ppm":
+    is_mean = section.kind == "mean" or section.margin_ppm is not None
+    if not is_mean or MEASURES[section.of or ""].unit != "ppm":
         actual = f"found a {section.kind} of '{section.of}'"
         raise MisfitError(path, f"applies to the mean of a score, {actual}")
 

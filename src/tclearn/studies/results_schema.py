@@ -141,6 +141,8 @@ class ProbeResult(TypedDict):
     first: NotRequired[int | None]
     distinct: NotRequired[int | None]
     guided: NotRequired[dict[str, int] | None]
+    drop: NotRequired[Estimate]
+    """With a margin: the mean score without faulty hospitals minus that with them."""
 
 
 class AttackCounts(TypedDict):
@@ -164,7 +166,7 @@ class ThresholdResult(_Shape):
     agrees: bool | None
     decided: bool = True
     provisional: str | None = None
-    """Why termination is not shown to hold, although no run failed."""
+    """Why the threshold may still move: too few runs to show that the property holds."""
     note: str = ""
     confidence: _Number
     replications: int
@@ -211,6 +213,8 @@ class QuestionAsked(_Shape):
     search: str | None = None
     against: dict[str, _Point] = {}
     worst_over: str | None = None
+    margin: _Number | None = None
+    """For the threshold of a score: the tolerated drop, as a fraction."""
 
     @model_validator(mode="after")
     def _has_its_quantile(self) -> "QuestionAsked":
@@ -241,6 +245,8 @@ class StudyFacts(_Shape):
     axes: list[AxisValues]
     cells: list[CellResult]
     thresholds: list[ThresholdResult]
+    provisional: str | None = None
+    """How few runs the results of an early pass rest on; None after the last pass."""
 
     @property
     def refuted(self) -> bool:

@@ -22,8 +22,10 @@ from .engines.choice import choose
 from .engines.engine import EngineName, WorkersLost
 from .errors import StudyError
 from .identity import compute_identity, differences
+from .passes import list_passes, run_pass
 from .plan import StudyPlan
 from .results import StudyResults
+from .results_schema import StudyFacts
 from .scheduler import Progress, execute_plan
 from .source import parse, resolved, resolved_yaml
 from .store import (
@@ -72,6 +74,7 @@ def run_study(
     out: Path | None = None,
     *,
     resume: bool = False,
+    quick: bool = False,
     engine: EngineName = "local",
     workers: int | None = None,
     scheduler: str | None = None,
@@ -85,6 +88,7 @@ def run_study(
         planned: The study.
         out: Its directory; by default a new one in `STUDIES_FOLDER`.
         resume: Continue in a directory that holds the same study.
+        quick: Stop after the first passes, with provisional thresholds.
         engine: Local processes, or Dask.
         workers: The number of local processes; by default one per CPU.
         scheduler: The address of a Dask scheduler.
@@ -97,8 +101,13 @@ def run_study(
         StudyError: The directory holds another study, or a replication failed.
         StoreError: The directory cannot be written, or another process is writing it.
     """
+    if quick and not planned.searches:
+        raise StudyError(
+            f"--quick: applies to thresholds, and this study asks for a {planned.kind}; "
+            "use --set replications=N"
+        )
     StudyDirectory(out or STUDIES_FOLDER).check_writable()
-    study, identity = planned.study, compute_identity(planned)
+    study, identity, progress = planned.study, compute_identity(planned), progress or Progress()
     record = StudyRecord(
         study=study.name,
         seed=study.seed,
@@ -115,15 +124,29 @@ def run_study(
     ):
         directory.write(STUDY_FILE, resolved_yaml(planned.file).encode())
         directory.keep_code({k: v for each in planned.families for k, v in each.task.code.items()})
-        with _status_recorded(directory, record) as advice:
-            if not execute_plan(
-                planned, directory, identity, pool, progress or Progress(), stopped
-            ):
+        was_finished = (directory.summary() or {}).get("status") == "finished"
+        passes = () if was_finished else list_passes(planned, quick=quick)
+        stops_early = quick and not was_finished
+        work = planned, directory, identity, pool, progress, stopped
+        with _status_recorded(directory, record, "quick" if stops_early else "finished") as advice:
+            for runs_max in passes:
+                if (facts := run_pass(*work, runs_max)) is None:
+                    raise StudyInterruptedError(advice)
+                results = _write_results(directory, facts)
+                progress.provisional(facts)
+            if stops_early:
+                return results
+            if not execute_plan(*work):
                 raise StudyInterruptedError(advice)
-            results = as_json(summarise(planned, directory, identity).to_json())
-            directory.write(RESULTS_FILE, results)
+            results = _write_results(directory, summarise(planned, directory, identity))
             directory.tidy()
-    return StudyResults(directory.path, json.loads(results))
+    return results
+
+
+def _write_results(directory: StudyDirectory, facts: StudyFacts) -> StudyResults:
+    content = as_json(facts.to_json())
+    directory.write(RESULTS_FILE, content)
+    return StudyResults(directory.path, json.loads(content))
 
 
 def study_command(source: str, overrides: Sequence[str], seed: object, **options: object) -> str:
@@ -137,7 +160,7 @@ def study_command(source: str, overrides: Sequence[str], seed: object, **options
 
 
 @contextmanager
-def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator[str]:
+def _status_recorded(directory: StudyDirectory, record: StudyRecord, end: str) -> Iterator[str]:
     """Keep the status in ``study.json`` current; yield the advice on how to resume."""
     advice = f"to resume: {record.repeat} --out {quote_word(str(directory.path))} --resume"
     record.write(directory, "running")
@@ -152,7 +175,7 @@ def _status_recorded(directory: StudyDirectory, record: StudyRecord) -> Iterator
         if isinstance(error, _TRANSIENT):
             error.add_note(f"finished work is saved; {advice}")
         raise
-    record.write(directory, "finished")
+    record.write(directory, end)
 
 
 def _restart(out: Path | None, repeat: str) -> str:

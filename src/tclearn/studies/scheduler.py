@@ -4,7 +4,7 @@ A few batches per worker are in flight, and only the cells in progress are held 
 makes all decisions; this module only schedules.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 
@@ -16,6 +16,7 @@ from .engines.engine import Engine
 from .errors import StudyError
 from .family import Cell
 from .plan import StudyPlan
+from .results_schema import StudyFacts
 from .store import StudyDirectory
 from .work import Batch, Job, Source, list_sources, start_job
 
@@ -31,6 +32,9 @@ class Progress:
 
     def source(self, source: Source) -> None:
         """What was to be found out is."""
+
+    def provisional(self, facts: StudyFacts) -> None:
+        """An early pass has ended with these results."""
 
 
 @dataclass(slots=True)
@@ -61,8 +65,11 @@ def execute_plan(
     engine: Engine,
     progress: Progress,
     stop: Callable[[], bool],
+    runs_max: int | None = None,
 ) -> bool:
     """Compute the missing replications in a locked directory, until done or stopped.
+
+    With `runs_max` it is an early pass (`passes`), whose cells stay unfinished.
 
     Returns:
         Whether all is there; else it was stopped.
@@ -71,21 +78,27 @@ def execute_plan(
         StudyError: Workers were lost, have other versions, or could not compute a replication.
         StoreError: Something cannot be written or read.
     """
-    return _Coordinator(plan, directory, identity, progress).run(engine, stop)
+    return _Coordinator(plan, directory, identity, progress, runs_max).run(engine, stop)
 
 
 class _Coordinator:
     """The open cells, and the batches in flight."""
 
     def __init__(
-        self, plan: StudyPlan, directory: StudyDirectory, identity: str, progress: Progress
+        self,
+        plan: StudyPlan,
+        directory: StudyDirectory,
+        identity: str,
+        progress: Progress,
+        runs_max: int | None,
     ) -> None:
         self._plan = plan
         self._directory = directory
         self._identity = identity
         self._progress = progress
         self._versions = versions(plan.study.fidelity)
-        self._sources = list_sources(plan.families)
+        self._runs_max = runs_max
+        self._sources = list_sources(plan.families, early=runs_max is not None)
         self._open: list[_Open] = []
         self._flights: dict[Future[BatchResult], _Flight] = {}
 
@@ -110,7 +123,7 @@ class _Coordinator:
                 self._launch(engine, *next_batch)
 
     def _launch(self, engine: Engine, owner: _Open, batch: Batch) -> None:
-        future = engine.submit(owner.job.cell.task, batch.first, batch.count)
+        future = _submit(engine, owner.job.cell, batch)
         self._flights[future] = _Flight(owner, owner.job, batch)
 
     def _next(self, *, ahead: bool) -> tuple[_Open, Batch] | None:
@@ -138,7 +151,7 @@ class _Coordinator:
     def _next_job(self, source: Source) -> Job | None:
         """The next job that needs computing; cells that are there are taken as they are."""
         while (cell := source.next()) is not None:
-            job = start_job(source, cell, self._plan.study.batch)
+            job = start_job(source, cell, self._plan.study.batch, self._runs_max)
             done = self._directory.done(cell, self._identity)
             stored = (
                 dict(enumerate(done))
@@ -153,7 +166,7 @@ class _Coordinator:
         return None
 
     def _finish(self, source: Source, job: Job, *, written: bool) -> None:
-        if not written:
+        if not written and self._runs_max is None:
             self._directory.finish(job.cell, self._identity, job.lines())
         source.learn(job)
         self._progress.cell(job)
@@ -194,8 +207,7 @@ class _Coordinator:
     def _failed(self, engine: Engine, future: "Future[BatchResult]", flight: _Flight) -> None:
         if engine.survives(future):
             if not flight.job.done:
-                again = engine.submit(flight.job.cell.task, flight.batch.first, flight.batch.count)
-                self._flights[again] = flight
+                self._flights[_submit(engine, flight.job.cell, flight.batch)] = flight
             return
         if flight.job.done:
             return  # it was computed ahead, and is not needed
@@ -207,6 +219,6 @@ class _Coordinator:
         raise error
 
 
-def sources(plan: StudyPlan) -> Iterator[Source]:
-    """Yield all that a study finds out, in order."""
-    return list_sources(plan.families)
+def _submit(engine: Engine, cell: Cell, batch: Batch) -> "Future[BatchResult]":
+    skipped = batch.stored_count
+    return engine.submit(cell.task, batch.first + skipped, batch.count - skipped)

@@ -183,8 +183,13 @@ class QuestionSection(Section):
     Replications are paired by seed."""
 
     worst_over: Line | None = None
-    """For the mean of a score: the axis, such as the attack, whose worst value is reported. It is
-    chosen on one half of the seeds and measured on the other."""
+    """The axis, such as the attack, whose worst value counts. For the mean of a score, it is chosen
+    on one half of the seeds and measured on the other. With a `margin`, the search ends at the
+    first value that breaks it."""
+
+    margin_ppm: FractionPpm | None = Field(default=None, alias="margin")
+    """For the threshold of a score: the tolerated drop of its mean, in points, against the same
+    seeds without faulty hospitals."""
 
     of: Line | None = None
     """The measure; required unless an axis sets it."""

@@ -6,7 +6,7 @@ workers do not affect the result.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from .family import Family, Question, fewest
 from .schema import PrecisionSection
@@ -84,6 +84,10 @@ Rule: TypeAlias = FixedCountStop | PrecisionStop | SequentialTestStop | FirstVio
 """When a cell has enough replications."""
 
 
+CONTROL_ATTACKS: Final = 12
+"""Attacks without liars, where theory tolerates some: they only show that the protocol runs."""
+
+
 def choose_stopping_rule(family: Family) -> Rule:
     """Return when the cells of a family have enough replications."""
     question, replications = family.question, family.replications
@@ -110,8 +114,23 @@ def count_hits(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
     return sum(row[question.of] == question.status for row in rows)
 
 
-def decision(family: Family, hits: int, count: int) -> Decision | None:
-    """Whether the measure holds in a cell or is broken; None if the replications do not tell."""
+def limit_rule(rule: Rule, runs_max: int) -> Rule:
+    """The same rule with at most so many replications."""
+    count = min(rule.least, rule.most, runs_max)
+    return (
+        FirstViolationStop(count, count)
+        if isinstance(rule, FirstViolationStop)
+        else (FixedCountStop(count, count))
+    )
+
+
+def decision(family: Family, hits: int, count: int, *, tentative: bool = False) -> Decision | None:
+    """Whether the measure holds in a cell or is broken; None if the replications do not tell.
+
+    A `tentative` decision follows the observed rate, however few the replications are.
+    """
     if family.question.breaks_once:
         return "broken" if hits else "held"
+    if tentative:
+        return "held" if hits > family.question.level * count else "broken"
     return decide(hits, count, family.question.level, family.error)

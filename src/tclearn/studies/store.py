@@ -32,7 +32,7 @@ SUMMARY_FILE: Final = "study.json"
 STUDY_FILE: Final = "study.yaml"
 """The effective study, every default spelled out."""
 RESULTS_FILE: Final = "results.json"
-"""The summary of all cells, written when the study finishes."""
+"""The summary of all cells, written after each pass."""
 CELLS_FOLDER: Final = "cells"
 """A file for each cell that is done."""
 PARTS_FOLDER: Final = "parts"
@@ -182,8 +182,10 @@ class StudyDirectory(ResultDirectory):
         return lines_by_index
 
     def tidy(self) -> None:
-        """Remove the folder of parts if nothing is in it."""
+        """Remove the parts of a finished study: early passes may have probed other cells."""
         with suppress(OSError):
+            for path in self.parts.glob("*.jsonl"):
+                path.unlink()
             self.parts.rmdir()
 
     def _part(self, cell: Cell) -> Path:

@@ -1,19 +1,24 @@
 """The summary of a study, from its cells alone: without times, engine or directory."""
 
 import json
+from collections.abc import Callable
+from functools import partial
+
+from tclearn.formatting.humanize import plural
 
 from .comparisons import Comparisons
 from .estimates import Rows, cell_result
 from .family import Cell
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
+from .margins import group_rivals, margin_result
 from .plan import StudyPlan
 from .results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from .store import StudyDirectory
-from .thresholds import ProbeCounts, count_probe, threshold_result
+from .thresholds import count_probe, threshold_result
 
 
-def _read_rows(directory: StudyDirectory, cell: Cell, identity: str) -> Rows | None:
+def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | None:
     lines = directory.done(cell, identity)
     return None if lines is None else [json.loads(line) for line in lines]
 
@@ -24,23 +29,35 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
     Raises:
         StoreError: A cell cannot be read.
     """
+    return summarise_rows(plan, partial(_read_rows, directory, identity))
+
+
+def summarise_rows(
+    plan: StudyPlan, read_rows: Callable[[Cell], Rows | None], runs_max: int | None = None
+) -> StudyFacts:
+    """Summarise the cells that have rows; with `runs_max`, as the result of an early pass."""
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
-    compared = Comparisons(planned, lambda cell: _read_rows(directory, cell, identity) or ())
+    compared = Comparisons(planned, lambda cell: read_rows(cell) or ())
+    controls = {each.number: group[0] for group in group_rivals(plan.families) for each in group}
     for family in plan.families:
-        probes: dict[int, ProbeCounts] = {}
+        probes: dict[int, Rows] = {}
         for cell in family.cells():
-            rows = _read_rows(directory, cell, identity)
+            rows = read_rows(cell)
             if rows is None:
                 continue
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
             if plan.searches:
-                probes[cell.task.faulty] = count_probe(cell, rows)
-        if plan.searches:
-            thresholds.append(threshold_result(family, probes))
+                probes[cell.task.faulty] = rows
+        if family.question.margin_ppm is not None:
+            control = read_rows(controls[family.number].cell(0)) or ()
+            thresholds.append(margin_result(family, probes, control))
+        elif plan.searches:
+            counts = {each: count_probe(family.cell(each), probes[each]) for each in probes}
+            thresholds.append(threshold_result(family, counts, tentative=runs_max is not None))
     question = _describe_question(plan)
     measured = StudyFacts(
         study=plan.study.name,
@@ -50,22 +67,33 @@ def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> Stud
         as_expected=True,
         expectations=[],
         question=question,
-        worst=[] if question.worst_over is None else compared.worst(question.worst_over),
+        worst=[]
+        if question.worst_over is None or plan.searches
+        else compared.worst(question.worst_over),
         axes=[AxisValues(name=name, values=list(values)) for name, values in plan.axes],
         cells=cells,
         thresholds=thresholds,
     )
+    if runs_max is not None:
+        measured = _mark_provisional(measured, runs_max)
     expectations = [
-        *judge_expectations(plan.study.expect, measured, compared.paired),
-        *report_breaches(breached),
+        each if each.met or runs_max is None else each.model_copy(update={"undecided": True})
+        for each in judge_expectations(plan.study.expect, measured, compared.paired)
     ]
+    expectations += report_breaches(breached)
     as_expected = all(each.met for each in expectations)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 
 
+def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:
+    mark = {"provisional": f"at most {plural(runs_max, 'run')} with each number so far"}
+    thresholds = [each.model_copy(update=mark) for each in facts.thresholds]
+    return facts.model_copy(update={**mark, "thresholds": thresholds})
+
+
 def _describe_question(plan: StudyPlan) -> QuestionAsked:
     question = plan.families[0].question
-    return QuestionAsked(
+    asked = QuestionAsked(
         kind=question.kind,
         of=question.of if len({each.question.of for each in plan.families}) == 1 else None,
         status=question.status,
@@ -77,3 +105,6 @@ def _describe_question(plan: StudyPlan) -> QuestionAsked:
         against=dict(question.against),
         worst_over=question.worst_over,
     )
+    if question.margin_ppm is None:
+        return asked
+    return asked.model_copy(update={"margin": question.margin_ppm / 1e6})

@@ -49,7 +49,9 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield cell_table(results, ROW_COUNT_MAX, _TERMINAL)
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
-    if provisional := [each for each in results.thresholds if each.provisional]:
+    if results.provisional:
+        yield unsure("?"), f": provisional, with {results.provisional}; --resume goes on"
+    elif provisional := [each for each in results.thresholds if each.provisional]:
         yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
     bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
     if any(each.startswith("at most") for each in bounds):
@@ -60,7 +62,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         )
     if any("distinct" in each for each in bounds):
         yield "distinct runs: too few to bound a rate; 'question.adversaries' adds attacks"
-    yield from _tabulate_attacks(results)
+    if not results.provisional:
+        yield from _tabulate_attacks(results)
     yield from ("", *_list_violations(results, directory))
     for outcome in results.expectations:
         unmet = unsure("open   ") if outcome.undecided else bad("not met")
@@ -160,6 +163,16 @@ def _describe_limit(threshold: ThresholdResult) -> str:
     return limit_words(probe["at_most"], probe.get("distinct"))
 
 
+def _describe_drops(threshold: ThresholdResult) -> str:
+    """The mean drop of a score on both sides of its threshold."""
+    drops = [
+        f"{_format_value(probe['drop']['value'], threshold.of)} with {probe['faulty']}"
+        for probe in threshold.probes
+        if "drop" in probe and probe["faulty"] and probe["faulty"] in threshold.interval
+    ]
+    return f"drops by {', '.join(drops)}" if drops else ""
+
+
 def _format_theory(held: int | None, broken: int | None) -> str:
     if broken is None:
         return "never"
@@ -171,7 +184,7 @@ def _describe_agreement(threshold: ThresholdResult) -> Text:
     if not threshold.decided and threshold.agrees is None:
         verdict = unsure(threshold.note)
     elif threshold.agrees is None:
-        return bound
+        return bound or _describe_drops(threshold)
     elif not threshold.agrees:
         return bad("differs"), f"; {threshold.note}" if threshold.note else ""
     else:
@@ -218,7 +231,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
 
 
 def _name_estimate(question: QuestionAsked) -> str:
-    match question.kind:
+    match question.kind if question.margin is None else "mean":
         case "rate" | "threshold":
             return f"rate of {question.status}"
         case "difference":

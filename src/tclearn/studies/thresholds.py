@@ -66,13 +66,15 @@ def count_probe(cell: Cell, rows: Rows) -> ProbeCounts:
     )
 
 
-def threshold_result(family: Family, probes: Mapping[int, ProbeCounts]) -> ThresholdResult:
+def threshold_result(
+    family: Family, probes: Mapping[int, ProbeCounts], *, tentative: bool = False
+) -> ThresholdResult:
     """Return where a property breaks, from probes by number of faulty hospitals."""
     counts = family.counts or ()
     decisions: dict[int, Decision] = {}
     undecided = []
     for faulty, probe in sorted(probes.items()):
-        outcome = decision(family, probe.hits, probe.count)
+        outcome = decision(family, probe.hits, probe.count, tentative=tentative)
         if outcome is None:
             undecided.append(faulty)
         else:
@@ -118,9 +120,13 @@ def threshold_result(family: Family, probes: Mapping[int, ProbeCounts]) -> Thres
     )
 
 
-def _required_rate(family: Family) -> float:
-    is_small = len(family.task.scenario.hospitals) <= SMALL_SIZE_MAX
-    return TERMINATION_RATE if is_small else TERMINATION_RATE_LARGE
+def runs_for_termination(hospital_count: int, confidence: float = 0.95) -> int:
+    """The distinct runs without a failure that show termination."""
+    return runs_to_show(_required_rate(hospital_count), confidence)
+
+
+def _required_rate(hospital_count: int) -> float:
+    return TERMINATION_RATE if hospital_count <= SMALL_SIZE_MAX else TERMINATION_RATE_LARGE
 
 
 def _explain_provisional(
@@ -130,7 +136,7 @@ def _explain_provisional(
     question = family.question
     if not question.breaks_once or question.of in SAFETY or held is None:
         return None
-    probe, rate = probes[held], _required_rate(family)
+    probe, rate = probes[held], _required_rate(len(family.task.scenario.hospitals))
     if probe.highest_rate(question.confidence) <= 1 - rate:
         return None
     needed = runs_to_show(rate, question.confidence)

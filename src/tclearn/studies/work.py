@@ -7,11 +7,15 @@ evaluates results in the order of replications, not of arrival.
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import Protocol
 
+from .estimates import Rows
 from .family import Cell, Family
+from .margins import MarginSearch, group_rivals
 from .statistics import Decision, Probe, next_probe
-from .stopping import Rule, choose_stopping_rule, count_hits, decision
+from .stopping import CONTROL_ATTACKS, Rule, choose_stopping_rule, count_hits, decision, limit_rule
+from .theory import family_theory
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,13 +27,15 @@ class Batch:
     first: int
     """The first replication."""
     count: int
+    stored_count: int = 0
+    """The first ones of them that are computed already."""
 
 
 class Job:
     """One cell: batches that are computed, and whether they are enough."""
 
-    def __init__(self, cell: Cell, rule: Rule, size: int) -> None:
-        """Start a cell that is computed in batches of `size` replications."""
+    def __init__(self, cell: Cell, rule: Rule, size: int, skipped: int | None = None) -> None:
+        """Start a cell that is computed in batches of `size`, without the batch `skipped`."""
         self.cell = cell
         self.rule = rule
         """When it has enough replications."""
@@ -40,6 +46,8 @@ class Job:
         self.done = False
         """Whether they are enough."""
         self._size = size
+        self._skipped = skipped
+        self._stored: dict[int, tuple[bytes, ...]] = {}
         self._given = 0
         self._looked = 0
         self._results: dict[int, tuple[bytes, ...]] = {}
@@ -53,7 +61,7 @@ class Job:
             if batch.number not in self._results:
                 break
             self._given += 1  # it was kept from an earlier run
-        sure = batch.number == self._looked or batch.first < self.rule.least
+        sure = batch.number == self._looked or batch.number * self._size < self.rule.least
         if not (sure or ahead):
             return None
         self._given += 1
@@ -61,7 +69,7 @@ class Job:
 
     def give(self, number: int, lines: tuple[bytes, ...]) -> None:
         """Take the result of a batch; look at all whose predecessors are there."""
-        self._results[number] = lines
+        self._results[number] = (*self._stored.pop(number, ()), *lines)
         while not self.done and self._looked in self._results:
             rows = [json.loads(line) for line in self._results[self._looked]]
             self._looked += 1
@@ -70,13 +78,16 @@ class Job:
             self.done = self.rule.enough(self.hits, self.count)
 
     def recover(self, stored: Mapping[int, bytes]) -> int:
-        """Take whole batches from what is kept of an earlier run; how many replications."""
+        """Take what is kept of an earlier run; return the replications of its whole batches."""
         number = recovered = 0
         while (batch := self._batch(number)) is not None:
             lines = [stored.get(index) for index in range(batch.first, batch.first + batch.count)]
-            if all(lines):
-                self.give(number, tuple(line for line in lines if line is not None))
+            present = tuple(filter(None, takewhile(bool, lines)))
+            if len(present) == batch.count:
+                self.give(number, present)
                 recovered += batch.count
+            elif present:
+                self._stored[number] = present
             number += 1
         return recovered
 
@@ -84,17 +95,22 @@ class Job:
         """The replications that were looked at, in order; later ones do not count."""
         return tuple(line for number in range(self._looked) for line in self._results[number])
 
+    def rows(self) -> Rows:
+        """The same replications, parsed."""
+        return [json.loads(line) for line in self.lines()]
+
     def _batch(self, number: int) -> Batch | None:
-        first = number * self._size
-        count = min(self._size, self.rule.most - first)
-        return Batch(number, first, count) if count > 0 else None
+        count = min(self._size, self.rule.most - number * self._size)
+        first = (number + (self._skipped is not None and number >= self._skipped)) * self._size
+        return Batch(number, first, count, len(self._stored.get(number, ()))) if count > 0 else None
 
 
 class Source(Protocol):
     """A cell or a threshold search, which yields one job after the other."""
 
-    family: Family
-    """Of which cells."""
+    @property
+    def family(self) -> Family:
+        """The family of its cells."""
 
     def next(self) -> Cell | None:
         """The next cell to be done; None when all is found out."""
@@ -169,10 +185,44 @@ class SafetyThresholdSearch:
         self.known[len(self.known)] = "broken" if job.hits else "held"
 
 
-def list_sources(families: tuple[Family, ...]) -> Iterator[Source]:
+@dataclass(slots=True)
+class EarlySearch:
+    """A threshold in an early pass: both sides of theory's, then bisection if they differ."""
+
+    family: Family
+    known: dict[int, Decision] = field(default_factory=dict)
+    """The tentative decisions, by the index of the number of faulty hospitals."""
+
+    def next(self) -> Cell | None:
+        """The next cell to be done; None when the threshold is located."""
+        counts = self.family.counts or ()
+        step = next_probe(self.known, 0, len(counts) - 1)
+        if not isinstance(step, Probe):
+            return None
+        theory = family_theory(self.family) if len(self.known) < 2 else None
+        if theory is not None and "held" not in self.known.values():
+            sides = [each for each in (theory.broken, theory.held) if each in counts]
+            untried = [each for each in sides if counts.index(each) not in self.known]
+            if untried:
+                return self.family.cell(untried[0])
+        return self.family.cell(counts[step.faulty])
+
+    def learn(self, job: Job) -> None:
+        """Take a cell that is done."""
+        outcome = decision(self.family, job.hits, job.count, tentative=True)
+        assert outcome is not None  # noqa: S101 (a tentative decision is always made)
+        self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome
+
+
+def list_sources(families: tuple[Family, ...], *, early: bool = False) -> Iterator[Source]:
     """Yield the cells and threshold searches, in the order of the study."""
+    if families[0].question.margin_ppm is not None:
+        yield from map(MarginSearch, group_rivals(families))
+        return
     for family in families:
-        if family.bisects:
+        if early:
+            yield EarlySearch(family)
+        elif family.bisects:
             yield Search(family)
         elif family.climbs:
             yield SafetyThresholdSearch(family)
@@ -181,6 +231,16 @@ def list_sources(families: tuple[Family, ...]) -> Iterator[Source]:
                 yield FixedCell(family, cell)
 
 
-def start_job(source: Source, cell: Cell, size: int) -> Job:
-    """Begin a cell."""
-    return Job(cell, choose_stopping_rule(source.family), size)
+def start_job(source: Source, cell: Cell, size: int, runs_max: int | None = None) -> Job:
+    """Begin a cell; with `runs_max`, for an early pass, which leaves out the long guided search."""
+    family, adversaries = source.family, cell.task.adversaries
+    rule = choose_stopping_rule(family)
+    if runs_max is not None:
+        is_mixed = "guided" in adversaries and len(adversaries) > 1
+        skipped = adversaries.index("guided") if is_mixed else None
+        return Job(cell, limit_rule(rule, runs_max), 1, skipped)
+    if adversaries and family.climbs and not cell.task.faulty:
+        theory = family_theory(family)
+        if theory is not None and theory.held and theory.held in (family.counts or ()):
+            rule = limit_rule(rule, CONTROL_ATTACKS)
+    return Job(cell, rule, size)

@@ -25,7 +25,7 @@ commands = typer.Typer()
 
 @command(
     commands,
-    "study two-thirds",
+    "study two-thirds --quick",
     "study mine.yaml --workers 4 --resume",
     "study two-thirds --set 'sweep.hospitals=[4, 7]' --json",
     "study two-thirds --engine dask --scheduler tcp://10.0.0.1:8786",
@@ -53,6 +53,9 @@ def study(
         typer.Option(metavar="ADDR", help="With dask: the scheduler, such as tcp://host:8786."),
     ] = None,
     resume: Annotated[bool, typer.Option("--resume", help="Resume an interrupted study.")] = False,
+    quick: Annotated[
+        bool, typer.Option("--quick", help="Stop after the first passes: provisional thresholds.")
+    ] = False,
     out: Annotated[
         Path | None, typer.Option(help="The directory of the study; by default in ./studies.")
     ] = None,
@@ -69,6 +72,7 @@ def study(
 ) -> Output:
     """Run a scenario over a parameter grid; report thresholds or estimates with intervals.
 
+    Thresholds are found in passes, each with a provisional table.
     Replications are saved as they finish, so --resume continues a stopped or killed study.
     The results do not depend on workers, engine or interruptions.
 
@@ -103,19 +107,20 @@ def study(
                 planned,
                 out,
                 resume=resume,
+                quick=quick,
                 engine=engine,
                 workers=workers,
                 scheduler=scheduler,
-                progress=StudyProgress(planned, bar),
+                progress=StudyProgress(planned, bar, quick=quick),
                 stopped=stop.asked,
                 repeat=repeat,
             )
         except StudyInterruptedError as advice:
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
-    status = 1 if results.refuted else 0 if results.decided else 3
+    status = 1 if results.refuted else 0 if results.decided and results.as_expected else 3
     data = {**results.summary, "study_dir": str(results.path)}
     parts = list(results.parts())
-    if planned.study.appendix is not None:
+    if planned.study.appendix is not None and not quick:
         from tclearn.reports.console.appendix import appendix_output
         from tclearn.studies.papers.appendix import Measurements
 

@@ -1,0 +1,23 @@
+"""The result of `tclearn.threshold`, which prints itself."""
+
+from collections.abc import Iterable
+from dataclasses import fields
+
+from tclearn.formatting.markup import Displayable
+from tclearn.formatting.parts import Part
+from tclearn.reports.tolerance import tolerance_parts, write_picture
+from tclearn.studies.tolerance.result import FaultTolerance
+
+
+class PrintedTolerance(Displayable, FaultTolerance):
+    """The malicious hospitals that a scenario tolerates."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn threshold`` prints."""
+        return tolerance_parts(self)
+
+
+def present_tolerance(result: FaultTolerance) -> PrintedTolerance:
+    """Draw the picture of a result, and return the result in a form that prints itself."""
+    write_picture(result)
+    return PrintedTolerance(**{each.name: getattr(result, each.name) for each in fields(result)})

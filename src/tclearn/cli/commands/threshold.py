@@ -1,0 +1,79 @@
+"""``tclearn threshold``."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tclearn.formatting.parts import Output
+from tclearn.osutil.signals import stop_on_signal
+
+from ..bar import progress_bar
+from ..command import command
+from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption, with_seed
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "threshold quickstart",
+    "threshold mine.yaml --margin 5 --seeds 10",
+    "threshold quickstart --set hospitals=7 --json",
+    runs_code=True,
+)
+def threshold(
+    scenario: ScenarioArgument,
+    margin: Annotated[
+        str, typer.Option(metavar="POINTS", help="The tolerated drop of the score on T.")
+    ] = "3",
+    seeds: Annotated[
+        int, typer.Option(metavar="N", help="The training runs behind each mean score.")
+    ] = 3,
+    workers: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Local worker processes; by default one per CPU."),
+    ] = None,
+    out: Annotated[
+        Path | None, typer.Option(help="A new directory; by default in ./studies.")
+    ] = None,
+    overrides: SetOption = None,
+    seed: SeedOption = None,
+    quiet: QuietOption = False,
+) -> Output:
+    """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
+
+    Two studies replace the scenario's own faults by more and more attackers: one trains the model
+    under each attack that fits, the other attacks the votes. A full run shows the fork.
+
+    Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
+    """
+    from tclearn.config.load import load
+    from tclearn.reports.tolerance import tolerance_parts, write_picture
+    from tclearn.studies.running import StudyInterruptedError
+    from tclearn.studies.tolerance.measuring import measure_tolerance
+
+    from ..threshold_progress import ThresholdProgress
+
+    loaded = load(scenario, with_seed(overrides, seed))
+    with (
+        stop_on_signal("stopping; finished work is saved") as stop,
+        progress_bar(hidden=quiet) as bar,
+    ):
+        try:
+            result = measure_tolerance(
+                loaded,
+                out,
+                margin=margin,
+                seeds=seeds,
+                workers=workers,
+                progress=ThresholdProgress(bar),
+                stopped=stop.asked,
+            )
+        except StudyInterruptedError as advice:
+            return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
+    data = {**result.to_json(), "picture": str(write_picture(result))}
+    measured = result.thresholds.values()
+    differs = any(each.agrees is False for each in measured)
+    status = 1 if differs else 0 if all(each.decided for each in measured) else 3
+    return Output(() if quiet else tolerance_parts(result), data, status)

@@ -1,0 +1,126 @@
+"""The threshold of a score: the fewest faulty hospitals that lower its mean by more than a margin.
+
+Every cell is compared with the *control*, the same seeds without faulty hospitals. The search goes
+upwards, because more attackers need not do more harm. With `worst_over`, the attacks on that axis
+share the control and take turns at each number, until one of them breaks the margin.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from .estimates import Rows, difference, estimate_rate_interval, with_interval
+from .family import Cell, Family, Question
+from .results_schema import ProbeResult, ThresholdResult
+from .statistics import Decision
+
+if TYPE_CHECKING:
+    from .work import Job
+
+
+def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
+    """Group the families that differ only on the axis `worst_over`."""
+    groups: dict[str, list[Family]] = {}
+    for family in families:
+        others = {k: v for k, v in family.axes.items() if k != family.question.worst_over}
+        groups.setdefault(repr(others), []).append(family)
+    return [tuple(group) for group in groups.values()]
+
+
+def judge_margin(question: Question, rows: Rows, control: Rows) -> Decision | None:
+    """Whether the mean score stays within the margin; None if no run has a score."""
+    drops = _list_drops(question, rows, control)
+    if not drops:
+        return None
+    return "broken" if fmean(drops) > (question.margin_ppm or 0) else "held"
+
+
+@dataclass(slots=True)
+class MarginSearch:
+    """The control, then each rival with one number after the other, until one breaks the margin."""
+
+    rivals: tuple[Family, ...]
+    _control: Rows = ()
+    _done_count: int = 0
+    _is_over: bool = False
+    _cells: list[Cell] = field(init=False)
+
+    def __post_init__(self) -> None:
+        attacked = [cell for each in self.rivals for cell in each.cells() if cell.task.faulty]
+        self._cells = [self.family.cell(0), *sorted(attacked, key=lambda cell: cell.task.faulty)]
+
+    @property
+    def family(self) -> Family:
+        """The family whose cell without faulty hospitals is the control."""
+        return self.rivals[0]
+
+    def next(self) -> Cell | None:
+        """The next cell to be done; None once the margin is broken, or after the last number."""
+        if self._is_over or self._done_count == len(self._cells):
+            return None
+        return self._cells[self._done_count]
+
+    def learn(self, job: "Job") -> None:
+        """Take a cell that is done."""
+        rows = job.rows()
+        self._control = self._control or rows
+        self._done_count += 1
+        self._is_over = judge_margin(job.cell.question, rows, self._control) != "held"
+
+
+def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:
+    """Return where a score breaks its margin, from rows by number of faulty hospitals."""
+    question = family.question
+    probes = {**probes, 0: control}
+    decisions = {each: judge_margin(question, probes[each], control) for each in sorted(probes)}
+    held = max((each for each, outcome in decisions.items() if outcome == "held"), default=None)
+    broken = next((each for each, outcome in decisions.items() if outcome == "broken"), None)
+    decided = None not in decisions.values()
+    if not decided:
+        note = f"no run has a value of {question.of}"
+    elif broken is not None:
+        note = f"by the mean of {len(control)} paired runs"
+    elif held == max(family.counts or ()):
+        note = f"never broken, with up to {held} faulty"
+    else:
+        note = f"not tried with more: another {question.worst_over} breaks it first"
+    located = None if broken is None else held
+    return ThresholdResult(
+        axes=dict(family.axes),
+        of=question.of,
+        hospitals=family.size,
+        located=located,
+        located_fraction=None if located is None else located / family.size,
+        interval=[held, broken],
+        theory=None,
+        theory_interval=None,
+        agrees=None,
+        decided=decided,
+        provisional=None,
+        note=note,
+        confidence=question.confidence,
+        replications=sum(map(len, probes.values())),
+        probes=[_summarise_probe(family.cell(each), probes[each], control) for each in decisions],
+        tried={},
+    )
+
+
+def _summarise_probe(cell: Cell, rows: Rows, control: Rows) -> ProbeResult:
+    question = cell.question
+    held = sum(drop <= (question.margin_ppm or 0) for drop in _list_drops(question, rows, control))
+    interval = estimate_rate_interval(question.of, question, held, len(rows), sequential=False)
+    return {
+        "faulty": cell.task.faulty,
+        "held": held,
+        "replications": len(rows),
+        "low": interval.low,
+        "high": interval.high,
+        "drop": with_interval(*difference(question.of, cell, control, rows)),
+    }
+
+
+def _list_drops(question: Question, rows: Rows, control: Rows) -> list[int]:
+    pairs = zip(control, rows, strict=False)
+    scores = [(without[question.of], attacked[question.of]) for without, attacked in pairs]
+    return [without - attacked for without, attacked in scores if None not in (without, attacked)]

@@ -1,0 +1,1 @@
+"""How many malicious hospitals a scenario tolerates: two studies, and a run that forks."""
