@@ -1,8 +1,6 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
-from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
@@ -14,11 +12,8 @@ from .data.normalisation import CONSTANT_BELOW, ImageScaling
 from .errors import DataError
 from .readers.missing_values import MissingValues, as_number
 from .readers.rules import ColumnRule
-from .text import normalise_text
 
 _NAN: Final = float("nan")
-_ABSENT: Final = ("", "None", "<NA>", "nan", "NaT")
-"""The missing values of a data frame, as text."""
 
 
 def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
@@ -30,16 +25,24 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
     by_column = data.feature_names if fitted.images is None else ()
     columns: list[dict[str, Any]] = [{"name": name} for name in by_column]
     for index, rule in data.rules.items():
-        stated = {"missing": sorted(rule.gaps.numbers), "unit": rule.unit, "dates": rule.dates}
+        stated = {
+            "missing": [] if index in data.categories else sorted(rule.gaps.numbers),
+            "missing_texts": sorted(rule.gaps.texts),
+            "unit": rule.unit,
+            "dates": rule.dates,
+            "limits": rule.limits,
+            "decimal": rule.decimal,
+        }
         columns[index] |= {key: value for key, value in stated.items() if value}
+    own_codes = {index: _as_own_codes(names) for index, names in data.categories.items()}
     features: list[dict[str, Any]] = []
     for derived in fitted.columns or ():
         feature: dict[str, Any] = {"column": derived.index}
         if derived.category is not None:
             names = data.categories[derived.index]
             codes = columns[derived.index].setdefault("categories", {})
-            numbers = list(map(as_number, names))
-            code = len(codes) if None in numbers else numbers[derived.category]
+            numbers = own_codes[derived.index]
+            code = len(codes) if numbers is None else numbers[derived.category]
             feature["equals"] = codes[names[derived.category]] = code
         elif derived.says_missing:
             feature["is_missing"] = True
@@ -66,6 +69,14 @@ def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
         return {"per": "image"}
     mean, deviation = (each.ravel().tolist() for each in scaling.moments)
     return {"per": "channel", "mean": mean, "deviation": deviation}
+
+
+def _as_own_codes(categories: Sequence[str]) -> list[float] | None:
+    """The categories as numbers, if all are numbers that stay apart in the float32 of ONNX."""
+    numbers = [number for name in categories if (number := as_number(name)) is not None]
+    with np.errstate(over="ignore"):
+        rounded = np.array(numbers, np.float64).astype(np.float32)
+    return numbers if len(set(rounded[np.isfinite(rounded)])) == len(categories) else None
 
 
 class PreprocessingModel(nn.Module):
@@ -95,10 +106,10 @@ class PreprocessingModel(nn.Module):
         self.categories: Mapping[str, Mapping[str, float]] = {
             each["name"]: each["categories"] for each in columns if "categories" in each
         }
-        """The code of each category, by column. Numeric categories are their own codes."""
+        """The code of each category, by column. Distinct numbers are their own codes."""
         self.model = model
         """The trained model, which takes preprocessed features."""
-        self._rules = fitted.dataset.rules
+        self._rules, self._all_categories = fitted.dataset.rules, fitted.dataset.categories
         codes = [columns[each["column"]].get("missing", []) for each in features]
         most = max([1, *map(len, codes)])
         padded = [[*each, *[_NAN] * (most - len(each))] for each in codes]
@@ -166,42 +177,22 @@ class PreprocessingModel(nn.Module):
         """Return the input for a data frame, whose cells are read like the training data.
 
         Raises:
-            DataError: A column is missing, or a cell of a numeric column is not a number.
+            DataError: A column is missing, a cell of a numeric column is not a number, or no cell
+                of a categorical one is a category of the training data.
         """
-        names = {normalise_text(str(name)): name for name in frame}
+        from .readers.frames import read_frame_categories, read_frame_numbers  # Arrow loads here
+        from .readers.header import clean_column_name
+
+        names = {clean_column_name(str(name)): name for name in frame}
         columns = []
         for index, name in enumerate(self.columns):
             if name not in names:
                 raise DataError(f"the frame has no column {name!r}, which the model needs")
             cells = list(frame[names[name]])
+            rule = self._rules.get(index, ColumnRule(MissingValues(())))
             if name in self.categories:
-                columns.append([_code(self.categories[name], cell) for cell in cells])
+                matched = read_frame_categories(name, cells, self._all_categories[index], rule)
+                columns.append([self.categories[name].get(each or "", _NAN) for each in matched])
             else:
-                rule = self._rules.get(index, ColumnRule(MissingValues(())))
-                columns.append(_numbers(name, cells, rule))
+                columns.append(read_frame_numbers(name, cells, rule))
         return torch.tensor(columns, dtype=torch.float64).T
-
-
-def _code(codes: Mapping[str, float], cell: object) -> float:
-    number = as_number(_text(cell))  # pandas turns 1 into 1.0 in a column with missing values
-    other = _NAN if number is None else codes.get(str(number), _NAN)
-    return codes.get(normalise_text(str(cell)), other)
-
-
-def _text(cell: object) -> str:
-    return str(int(cell)) if isinstance(cell, bool | np.bool_) else normalise_text(str(cell))
-
-
-def _numbers(name: str, cells: list[Any], rule: ColumnRule) -> list[float]:
-    import pyarrow as arrow
-
-    from .readers.measurements import read_measurements
-    from .readers.parquet import typed_table
-
-    texts = arrow.array(map(_text, cells), arrow.string())
-    table = typed_table(Path("frame"), arrow.table({name: texts}))
-    if not any(isinstance(cell, str) for cell in cells):
-        table = replace(table, decimal=".")
-    rule = replace(rule, gaps=MissingValues((*rule.gaps.texts, *_ABSENT)))
-    values: list[float] = read_measurements(table, name, rule, lambda: ".").tolist()
-    return values

@@ -294,7 +294,7 @@ def _infer_feature(
         names: Sequence[str] = ()
         try:
             if name in tried.categories:
-                values, names = encode_categories([table], name, tried)
+                values, names, _ = encode_categories([table], name, tried)
             else:
                 values = read_numbers([table], name, tried, [sign])
         except DataError as error:

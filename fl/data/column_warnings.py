@@ -9,6 +9,7 @@ from typing import Final
 
 import numpy as np
 
+from ..readers.codes import group_equal_numbers
 from ..readers.missing_values import as_number, is_missing_marker, may_be_name
 from ..text import group_spellings
 from .column_meanings import likely_positive
@@ -22,6 +23,7 @@ NEARLY_ALL: Final = 0.995
 UNIT_FACTOR: Final = 5.0
 """Between the medians of two sites, from which on they may measure in other units."""
 
+_EXAMPLES_MAX: Final = 3
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
 _SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
@@ -135,7 +137,8 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"
     for index in dataset.rules:
-        if _counts_rows(dataset.measurements[:ROWS_MAX, index]):
+        is_numeric = index not in dataset.categories
+        if is_numeric and _counts_rows(dataset.measurements[:ROWS_MAX, index]):
             yield f"{dataset.feature_names[index]}: {_ROW_COUNTER}"
 
 
@@ -149,6 +152,8 @@ def _counts_rows(column: Measurements) -> bool:
 def _spellings(names: Sequence[str], what: str) -> Iterator[str]:
     for group in group_spellings(names):
         yield f"{_format_list(group)} differ in spelling only, and are {len(group)} {what}"
+    for codes in group_equal_numbers(names)[:_EXAMPLES_MAX]:
+        yield f"{_format_list(codes)} are the same number, and stay {len(codes)} {what}"
 
 
 def warn_of_sites(names: Mapping[str, Mapping[str, int]]) -> Iterator[str]:

@@ -13,6 +13,7 @@ import numpy as np
 
 from ..errors import DataError
 from ..readers.cells import read_names, text_at
+from ..readers.codes import remark_on_merges, sort_codes
 from ..readers.measurements import read_measurements, refuse_missing
 from ..readers.missing_values import MissingValues
 from ..readers.names import concatenate_names, sort_names
@@ -56,10 +57,14 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     check_length(first.path, count)
     measurements = np.empty((count, len(features)))
     categories: dict[int, tuple[str, ...]] = {}
+    merges: list[str] = []
     shown = [cache(partial(infer_decimal_separator, table)) for table in each]
     for index, feature in enumerate(features):
         if feature in spec.categories or any(feature in table.categories for table in each):
-            measurements[:, index], categories[index] = encode_categories(each, feature, spec)
+            measurements[:, index], categories[index], written = encode_categories(
+                each, feature, spec
+            )
+            merges += remark_on_merges(feature, written)
         else:
             measurements[:, index] = read_numbers(each, feature, spec, shown)
     places, site_names = read_sites(tables, spec)
@@ -83,8 +88,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         reserved=next(folds, None),
         targets=read_targets(each, spec, shown) if spec.targets else None,
         target_names=spec.targets,
-        remarks=(*_remarks(each), *unknown, *odd_days),
-        rules={at: spec.rule(name) for at, name in enumerate(features) if at not in categories},
+        remarks=(*_remarks(each), *merges, *unknown, *odd_days),
+        rules={at: spec.rule(name) for at, name in enumerate(features)},
         days=days,
         dropped_rows=read_count - count,
     )
@@ -192,8 +197,8 @@ def read_numbers(
 
 def encode_categories(
     tables: Sequence[Table], name: str, spec: TableSpec
-) -> tuple[Measurements, tuple[str, ...]]:
-    """Return the numbers of categories, NaN where there is none, and their names.
+) -> tuple[Measurements, tuple[str, ...], tuple[str, ...]]:
+    """Return the numbers of categories (NaN for none), their names, and all their spellings.
 
     Raises:
         DataError: One is missing and not declared to be, or there are too many.
@@ -205,13 +210,14 @@ def encode_categories(
             if text not in gaps and text in (*part.missing, *part.texts):
                 rows = read_names(table.cells(name), MissingValues((text,))).codes < 0
                 refuse_missing(table.at(int(np.flatnonzero(rows)[0]), name), text)
-    categories = sort_names(where, concatenate_names(parts))
+    written = concatenate_names(parts)
+    categories = sort_names(where, written) if spec.codes_as_numbers else sort_codes(written)
     if len(categories.texts) > CATEGORY_COUNT_MAX:
         raise DataError(
             f"{where}: {len(categories.texts)} categories, over the limit of "
             f"{CATEGORY_COUNT_MAX}; drop the column under data.columns.drop"
         )
-    return np.where(categories.codes < 0, np.nan, categories.codes), categories.texts
+    return np.where(categories.codes < 0, np.nan, categories.codes), categories.texts, written.texts
 
 
 def _refuse_merged(table: Table, name: str, values: Measurements) -> None:

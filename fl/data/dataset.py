@@ -139,7 +139,7 @@ class Dataset:
     remarks: tuple[str, ...] = ()
     """Remarks on input that was skipped in the files, one sentence each."""
     rules: Mapping[int, ColumnRule] = field(default_factory=dict)
-    """How the numeric columns of a table were read, by the number of the column."""
+    """How the features of a table were read, by the number of the column."""
     days: Measurements | None = None
     """float64[n], the day on which each row arrived; None without a column for it."""
     targets: Targets | None = None

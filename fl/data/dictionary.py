@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
 
-from ..readers.missing_values import MissingValues
 from .column_warnings import (
     warn_of_categories,
     warn_of_classes,
@@ -195,7 +194,9 @@ def _add_remarks(entry: ColumnSummary, spec: TableSpec) -> ColumnSummary:
     if not spec.positive:
         order = warn_of_positive(sorted(entry.values.names))
         return replace(entry, remarks=(*warn_of_classes(entry.values.names), *order))
-    positive = MissingValues(spec.positive)
+    from .roles import select_classes
+
+    positive = select_classes(list(entry.values.names), spec.positive, spec)
     classes = {
         which: ", ".join(repr(name) for name in entry.values.names if (name in positive) is sign)
         for which, sign in (("positive", True), ("negative", False))

@@ -1,17 +1,19 @@
 """The ids of patients, as a table has them and as a list of withdrawals names them."""
 
 import csv
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ..errors import DataError
+from ..readers.codes import code_as_number, plain_code
 from ..readers.encodings import as_utf8
 from ..readers.files import read_bytes
-from ..readers.missing_values import as_number
 from ..text import fold_text, normalise_text
+from .consent_register import find_withdrawn_lines
 from .spec import TableSpec
 from .timeline import PatientIds
 
@@ -24,29 +26,51 @@ _TITLE_LINES_MAX: Final = 10
 _SEPARATORS: Final = "\t,;|"
 
 
-def canonical_id(text: str) -> str:
-    """One spelling for each id: `1001.0` and `01001` are `1001`, as in a table."""
-    text = normalise_text(text)
-    number = as_number(text)
-    return text if number is None else str(number)
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class TableIds:
+    """The ids of a table's patients."""
+
+    of_rows: PatientIds
+    """str[n], of each row of the data set; a row without one is named by its position."""
+    dropped: tuple[tuple[str, int | None], ...] = ()
+    """Of the rows that were dropped, each with the index of its site, if that is known."""
 
 
-def ids_in_tables(tables: "Sequence[Table]", spec: TableSpec, column: str) -> PatientIds:
-    """The patient's id of each row, str[n]; a row without one is named by its position."""
-    from ..readers.cells import read_names  # Arrow loads here
+def canonical_id(text: str, *, as_number: bool = False) -> str:
+    """One spelling for each id: `1001.0` is `1001`; `as_number` is the reading of semantics 1."""
+    return (code_as_number if as_number else plain_code)(normalise_text(text))
+
+
+def ids_in_tables(
+    tables: "Mapping[str, Table]", spec: TableSpec, column: str, site_names: Sequence[str]
+) -> TableIds:
+    """Read the ids of tables, given by site."""
+    from ..readers.cells import read_names, text_at  # Arrow loads here
     from .columns import drop_incomplete_rows
 
     ids: list[str] = []
-    for table in tables:
-        names = read_names(drop_incomplete_rows(table, spec).cells(column), spec.gaps(column))
-        texts = list(map(canonical_id, names.texts))
-        codes = enumerate(names.codes.tolist(), len(ids) + 1)
+    dropped = []
+    merged = {old: new for new, names in spec.merge.items() for old in names}
+    sites = {name: number for number, name in enumerate(site_names)}
+    for file_site, table in tables.items():
+        names = read_names(table.cells(column), spec.gaps(column))
+        texts = [canonical_id(text, as_number=spec.codes_as_numbers) for text in names.texts]
+        is_kept = np.isin(table.rows, drop_incomplete_rows(table, spec).rows)
+        codes = enumerate(names.codes[is_kept].tolist(), len(ids) + 1)
         ids += [texts[code] if code >= 0 else f"(row {row})" for row, code in codes]
-    return np.array(ids)
+        for row in np.flatnonzero(~is_kept & (names.codes >= 0)).tolist():
+            site = file_site if spec.site is None else text_at(table.cells(spec.site), row)
+            site = merged.get(site, site)
+            dropped.append(
+                (texts[names.codes[row]], sites.get(site, sites.get(code_as_number(site))))
+            )
+    return TableIds(np.array(ids), tuple(dict.fromkeys(dropped)))
 
 
 def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
     """Yield the line number and id of each entry: of a plain list, or of a table's column `header`.
+
+    Of a consent register, only the patients who have withdrawn are entries.
 
     Raises:
         DataError: The file cannot be read. No message quotes its content.
@@ -58,9 +82,7 @@ def ids_in_list(file: Path, header: str | None) -> Iterator[tuple[int, str]]:
         raise DataError(f"{file}: expected one id per line; save it as UTF-8 text") from None
     try:
         layout = None if header is None else _find_header(lines, header)
-        entries = (
-            _plain_entries(lines) if layout is None else list(_read_column(file, lines, *layout))
-        )
+        entries = _plain_entries(lines) if layout is None else (_read_column(file, lines, *layout))
     except csv.Error:
         raise DataError(f"{file}: a quotation mark is misplaced, or a cell is too long") from None
     return ((number, canonical_id(entry)) for number, entry in entries if normalise_text(entry))
@@ -82,15 +104,26 @@ def _find_header(lines: Sequence[str], header: str) -> tuple[int, str, int] | No
 
 def _read_column(
     file: Path, lines: Sequence[str], start: int, separator: str, column: int
-) -> Iterator[tuple[int, str]]:
+) -> list[tuple[int, str]]:
     """A row that cannot be understood is an error: to skip it would ignore a withdrawal."""
     (names,) = csv.reader(lines[start - 1 : start], delimiter=separator)
     rows = csv.reader(lines[start:], delimiter=separator, strict=True, skipinitialspace=True)
+    by_line = {}
     for row in rows:
         number, cells = start + rows.line_num, [normalise_text(each) for each in row]
         if any(cells[len(names) :]):
             raise DataError(f"{file}, line {number}: more cells than the header has")
         if any(cells[column : column + 1]):
-            yield number, cells[column]
+            by_line[number] = [*cells, *[""] * (len(names) - len(cells))]
         elif any(cells):
             raise DataError(f"{file}, line {number}: the id is missing")
+    others = {
+        name: {number: cells[index] for number, cells in by_line.items()}
+        for index, name in enumerate(map(normalise_text, names))
+        if index != column
+    }
+    withdrawn = find_withdrawn_lines(file, others)
+    return [
+        (number, by_line[number][column])
+        for number in (by_line if withdrawn is None else withdrawn)
+    ]

@@ -4,13 +4,26 @@ An unknown outcome does not count as negative, and rows without an id do not cou
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Final
 
 import numpy as np
 
 from ..errors import DataError
-from ..readers.cells import read_names, text_at, whole_numbers
+from ..readers.cells import (
+    count_shared_codes,
+    has_other_spellings,
+    read_names,
+    text_at,
+    whole_numbers,
+)
+from ..readers.codes import (
+    code_as_number,
+    group_equal_numbers,
+    plain_code,
+    remark_on_merges,
+    sort_codes,
+)
 from ..readers.missing_values import MissingValues, as_number, is_missing_marker, may_be_name
 from ..readers.names import Names, concatenate_names, rename_names, sort_names
 from ..readers.redcap import explain_row
@@ -22,6 +35,8 @@ from .spec import TableSpec
 CLASS_COUNT_MAX: Final = 256
 
 _PLACEHOLDER_FACTOR: Final = 5
+
+_ZERO_DECIMALS: Final = re.compile(r"\.0*$")
 
 _ROUNDED: Final = re.compile(r"\d([.,]\d+)?E\+\d+", re.IGNORECASE)
 """A long number as a spreadsheet shows it, and saves it in a text file."""
@@ -52,7 +67,7 @@ def read_classes(
         )
     if places is not None:
         _check_one_form(where, outcomes, places, site_names)
-    outcomes = sort_names(where, outcomes)
+    outcomes = _sort_roles(where, outcomes, spec)
     if len(outcomes.texts) < 2:
         raise DataError(
             f"{where}: every row has the class {quote_cell(outcomes.texts[0])}; "
@@ -85,8 +100,20 @@ def read_sites(
     unknown = sorted(merged.keys() - set(row_sites.texts))
     if unknown:
         raise DataError(f"data.merge: there is no site {unknown[0]!r}")
-    row_sites = sort_names("the sites", rename_names(row_sites, merged))
+    row_sites = _sort_roles("the sites", rename_names(row_sites, merged), spec)
     return row_sites.codes, row_sites.texts
+
+
+def _sort_roles(where: str, names: Names, spec: TableSpec) -> Names:
+    """Order classes or sites. Numbers get their plain names, unless two codes would share one."""
+    if spec.codes_as_numbers or not _share_numbers(names.texts):
+        return sort_names(where, names)
+    return sort_codes(names)
+
+
+def _share_numbers(texts: Sequence[str]) -> bool:
+    """Whether two classes or sites are the same number, other than as `1` and `1.00`."""
+    return bool(group_equal_numbers({_ZERO_DECIMALS.sub("", text) for text in texts}))
 
 
 def read_patients(
@@ -103,15 +130,17 @@ def read_patients(
     name = spec.patient
     if name is None:
         return None, ()
-    per_table, count, alone = [], 0, 0
+    per_table, count, alone, remarks = [], 0, 0, []
     for table in tables:
-        codes, unknown = _number_patients(table, name, spec.gaps(name))
+        codes, unknown, merges = _number_patients(table, name, spec)
+        remarks += merges
         per_table.append(codes + count)
         count, alone = count + len(codes), alone + unknown
     whose = np.concatenate(per_table)
     if places is not None:
         _check_one_site(tables, name, whose, places, site_names)
-    remarks = list(_warn_of_placeholder(tables, name, whose))
+    remarks += _warn_of_placeholder(tables, name, whose)
+    remarks += _warn_of_shared_ids(tables, name, spec.gaps(name))
     if alone:
         remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
     return whose, tuple(remarks)
@@ -129,12 +158,23 @@ def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> I
         )
 
 
-def _number_patients(table: Table, name: str, gaps: MissingValues) -> tuple[Labels, int]:
-    """Return the patients of one table, less than its length, and how many rows have none."""
-    column = table.cells(name)
+def _warn_of_shared_ids(tables: Sequence[Table], name: str, gaps: MissingValues) -> Iterator[str]:
+    """Remark on ids that several files have: a patient of two hospitals, or a coincidence."""
+    if len(tables) > 1 and (count := count_shared_codes([t.cells(name) for t in tables], gaps)):
+        yield (
+            f"{name}: {count} ids occur in several files, and count as different patients; if they "
+            "are the same people, keep each in one file"
+        )
+
+
+def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, int, list[str]]:
+    """Return a table's patients, each below its length; how many rows have none; and remarks."""
+    column, gaps = table.cells(name), spec.gaps(name)
     numbers = whole_numbers(column)
-    if numbers is not None and not gaps.numbers:
-        return np.unique(numbers, return_inverse=True)[1], 0  # as nearly all are, and quick
+    if numbers is not None and not gaps.numbers:  # as nearly all are, and quick
+        distinct, codes = np.unique(numbers, return_inverse=True)
+        if spec.codes_as_numbers or not has_other_spellings(column, len(distinct)):
+            return codes, 0, []
     names = read_names(column, gaps)
     for text in names.texts:
         if is_missing_marker(text):
@@ -148,12 +188,12 @@ def _number_patients(table: Table, name: str, gaps: MissingValues) -> tuple[Labe
             )
     if "" in names.missing and "" not in gaps:
         _refuse_unknown(table, name, "")
-    # 1001 and 1001.0 are one patient.
-    keys = {text: str(value) for text in names.texts if (value := as_number(text)) is not None}
+    spell = code_as_number if spec.codes_as_numbers else plain_code
+    keys = {text: code for text in names.texts if (code := spell(text)) != text}
     codes = rename_names(names, keys).codes if keys else names.codes
     unknown = codes < 0
     codes[unknown] = np.arange(unknown.sum()) + codes.max(initial=-1) + 1
-    return codes, int(unknown.sum())
+    return codes, int(unknown.sum()), list(remark_on_merges(name, names.texts) if keys else ())
 
 
 def _read_required(
@@ -196,9 +236,23 @@ def _read_required(
     raise AssertionError(name)
 
 
+def select_classes(
+    texts: Sequence[str], declared: Sequence[str], spec: TableSpec
+) -> Container[str]:
+    """Return the declared classes: by value, or by spelling where two are the same number."""
+    if spec.codes_as_numbers or not _share_numbers(texts):
+        values = MissingValues(declared)
+        return {text for text in texts if text in values}
+    codes = set(map(plain_code, declared))
+    return {text for text in texts if plain_code(text) in codes}
+
+
 def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tuple[str, ...]]:
     """Return 1 for the classes that are declared to be positive, and 0 for those that are not."""
-    positive, negative = MissingValues(spec.positive), MissingValues(spec.negative)
+    positive, negative = (
+        select_classes(outcomes.texts, declared, spec)
+        for declared in (spec.positive, spec.negative)
+    )
     of_texts = np.array([text in positive for text in outcomes.texts])
     labels = of_texts[outcomes.codes].astype(np.int64)
     if labels.all() or not labels.any():
@@ -217,14 +271,14 @@ def _binarise(where: str, outcomes: Names, spec: TableSpec) -> tuple[Labels, tup
     return labels, ("negative", "positive")
 
 
-def _are_degrees(texts: Sequence[str], positive: MissingValues) -> bool:
+def _are_degrees(texts: Sequence[str], positive: Container[str]) -> bool:
     """Whether classes are consecutive grades from 0 or 1, of which the highest are positive."""
     numbers = sorted({value for text in texts if isinstance(value := as_number(text), int)})
     if len(numbers) < len(texts) or numbers[0] not in (0, 1):
         return False
     if numbers[-1] - numbers[0] >= len(numbers):
         return False
-    chosen = [str(number) in positive for number in numbers]
+    chosen = [text in positive for text in sorted(texts, key=float)]
     return chosen == sorted(chosen)
 
 

@@ -55,6 +55,8 @@ class TableSpec:
     """Instead of a label, the columns that another task predicts."""
     test: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """At most one column, with the values that reserve a row for T."""
+    codes_as_numbers: bool = False
+    """Whether ids and codes that are the same number are one, as under semantics 1."""
 
     @property
     def outcomes(self) -> tuple[str, ...]:
@@ -66,9 +68,14 @@ class TableSpec:
         return MissingValues((*self.missing, *self.missing_where.get(name, ())))
 
     def rule(self, name: str) -> ColumnRule:
-        """Return how the cells of a numeric column are read."""
+        """Return how the cells of a feature are read."""
         return ColumnRule(
-            self.gaps(name), name in self.limits, self.units.get(name), self.dates.get(name)
+            gaps=self.gaps(name),
+            limits=name in self.limits,
+            unit=self.units.get(name),
+            dates=self.dates.get(name),
+            decimal=self.decimal,
+            codes_as_numbers=self.codes_as_numbers,
         )
 
     def named(self) -> tuple[tuple[str, str], ...]:

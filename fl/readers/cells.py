@@ -1,15 +1,16 @@
 """Converts the cells of a column to names, indices and integers."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import pyarrow as arrow
 import pyarrow.compute as compute
 
 from .buffers import mask_array, to_numpy
+from .codes import plain_code
 from .missing_values import NUMBER_CHARACTERS_MAX, MissingValues
 from .names import Codes, Names
-from .table import BoolArray, Column, fill_nulls, is_text
+from .table import BoolArray, Column, fill_nulls, is_text, map_texts
 
 
 def read_names(column: Column, gaps: MissingValues) -> Names:
@@ -35,14 +36,43 @@ def count_texts(column: Column, rows: BoolArray) -> Mapping[str, int]:
 
 def whole_numbers(column: Column) -> Codes | None:
     """Return a column in which each cell is a whole number of few digits; None if it is none."""
-    try:
-        integers = compute.cast(column, arrow.int64())
-    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
-        return None
-    if integers.null_count or not len(integers):
+    integers = _as_integers(column)
+    if integers is None or integers.null_count or not len(integers):
         return None
     numbers: Codes = to_numpy(integers, np.int64)
     return numbers if np.abs(numbers).max() < 10**NUMBER_CHARACTERS_MAX else None
+
+
+def _as_integers(column: Column) -> Column | None:
+    try:
+        return compute.cast(column, arrow.int64())
+    except (arrow.ArrowInvalid, arrow.ArrowNotImplementedError):
+        return None
+
+
+def has_other_spellings(column: Column, number_count: int) -> bool:
+    """Whether a column of so many distinct whole numbers writes one in two ways: `7` and `007`."""
+    if not is_text(column):
+        return False
+    lengths = compute.min_max(compute.binary_length(column)).as_py()
+    if lengths["min"] == lengths["max"] or compute.min(column).as_py() >= "1":
+        return False  # all are padded alike, or none is
+    return bool(compute.count_distinct(column).as_py() > number_count)
+
+
+def count_shared_codes(columns: Sequence[Column], gaps: MissingValues) -> int:
+    """Return how many codes occur in more than one of some columns."""
+    distinct = []
+    for column in columns:
+        texts = fill_nulls(as_text(column))
+        if compute.any(compute.ends_with(texts, ".0")).as_py():
+            texts = map_texts(texts, plain_code)
+        distinct.append(texts.unique())
+    counted = arrow.concat_arrays(distinct).value_counts()
+    shared = counted.field("values").filter(
+        mask_array(to_numpy(counted.field("counts"), np.int64) > 1)
+    )
+    return sum(1 for text in shared.to_pylist() if text and text not in gaps)
 
 
 def text_at(column: Column, row: int) -> str:
@@ -58,4 +88,6 @@ def as_text(column: Column) -> Column:
         column = column.cast(arrow.int8())
     if arrow.types.is_floating(column.type):
         column = compute.if_else(compute.is_nan(column), None, column)
+        if (integers := _as_integers(column)) is not None:  # Arrow would write 1.2e+10
+            column = integers
     return column.cast(arrow.string())

@@ -16,7 +16,7 @@ DATE_ORDERS: Final[tuple[DateOrder, ...]] = ("year-first", "day-first", "month-f
 
 @dataclass(frozen=True, slots=True)
 class ColumnRule:
-    """How the cells of a column are read as numbers."""
+    """How the cells of a column are read."""
 
     gaps: MissingValues
     """The texts for a missing value."""
@@ -26,3 +26,7 @@ class ColumnRule:
     """The unit that may follow a number."""
     dates: DateOrder | None = None
     """The order of the parts of a date, if the column holds dates."""
+    decimal: DecimalSeparator | None = None
+    """The decimal separator, if it is declared."""
+    codes_as_numbers: bool = False
+    """Whether codes that are the same number are one category, as under semantics 1."""

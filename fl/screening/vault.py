@@ -9,6 +9,8 @@ all visits add up, and one product per term scores them all without rotations.
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import reduce
 from typing import Any, Final, Literal, NamedTuple
 
@@ -22,7 +24,10 @@ from tclearn.crypto.homomorphic.ckks import (
     encrypt_to,
 )
 
-from ..errors import VaultError
+from ..errors import DataError, VaultError
+from ..readers.codes import match_categories
+from ..readers.missing_values import MissingValues
+from ..readers.rules import ColumnRule, DateOrder
 
 PARAMETERS: Final = CkksParameters(degree=8192, depth=1, scale_bits=40, integer_bits=20)
 TERMS_MAX: Final = 241
@@ -44,6 +49,59 @@ class Term(NamedTuple):
 
 ONE: Final = Term("one")
 Ciphertexts = tuple[tuple[Term, bytes], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ModelColumn:
+    """How the training data of a model were read in one column. It is public."""
+
+    name: str
+    missing: tuple[str, ...] = ()
+    """The markers of a missing value."""
+    categories: tuple[str, ...] = ()
+    """Those that the model knows; none for a numeric column."""
+    limits: bool = False
+    unit: str | None = None
+    dates: DateOrder | None = None
+
+    @property
+    def rule(self) -> ColumnRule:
+        """How its cells are read; an empty one is always missing."""
+        return ColumnRule(MissingValues(("", *self.missing)), self.limits, self.unit, self.dates)
+
+    def is_missing_code(self, cell: str) -> bool:
+        """Whether a cell that a visit holds as a number means "missing" to the model."""
+        return bool(cell) and not self.categories and cell in self.rule.gaps
+
+
+def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
+    """Return the columns of a preprocessing as in `fl.pipeline`."""
+    return tuple(
+        ModelColumn(
+            name=each["name"],
+            missing=tuple(each.get("missing_texts", ())),
+            categories=tuple(each.get("categories", ())),
+            limits=each.get("limits", False),
+            unit=each.get("unit"),
+            dates=each.get("dates"),
+        )
+        for each in preprocessing["columns"]
+    )
+
+
+def respell_categories(visit: Ciphertexts, columns: Sequence[ModelColumn]) -> Ciphertexts:
+    """Return a visit whose categories are spelled as the model's: `true` for its `TRUE`."""
+    spellings: dict[Term, Term] = {}
+    for column in columns:
+        stored = [term for term, _ in visit if term[:2] == ("equals", column.name)]
+        names = [term.category for term in stored]
+        with suppress(DataError):  # `score_visits` refuses a column in which nothing matches
+            matches = match_categories("", names, column.categories, column.rule.gaps, exact=True)
+            spellings |= {
+                term: term._replace(category=matches.get(term.category, term.category))
+                for term in stored
+            }
+    return tuple((spellings.get(term, term), ciphertext) for term, ciphertext in visit)
 
 
 def fold_weights(

@@ -18,7 +18,7 @@ def read(folder, text):
     [
         "P-1\n2",
         '\ufeff"patient id"\r\n"P-1"\r\n\r\n2.0\u00a0\r\n',
-        "Patient ID;;\nP-1;;\n;;\n002;;\n",
+        "Patient ID;;\nP-1;;\n;;\n2;;\n",
         'Received,Patient_ID,Note\n2021-03-04,P-1,"a call,\nthen a letter"\n2021-03-05, 2,\n',
         "sep=;\nWithdrawals 2021\n\nNote;Patient ID\n1,5;P-1\n;2\n",
     ],
@@ -48,3 +48,41 @@ def test_any_text_is_read_or_refused(tmp_path_factory, text):
     except DataError:
         return
     assert all(ids)
+
+
+@pytest.mark.parametrize(
+    ("heading", "given", "withdrawn"),
+    [
+        ("given/withdrawn", "given", "withdrawn"),
+        ("Status", "Active", "Consent withdrawn"),
+        ("Einwilligung", "erteilt", "widerrufen"),
+        ("consent_given", "yes", "no"),
+        ("Consent", "1.0", "0.0"),
+        ("Withdrawn?", "FALSE", "TRUE"),
+        ("opted out", "", "x"),
+    ],
+)
+def test_a_consent_register_withdraws_only_the_withdrawn(tmp_path, heading, given, withdrawn):
+    rows = (f"P-{n};{given if n % 3 else withdrawn};2024-01-0{n}" for n in range(1, 8))
+    assert read(tmp_path, "\n".join([f"Patient ID;{heading};consent date", *rows])) == [
+        "P-3",
+        "P-6",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("status\nP-1,given\nP-2,pending", "line 3, column 'status': expected given or withdrawn"),
+        ("consent\nP-1,A\nP-2,W", "line 2, column 'consent': expected given or withdrawn"),
+        ("consent\nP-1,given", "nobody in this register has withdrawn"),
+        ("study,biobank\nP-1,given,revoked\nP-2,revoked,given", "disagree"),
+        (
+            "withdrawn on\nP-1,2024-01-05\nP-2,",
+            "line 3, column 'withdrawn on': the date is missing",
+        ),
+    ],
+)
+def test_an_unclear_register_is_refused(tmp_path, text, message):
+    with pytest.raises(DataError, match=message):
+        read(tmp_path, f"Patient ID,{text}")

@@ -1,15 +1,19 @@
 """Finds the patients that a scenario's `withdraw` selects. No message here quotes an id."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 
 from tclearn.fl.data import Dataset, Division
 from tclearn.fl.data.dataset import Labels, Rows
-from tclearn.fl.data.patient_ids import canonical_id, ids_in_list
-from tclearn.fl.data.timeline import NEVER, Calendar, PatientIds
+from tclearn.fl.data.patient_ids import TableIds, canonical_id, ids_in_list
+from tclearn.fl.data.timeline import NEVER, Calendar
+from tclearn.fl.readers.codes import without_leading_zeros
 
+from .checks import Path
 from .errors import MisfitError
 from .rng import stream
 from .scenario import Scenario
@@ -23,10 +27,11 @@ class PatientIndex:
 
     patients: Labels
     """Its patient's number, from 0."""
-    ids: PatientIds
+    ids: TableIds
     blocks: Labels
     homes: Labels
     """The number of its patient's hospital."""
+    sites: Labels | None
 
 
 def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> Labels:
@@ -46,18 +51,19 @@ def assign_hospitals(dataset: Dataset, division: Division, patients: Labels) -> 
 
 def withdrawal_rounds(
     scenario: Scenario, index: PatientIndex, calendar: Calendar | None, seed: int
-) -> Labels:
-    """The first round without consent for each row, or `NEVER`.
+) -> tuple[Labels, tuple[str, ...]]:
+    """The first round without consent for each row, or `NEVER`; and remarks on the lists.
 
     Raises:
         DataError: A list cannot be read.
         MisfitError: It names an unknown patient.
     """
     rounds = np.full(len(index.patients), NEVER, np.int64)
+    remarks: list[str] = []
     for number, each in sorted(enumerate(scenario.withdraw), key=lambda pair: pair[1].from_round):
         home = None if each.hospital is None else scenario.hospitals.index(each.hospital)
         if each.fraction_ppm is None:
-            chosen = _find_listed(scenario, number, index, home)
+            chosen = _find_listed(scenario, number, index, home, remarks)
         else:
             arrived = 1 if calendar is None else calendar.arrived(each.from_round)
             current = (index.blocks < arrived) & (rounds == NEVER)
@@ -65,7 +71,7 @@ def withdrawal_rounds(
             count = -(-len(pool) * each.fraction_ppm // PPM)
             chosen = stream(seed, "withdraw", number).permutation(pool)[:count]
         rounds[np.isin(index.patients, chosen) & (rounds == NEVER)] = each.from_round
-    return rounds
+    return rounds, tuple(remarks)
 
 
 def listed_ids(withdrawal: Withdrawal, column: str | None) -> Iterator[tuple[str, str]]:
@@ -96,29 +102,79 @@ def withdrawal_lists(scenario: Scenario) -> dict[str, list[list[str]]]:
     return lists
 
 
-def _find_listed(scenario: Scenario, number: int, index: PatientIndex, home: int | None) -> Rows:
+class _Patient(NamedTuple):
+    """A patient whom a list may name."""
+
+    id: str
+    row: int | None
+    """The first row; None if all rows were dropped."""
+    is_own: bool
+    """False if hospitals are sites, and this is a patient of another than the list's."""
+
+
+def _find_listed(
+    scenario: Scenario, number: int, index: PatientIndex, home: int | None, remarks: list[str]
+) -> Rows:
     """The patients of a list. Where several sites use an id, it means the hospital's own."""
-    patients_by_id: dict[str, list[int]] = {}
-    for row in np.unique(index.patients, return_index=True)[1].tolist():
-        patients_by_id.setdefault(str(index.ids[row]), []).append(row)
-    chosen, column, path = [], scenario.data.patient, ("withdraw", number, "patients")
-    for place, patient in listed_ids(scenario.withdraw[number], column):
-        rows = patients_by_id.get(patient, [])
-        if not rows:
-            expected = (
-                f"one id per line, or a column '{column}'"
-                if column
-                else f"1 to {len(patients_by_id)}"
-            )
+    data, path = scenario.data, ("withdraw", number, "patients")
+    by_site = data.partition == "by-site" and data.wards == 1
+    similar = defaultdict(list)
+    for patient in _list_patients(index, home if by_site else None):
+        similar[without_leading_zeros(patient.id)].append(patient)
+    chosen, inexact, dropped = [], [], []
+    for place, listed in listed_ids(scenario.withdraw[number], data.patient):
+        entry = canonical_id(listed, as_number=data.codes_as_numbers)
+        candidates = similar.get(without_leading_zeros(entry), [])
+        if not candidates:
+            count = index.patients.max() + 1
+            form = f"one id per line, or a column '{data.patient}'"
+            expected = form if data.patient else f"1 to {count}"
             raise MisfitError(path, f"{place} names no patient of the data; expected {expected}")
-        if scenario.data.partition == "by-site" and scenario.data.wards == 1:
-            rows = [row for row in rows if index.homes[row] == home]
-            if not rows:
-                raise MisfitError(path, f"{place} names no patient of this hospital's site")
-        if len(rows) > 1:
-            advice = "use one hospital per site, or ids that are unique"
-            raise MisfitError(path, f"{place} names patients in several files; {advice}")
-        chosen += rows
-    if not chosen:  # as after a failed export
+        patient = _choose_patient(entry, candidates, path, place)
+        if patient.id != entry:
+            inexact.append(place)
+        if patient.row is None:
+            dropped.append(place)
+        else:
+            chosen.append(patient.row)
+    if not chosen and not dropped:  # as after a failed export
         raise MisfitError(path, "the list has no id; fill it, or remove this withdrawal")
+    for places, what in (
+        (inexact, "matches an id only up to leading zeros"),
+        (dropped, "names a patient whom data.missing.drop_rows has left out already"),
+    ):
+        more = f", as do {len(places) - 1} more" if len(places) > 1 else ""
+        remarks += [f"withdraw.{number}: {place} {what}{more}" for place in places[:1]]
     return index.patients[chosen]
+
+
+def _list_patients(index: PatientIndex, home: int | None) -> Iterator[_Patient]:
+    """Yield all patients of the files; `home` is the hospital whose site alone counts."""
+    kept = set()
+    for row in np.unique(index.patients, return_index=True)[1].tolist():
+        is_own = home is None or index.homes[row] == home
+        patient = _Patient(str(index.ids.of_rows[row]), row, bool(is_own))
+        kept |= {
+            (patient.id, None),
+            (patient.id, None if index.sites is None else index.sites[row]),
+        }
+        yield patient
+    own_site = None if home is None or index.sites is None else index.sites[index.homes == home][0]
+    for patient_id, site in index.ids.dropped:
+        if (patient_id, site) not in kept:
+            yield _Patient(patient_id, None, own_site is None or site in (None, own_site))
+
+
+def _choose_patient(entry: str, candidates: Sequence[_Patient], path: Path, place: str) -> _Patient:
+    """The patient with exactly this id, or else the only one with it up to leading zeros."""
+    own = [each for each in candidates if each.is_own]
+    matches = [each for each in own if each.id == entry] or own
+    if not matches:
+        raise MisfitError(path, f"{place} names no patient of this hospital's site")
+    if len({each.id for each in matches}) > 1:
+        advice = "write it with its zeros, and save the column as text"
+        raise MisfitError(path, f"{place} matches several ids up to leading zeros; {advice}")
+    if len(matches) > 1 and any(each.row is not None for each in matches):
+        advice = "use one hospital per site, or ids that are unique"
+        raise MisfitError(path, f"{place} names patients in several files; {advice}")
+    return matches[0]

@@ -245,7 +245,8 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
         dataset = draw_data(data, seed)
     else:
         dataset, tables, _ = read_described(data)
-        ids = ids_in_tables(tables, build_table_spec(data), data.patient)
+        by_site = dict(zip(data.files, tables, strict=True))
+        ids = ids_in_tables(by_site, build_table_spec(data), data.patient, dataset.site_names)
     dataset = apply_task(dataset, scenario.task)
     division = divide_dataset(scenario, dataset, seed)
     return build_timeline(scenario, dataset, division, ids, _preparation(data), seed)
@@ -325,6 +326,7 @@ def build_table_spec(data: DataSection) -> TableSpec:
         decimal=data.decimal,
         encoding=data.encoding,
         sheet=data.sheet,
+        codes_as_numbers=data.codes_as_numbers,
     )
 
 

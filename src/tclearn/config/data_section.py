@@ -352,6 +352,11 @@ class DataSection(Section):
         return self.label is not None or self.mask is not None or bool(self.targets)
 
     @property
+    def codes_as_numbers(self) -> bool:
+        """Whether ids and codes that are the same number are one, as up to release 0.2.0."""
+        return self.semantics == FIRST_SEMANTICS
+
+    @property
     def digests(self) -> Mapping[str, str]:
         """The stated SHA-256 of each file, by site as in `files`."""
         if self.sha256 is None:

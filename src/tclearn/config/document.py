@@ -196,7 +196,7 @@ def override(
         place = f"--set {sanitise_input(without_ids(setting))}"
         if not (key and equals):
             raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
-        value = read_yaml(text, lambda _, place=place: place, {})  # type: ignore[misc]  # a default binds it now
+        value = read_yaml(text, lambda _, place=place: place, {}, (key,))  # type: ignore[misc]  # a default binds it now
         if value is None:
             raise ScenarioError(f"{place}: {key}: no value; give one")
         if key in grammar["properties"]:

@@ -9,5 +9,5 @@ from typing import Final
 
 FIRST_SEMANTICS: Final = 1
 """That of ledger formats 4 and 5."""
-SEMANTICS: Final = 1
-"""That of new runs."""
+SEMANTICS: Final = 2
+"""That of new runs: ids and codes are text."""

@@ -16,7 +16,8 @@ from tclearn.fl.data.arrivals import (
 from tclearn.fl.data.dataset import Labels, Rows
 from tclearn.fl.data.expert_sets import expert_rows
 from tclearn.fl.data.patient_groups import group_patients
-from tclearn.fl.data.timeline import NEVER, Calendar, PatientIds, RecordSet, Timeline
+from tclearn.fl.data.patient_ids import TableIds
+from tclearn.fl.data.timeline import NEVER, Calendar, RecordSet, Timeline
 from tclearn.fl.errors import DataError
 from tclearn.fl.row_counts import RowCounts
 
@@ -47,7 +48,7 @@ def build_timeline(
     scenario: Scenario,
     dataset: Dataset,
     division: Division,
-    ids: PatientIds | None,
+    ids: TableIds | None,
     preparation: Preparation,
     seed: int,
 ) -> Timeline:
@@ -64,12 +65,11 @@ def build_timeline(
         assign_blocks(scenario, dataset, division, seed),
         group_patients(dataset).of_rows,
     )
-    names = (patients + 1).astype(np.str_) if ids is None else ids
-    index = PatientIndex(patients, names, blocks, assign_hospitals(dataset, division, patients))
-    rounds, first = (
-        withdrawal_rounds(scenario, index, calendar, seed),
-        first_block(division, blocks),
-    )
+    ids = ids or TableIds((patients + 1).astype(np.str_))
+    homes = assign_hospitals(dataset, division, patients)
+    index = PatientIndex(patients, ids, blocks, homes, dataset.sites)
+    rounds, remarks = withdrawal_rounds(scenario, index, calendar, seed)
+    first = first_block(division, blocks)
     division, experts = _separate_experts(scenario, division, patients, seed)
     _check_first_block(scenario, first_block(division, blocks), rounds)
     ready = fit_on_division(dataset, first, preparation)
@@ -83,7 +83,7 @@ def build_timeline(
         gaps = dataset.gaps(rows).mean(axis=1)
         return RecordSet(
             samples=dataset.samples(rows, features, gaps),
-            ids=names[rows],
+            ids=ids.of_rows[rows],
             blocks=blocks[rows],
             withdrawn_from=rounds[rows],
             filled=1 - gaps,
@@ -98,6 +98,7 @@ def build_timeline(
         calendar=calendar,
         experts=tuple(map(records, experts)),
         used=section is None or section.used,
+        remarks=remarks,
     )
 
 

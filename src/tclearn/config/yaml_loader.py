@@ -49,6 +49,7 @@ _YAML_1_1: Final = VersionedResolver(version=(1, 1))
 # YAML 1.2.2, section 10.3.2, without null, octal, hexadecimal, infinity and NaN.
 _INTEGER = re.compile(r"[-+]?[0-9]+", re.ASCII)
 _FLOAT = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?", re.ASCII)
+_CODES: Final = re.compile(r"(withdraw(\.\d+)?\.patients|label\.(positive|negative))\.\d+$")
 _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
 _BOOLEANS: Final = {
     text: truth
@@ -121,23 +122,29 @@ _Representer.add_representer(str, _Representer.represent_str)
 _Representer.add_representer(float, _Representer.represent_float)
 
 
-def read_yaml(text: str, place: Callable[[int], str], lines: dict[Path, int]) -> "Tree | None":
+def read_yaml(
+    text: str, place: Callable[[int], str], lines: dict[Path, int], root: Path = ()
+) -> "Tree | None":
     """Return the value of a YAML text, or None if it is empty.
 
     Args:
         place: Formats a line number for a message.
         lines: Receives the line of each key and list entry, from 1.
+        root: The place of the text in a scenario, if it is the value of a setting.
 
     Raises:
         ScenarioError: The text is not YAML, or uses unsupported features.
     """
-    return _Reader(text, place, lines).read()
+    return _Reader(text, place, lines, root).read()
 
 
 class _Reader:
     """Builds values from the events of a YAML text and notes their lines."""
 
-    def __init__(self, text: str, place: Callable[[int], str], lines: dict[Path, int]) -> None:
+    def __init__(
+        self, text: str, place: Callable[[int], str], lines: dict[Path, int], root: Path
+    ) -> None:
+        self._root = root
         self._text = text
         self._place = place
         self._lines = lines
@@ -198,7 +205,8 @@ class _Reader:
             where = f"{dotted(path)}: no value; give one or remove the key"
             line = self._lines.get(path, _line(event))
             raise self._typing_fault(line) or self._fault(line, where)
-        return str(event.value) if event.style else _parse_plain(event.value)
+        is_text = event.style or _is_code((*self._root, *path))
+        return str(event.value) if is_text else _parse_plain(event.value)
 
     def _sequence(self, path: Path) -> list[Tree]:
         entries: list[Tree] = []
@@ -260,6 +268,11 @@ def _describe_error(error: MarkedYAMLError) -> str:
 
 def _is_null(event: Event) -> bool:
     return isinstance(event, ScalarEvent) and not event.style and event.value in _NULLS
+
+
+def _is_code(path: Path) -> bool:
+    """Whether a value is a patient's id or a class, in which `007` and `1.10` keep their zeros."""
+    return bool(_CODES.search(".".join(map(str, path))))
 
 
 def _parse_plain(text: str) -> Tree:

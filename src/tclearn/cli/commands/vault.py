@@ -57,9 +57,14 @@ def add(
         list[str] | None, typer.Option(metavar="TEXT", help="A marker of missing values.")
     ] = None,
     decimal: DecimalOption = None,
+    model: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", help="Read cells as this encrypted model's training data."),
+    ] = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
     from tclearn.fl.text import normalise_text
+    from tclearn.simulation.screening.vault.files import ModelFile, read
     from tclearn.simulation.screening.vault.owner import VaultOwner
     from tclearn.simulation.screening.vault.store import Vault
     from tclearn.simulation.screening.vault.visits import read_visits
@@ -75,6 +80,7 @@ def add(
         ignore=[normalise_text(name) for name in ignore or ()],
         missing=missing or (),
         decimal=decimal,
+        model=() if model is None else read(ModelFile, model).columns,
     )
     with progress_bar() as bar:
         for done, visit in enumerate(visits):
@@ -141,18 +147,33 @@ def open_result(
     key: KeyOption,
 ) -> Output:
     """Owner: decrypt a result, rounded to whole percent."""
+    from tclearn.fl.errors import VaultError
     from tclearn.simulation.screening.vault.files import ResultFile, read
     from tclearn.simulation.screening.vault.owner import VaultOwner
 
-    result = read(ResultFile, file)
-    visits = list(enumerate(zip(VaultOwner(key).percents(result), result.absent, strict=True), 1))
+    result, owner = read(ResultFile, file), VaultOwner(key)
+    misread = owner.misread_columns(result)
+    withheld = [
+        f"Visit {n} has no score: the model reads its number in {', '.join(names)} as a missing "
+        "value. Add the visit again with --model."
+        for n, names in misread.items()
+    ]
+    if len(misread) == len(result.absent) > 0:
+        raise VaultError(withheld[0])
+    percents = [None if n in misread else each for n, each in enumerate(owner.percents(result), 1)]
+    visits = list(enumerate(zip(percents, result.absent, strict=True), 1))
     table = Table(
         ("visit", f"probability of {result.positive}", "columns not stored"),
-        [(str(n), f"{percent} %", ", ".join(absent) or "-") for n, (percent, absent) in visits],
+        [
+            (str(n), "-" if percent is None else f"{percent} %", ", ".join(absent) or "-")
+            for n, (percent, absent) in visits
+        ],
     )
     data = [{"visit": n, "percent": percent, "absent": absent} for n, (percent, absent) in visits]
-    note = dim("Rounded, because exact CKKS results leak the key.")
-    return Output([table, note], {"positive": result.positive, "visits": data})
+    notes = [*map(unsure, withheld), dim("Rounded, because exact CKKS results leak the key.")]
+    return Output(
+        [table, *notes], {"positive": result.positive, "visits": data, "remarks": withheld}
+    )
 
 
 @command(

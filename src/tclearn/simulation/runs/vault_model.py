@@ -4,7 +4,7 @@ from pathlib import Path
 
 from tclearn.config.models import LogisticModel
 from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import encrypt_weights, fold_weights
+from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns
 
 from ..screening.vault.files import ModelFile, PublicKeyFile
 from .results import load_run
@@ -22,4 +22,9 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
         raise VaultError(f"{directory}: a vault holds measurements, and this run learned images")
     weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
     folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
-    return ModelFile(public.owner, prepared.classes[1], encrypt_weights(folded, public.encryption))
+    return ModelFile(
+        public.owner,
+        prepared.classes[1],
+        encrypt_weights(folded, public.encryption),
+        model_columns(prepared.preprocessing),
+    )

@@ -13,7 +13,7 @@ from tclearn.crypto.digest import digest
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError
 from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import Ciphertexts
+from tclearn.fl.screening.vault import Ciphertexts, ModelColumn
 from tclearn.osutil.files import read_input
 
 FORMAT: Final = 1
@@ -73,6 +73,8 @@ class ModelFile:
     positive: str
     """The class whose probability it estimates."""
     weights: Annotated[Ciphertexts, Field(min_length=1)]
+    columns: tuple[ModelColumn, ...] = ()
+    """How its training data were read; empty in files of release 0.2.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +87,10 @@ class ResultFile:
     absent: Annotated[tuple[tuple[str, ...], ...], Field(max_length=VISITS_MAX)]
     """For each visit, the model's columns that it does not have."""
     scores: bytes
+    columns: tuple[ModelColumn, ...] = ()
+    """The model's numeric columns that have codes for a missing value."""
+    cells: tuple[bytes, ...] = ()
+    """If there are such, those of each `VisitFile`: only the owner can look for the codes."""
 
 
 VaultFile = SecretKeyFile | PublicKeyFile | VisitFile | ModelFile | ResultFile

@@ -84,13 +84,30 @@ class VaultOwner:
     def records(self, vault: Vault) -> list[dict[str, str]]:
         """Return the exact cells of all visits."""
         self._check(vault.public_key.owner, str(vault.folder))
-        records = []
-        for visit in vault.visits():
-            try:
-                records.append(json.loads(self._box.decrypt(visit.cells, b"%d" % visit.number)))
-            except CryptoError:
-                raise VaultError(f"{vault.path_of(visit.number)} was altered") from None
-        return records
+        return [
+            self._open_cells(visit.cells, visit.number, str(vault.path_of(visit.number)))
+            for visit in vault.visits()
+        ]
+
+    def misread_columns(self, result: ResultFile) -> dict[int, list[str]]:
+        """Return, by visit, the columns whose stored number is the model's code for "missing"."""
+        self._check(result.owner, "this result")
+        misread = {}
+        for number, sealed in enumerate(result.cells, 1):
+            cells = self._open_cells(sealed, number, "this result")
+            coded = (
+                each for each in result.columns if each.is_missing_code(cells.get(each.name, ""))
+            )
+            if names := [each.name for each in coded]:
+                misread[number] = names
+        return misread
+
+    def _open_cells(self, sealed: bytes, number: int, where: str) -> dict[str, str]:
+        try:
+            cells: dict[str, str] = json.loads(self._box.decrypt(sealed, b"%d" % number))
+        except CryptoError:
+            raise VaultError(f"{where} was altered") from None
+        return cells
 
     def log_odds(self, result: ResultFile) -> list[float]:
         """Return the exact scores. They leak the key (Li and Micciancio 2021): share `percents`."""

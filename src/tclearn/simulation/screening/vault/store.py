@@ -7,7 +7,7 @@ from typing import Final
 
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, EvaluationKeys
 from tclearn.fl.errors import VaultError
-from tclearn.fl.screening.vault import PARAMETERS, Ciphertexts, score_visits
+from tclearn.fl.screening.vault import PARAMETERS, Ciphertexts, respell_categories, score_visits
 
 from .files import ModelFile, PublicKeyFile, ResultFile, VisitFile, read
 
@@ -53,20 +53,32 @@ class Vault:
             raise VaultError(f"the model was encrypted for another vault than {self.folder}")
         if not self.visit_count():
             raise VaultError(f"{self.folder} has no visits; see tclearn vault add")
-        absent = []
+        absent, cells = [], []
+        coded = tuple(
+            each for each in model.columns if each.rule.gaps.numbers and not each.categories
+        )
 
         def visit_terms() -> Iterator[Ciphertexts]:
             for visit in self.visits():
-                lacking = dict(model.weights).keys() - dict(visit.terms).keys()
+                terms = respell_categories(visit.terms, model.columns)
+                cells.append(visit.cells)
+                lacking = dict(model.weights).keys() - dict(terms).keys()
                 columns = {term.column for term in lacking}
                 absent.append(tuple(sorted(columns)))
                 # A column that was stored in another form counts as missing altogether.
-                yield tuple(each for each in visit.terms if each[0].column not in columns)
+                yield tuple(each for each in terms if each[0].column not in columns)
                 advance()
 
         evaluator = CkksEvaluator(PARAMETERS, EvaluationKeys(public.relinearisation, b""))
         scores = score_visits(visit_terms(), model.weights, evaluator)
-        return ResultFile(public.owner, model.positive, tuple(absent), scores)
+        return ResultFile(
+            public.owner,
+            model.positive,
+            tuple(absent),
+            scores,
+            coded,
+            tuple(cells) if coded else (),
+        )
 
     def remove(self) -> list[Path]:
         """Delete the vault, and return the foreign files that remain in its folder."""

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -9,12 +10,13 @@ from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError, VaultError
 from tclearn.fl.readers.cells import text_at
+from tclearn.fl.readers.codes import match_categories
 from tclearn.fl.readers.measurements import read_measurements
-from tclearn.fl.readers.missing_values import MissingValues, as_number
+from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.numbers import infer_decimal_separator
 from tclearn.fl.readers.rules import ColumnRule, DecimalSeparator
-from tclearn.fl.readers.table import Table
-from tclearn.fl.screening.vault import VALUE_MAX, Term
+from tclearn.fl.readers.table import Table, is_text
+from tclearn.fl.screening.vault import VALUE_MAX, ModelColumn, Term
 from tclearn.fl.text import format_names, normalise_text, quote_cell
 
 from .files import VISITS_MAX
@@ -28,25 +30,32 @@ def read_visits(
     ignore: Sequence[str] = (),
     missing: Sequence[str] = (),
     decimal: DecimalSeparator | None = None,
+    model: Sequence[ModelColumn] = (),
 ) -> list[Visit]:
     """Read and check all rows.
 
     A column is numeric unless `categories` lists its possible values. These must be declared,
-    because the cloud sees the names of a visit's terms.
+    because the cloud sees the names of a visit's terms. The columns of a `model` are read as its
+    training data were.
     """
     table = read_table(path, TableSpec("", decimal=decimal))
     if not 1 <= len(table) <= VISITS_MAX:
         raise VaultError(f"{path}: expected 1 to {VISITS_MAX} visits, found {len(table)} rows")
     for name in (*categories, *ignore):
         table.check(name, "column")
-    gaps = MissingValues(("", *map(normalise_text, missing)))
-    columns = {
-        name: _names(table, name, categories[name], gaps)
-        if name in categories
-        else _numbers(table, name, gaps)
-        for name in table.names
-        if name not in (*ignore, *table.index)
-    }
+    trained = {each.name: each for each in model}
+    own_categories, columns = categories, {}
+    categories = {each.name: each.categories for each in model if each.categories} | {**categories}
+    for name in table.names:
+        if name in (*ignore, *table.index):
+            continue
+        rule = trained.get(name, ModelColumn(name)).rule
+        rule = replace(rule, gaps=MissingValues((*rule.gaps.texts, *map(normalise_text, missing))))
+        if name in categories:
+            strict = name in own_categories
+            columns[name] = _names(table, name, categories[name], rule.gaps, strict=strict)
+        else:
+            columns[name] = _numbers(table, name, rule)
     if not columns:
         raise VaultError(f"{path}: no column is left to store")
     rows = zip(*columns.values(), strict=True)
@@ -65,24 +74,31 @@ def make_visit(cells: Mapping[str, str], categories: Mapping[str, Sequence[str]]
     return Visit(cells, terms)
 
 
-def _names(table: Table, name: str, allowed: Sequence[str], gaps: MissingValues) -> list[str]:
-    cells = []
-    for row in range(len(table)):
-        cell = text_at(table.cells(name), row)
-        if cell not in allowed and (number := as_number(cell)) is not None:
-            cell = str(number)  # pandas writes the code 1 as 1.0
-        if cell not in allowed and cell not in gaps:
+def _names(
+    table: Table, name: str, allowed: Sequence[str], gaps: MissingValues, *, strict: bool
+) -> list[str]:
+    """The category of each row. Unless `strict`, others may occur: a model names only some."""
+    column = table.cells(name)
+    texts = [text_at(column, row) for row in range(len(table))]
+    matches = {each: each for each in allowed}
+    try:
+        where, distinct = f"{table.path}, column {name!r}", dict.fromkeys(texts)
+        matches |= match_categories(where, distinct, allowed, gaps, exact=is_text(column))
+    except DataError as error:
+        if not strict:
+            raise VaultError(f"{error}; see --category and --ignore") from None
+    for row, text in enumerate(texts):
+        if strict and text not in matches and text not in gaps:
             raise VaultError(
-                f"{table.at(row, name)}: {quote_cell(cell)} is none of {format_names(allowed)}"
+                f"{table.at(row, name)}: {quote_cell(text)} is none of {format_names(allowed)}"
             )
-        cells.append(cell if cell in allowed else "")
-    return cells
+    return [matches.get(text, "" if text in gaps else text) for text in texts]
 
 
-def _numbers(table: Table, name: str, gaps: MissingValues) -> list[str]:
+def _numbers(table: Table, name: str, rule: ColumnRule) -> list[str]:
     try:
         values = read_measurements(
-            table, name, ColumnRule(gaps), partial(infer_decimal_separator, table)
+            table, name, rule, partial(infer_decimal_separator, table)
         ).tolist()
     except DataError as error:
         cause = str(error).partition("; ")[0]  # the advice that follows is about scenario keys

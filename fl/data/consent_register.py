@@ -1,0 +1,110 @@
+"""Tells a consent register from a list of withdrawals, and finds who has withdrawn in it.
+
+A status that cannot be understood is an error. No message quotes a cell.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from ..errors import DataError
+from ..readers.codes import plain_code
+from ..readers.dates import looks_like_date
+from ..text import fold_text, format_names, split_words
+from .column_meanings import NO, YES
+
+_GIVEN: Final = frozenset(
+    {"given", "granted", "consented", "active", "valid", "obtained", "agreed", "enrolled"}
+    | {"erteilt", "donne", "accorde", "otorgado", "gegeven"}
+)
+_WITHDRAWN: Final = frozenset(
+    {"withdrawn", "withdrew", "withdraw", "withdrawal", "revoked", "retracted", "refused"}
+    | {"declined", "widerrufen", "widerruf", "retire", "revoque", "retirado", "ingetrokken"}
+)
+_CONSENT: Final = frozenset(
+    {"consent", "consented", "einwilligung", "consentement", "consentimiento", "toestemming"}
+)
+_STATUS: Final = frozenset({"status", "state", "statut", "informed", "is", "has", "of", "patient"})
+_OPTED: Final = frozenset({"opt", "opted"})
+
+Cells = Mapping[int, str]
+"""A column, by line."""
+
+
+def find_withdrawn_lines(file: Path, columns: Mapping[str, Cells]) -> list[int] | None:
+    """Return the lines of the patients who have withdrawn; None if no column holds a status.
+
+    Raises:
+        DataError: A status is unknown, columns disagree, or nobody has withdrawn.
+    """
+    statuses = {
+        name: lines
+        for name, cells in columns.items()
+        if (lines := _read_statuses(file, name, cells)) is not None
+    }
+    if not statuses:
+        _refuse_dates_as_status(file, columns)
+        return None
+    deciding = {name: lines for name, lines in statuses.items() if lines}
+    if not deciding:
+        raise DataError(f"{file}: nobody in this register has withdrawn; remove this withdrawal")
+    first, *others = deciding.values()
+    if any(lines != first for lines in others):
+        raise DataError(
+            f"{file}: the columns {format_names(list(deciding))} disagree on who has withdrawn; "
+            "keep one of them"
+        )
+    return first
+
+
+def _read_statuses(file: Path, name: str, cells: Cells) -> list[int] | None:
+    """Return the lines that a column marks as withdrawn; None if it holds no status."""
+    words = split_words(name)
+    stated = {line: _is_withdrawn(cell, words) for line, cell in cells.items()}
+    values = list(stated.values())
+    is_named = bool(words & _CONSENT) and words <= _CONSENT | _STATUS | _GIVEN | _WITHDRAWN
+    texts = {cell for cell in cells.values() if cell and not looks_like_date(cell)}
+    is_flag = True in values and _says_withdrawn(words)
+    is_mostly_status = False in values or 2 * values.count(True) > len(values)
+    if not (is_mostly_status or is_flag or (is_named and texts)):
+        return None
+    for line, is_withdrawn in stated.items():
+        is_unticked = not cells[line] and _says_withdrawn(words) and not words & _GIVEN
+        if is_withdrawn is None and not is_unticked:
+            raise DataError(f"{file}, line {line}, column {name!r}: expected given or withdrawn")
+    return [line for line, is_withdrawn in stated.items() if is_withdrawn]
+
+
+def _is_withdrawn(cell: str, heading: set[str]) -> bool | None:
+    """Read a status; the words of the column's name say what yes and no mean."""
+    words, answer = split_words(cell) - _CONSENT - _STATUS, fold_text(plain_code(cell))
+    if words and (words <= _WITHDRAWN or words - _OPTED == {"out"}):
+        return True
+    if (words and (words <= _GIVEN or words - _OPTED == {"in"})) or answer == "consented":
+        return False
+    if answer not in YES | NO | {"x"} or (_says_withdrawn(heading) and heading & _GIVEN):
+        return None
+    if _says_withdrawn(heading):
+        return answer not in NO
+    return answer in NO if heading & _CONSENT else None
+
+
+def _says_withdrawn(heading: set[str]) -> bool:
+    return bool(
+        heading & _WITHDRAWN or "optout" in heading or (heading & _OPTED and "out" in heading)
+    )
+
+
+def _refuse_dates_as_status(file: Path, columns: Mapping[str, Cells]) -> None:
+    """A row without a date of withdrawal may be a patient who stays, or an undated request."""
+    for name, cells in columns.items():
+        undated = [line for line, cell in cells.items() if not cell]
+        if (
+            undated
+            and _says_withdrawn(split_words(name))
+            and any(map(looks_like_date, cells.values()))
+        ):
+            raise DataError(
+                f"{file}, line {undated[0]}, column {name!r}: the date is missing; remove the "
+                "patients who have not withdrawn, or add a column with given or withdrawn"
+            )

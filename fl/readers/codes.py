@@ -1,0 +1,123 @@
+"""Ids and codes are text: `042` is not `0042`, and `1.1` is not `1.10`.
+
+Only `N` and `N.0` are one, because pandas writes whole numbers so in a column with gaps.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from ..errors import DataError
+from ..text import fold_text, format_names, quote_cell
+from .missing_values import MissingValues, as_number
+from .names import Names, rename_names
+
+_WHOLE: Final = re.compile(r"[+-]?\d+(\.0)?", re.ASCII)
+_DIGITS: Final = re.compile(r"\d+(\.\d+)?", re.ASCII)
+_TRUTHS: Final = {"true": "1", "yes": "1", "1": "1", "false": "0", "no": "0", "0": "0"}
+
+
+def plain_code(text: str) -> str:
+    """Return `N` for `N.0`, and any other text as it is."""
+    return text[:-2] if text.endswith(".0") and _WHOLE.fullmatch(text) else text
+
+
+def code_as_number(text: str) -> str:
+    """Return one spelling for all texts that are the same number."""
+    number = as_number(text)
+    return text if number is None else str(number)
+
+
+def without_leading_zeros(code: str) -> str:
+    """Return what a spreadsheet leaves of a code of digits."""
+    return code.lstrip("0") if _DIGITS.fullmatch(code) else code
+
+
+def sort_codes(names: Names) -> Names:
+    """Return codes in order, by value if all are numbers; `N.0` becomes `N` where that is meant."""
+    present, are_whole = set(names.texts), all(map(_WHOLE.fullmatch, names.texts))
+    plain = {text: plain_code(text) for text in present}
+    names = rename_names(
+        names, {text: code for text, code in plain.items() if are_whole or code in present}
+    )
+    ordered = sorted(names.texts)
+    if None not in map(as_number, ordered):
+        ordered.sort(key=float)
+    index = {text: position for position, text in enumerate(ordered)}
+    places = np.array([*(index[text] for text in names.texts), -1], dtype=np.int64)
+    return Names(places[names.codes], tuple(ordered), names.missing)
+
+
+def group_equal_numbers(texts: Iterable[str]) -> list[list[str]]:
+    """Return the groups of different codes that are the same number."""
+    groups: dict[float, list[str]] = defaultdict(list)
+    for text in texts:
+        if (number := as_number(text)) is not None:
+            groups[number].append(text)
+    return [group for group in groups.values() if len(group) > 1]
+
+
+def remark_on_merges(name: str, texts: Collection[str]) -> Iterator[str]:
+    """Say that a column has both `N` and `N.0`."""
+    suffixed = [text for text in texts if text.endswith(".0") and _WHOLE.fullmatch(text)]
+    present = set(texts) if suffixed else set()
+    if merged := [text for text in suffixed if text[:-2] in present]:
+        more = f", as do {len(merged) - 1} more such pairs" if len(merged) > 1 else ""
+        yield f"{name}: {quote_cell(merged[0][:-2])} and {quote_cell(merged[0])} count as one{more}"
+
+
+def match_categories(
+    where: str, texts: Iterable[str], categories: Sequence[str], gaps: MissingValues, *, exact: bool
+) -> dict[str, str]:
+    """Return the category of a trained model that each text means; unknown texts are left out.
+
+    A text that is no category matches one that differs in case, in the spelling of a truth, or
+    by zeros that the text has lost.
+
+    Args:
+        where: The column, for a message.
+        texts: Distinct cells.
+        categories: Those of the training data.
+        gaps: The markers of missing values, which match nothing.
+        exact: False if the cells or the categories went through numbers, and lost their zeros.
+
+    Raises:
+        DataError: A text may mean several categories, or there are values and none matches.
+    """
+    present = [text for text in texts if text and text not in gaps]
+    matches = {}
+    for text, candidates in _find_candidates(present, categories, exact=exact).items():
+        if len(candidates) > 1:
+            raise DataError(
+                f"{where}: {quote_cell(text)} may be any of {format_names(candidates)}; write it "
+                "as in the training data, and read the column as text"
+            )
+        matches[text] = candidates[0]
+    if present and not matches:
+        raise DataError(
+            f"{where}: no value is a category of the training data; found {format_names(present)}"
+        )
+    return matches
+
+
+def _find_candidates(
+    texts: Sequence[str], categories: Sequence[str], *, exact: bool
+) -> Mapping[str, list[str]]:
+    """The categories that equal each text under the strictest comparison that finds any."""
+    candidates: dict[str, list[str]] = {}
+    for key in (plain_code if exact else code_as_number, fold_text, code_as_number, _truth):
+        by_key = defaultdict(list)
+        for category in categories:
+            by_key[key(category)].append(category)
+        for text in texts:
+            kept_zeros = exact and key is code_as_number and key(text) != plain_code(text)
+            if text not in candidates and key(text) in by_key and not kept_zeros:
+                candidates[text] = by_key[key(text)]
+    return candidates
+
+
+def _truth(text: str) -> str:
+    return _TRUTHS.get(fold_text(plain_code(text)), text)
