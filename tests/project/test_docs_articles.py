@@ -3,7 +3,6 @@
 import re
 import shlex
 
-from tclearn.crypto.keys.providers.liboqs import BUILD_COMMANDS
 from tests.support.places import CAMPAIGN, ROOT
 from tests.support.program import tclearn
 
@@ -44,7 +43,3 @@ def test_the_sources_that_the_page_names_exist() -> None:
     paths = [path for *_, built in ROWS for path in re.findall("`(.+?)`", built)]
     assert paths
     assert [path for path in paths if not (ROOT / path).exists()] == []
-
-
-def test_the_page_and_the_doctor_build_liboqs_alike() -> None:
-    assert "\n".join(BUILD_COMMANDS) in PAGE

@@ -32,18 +32,9 @@ from ..algorithm import ML_DSA, SEED_SIZE, Algorithm
 from .interface import Sign, Verify
 
 _REMEDY: Final = (
-    "build it from https://github.com/open-quantum-safe/liboqs with -DBUILD_SHARED_LIBS=ON and "
-    "install it to ~/_oqs, or point OQS_INSTALL_PATH to where it is"
+    "install it as a shared library by its own guide, https://github.com/open-quantum-safe/liboqs; "
+    "tclearn looks among the system's libraries, and in OQS_INSTALL_PATH or else ~/_oqs"
 )
-
-BUILD_COMMANDS: Final = (
-    "git clone --depth 1 --branch 0.16.0 https://github.com/open-quantum-safe/liboqs",
-    "cmake -S liboqs -B liboqs/build -G Ninja -DBUILD_SHARED_LIBS=ON -DOQS_BUILD_ONLY_LIB=ON \\",
-    '  -DOQS_USE_OPENSSL=OFF -DCMAKE_INSTALL_PREFIX="$HOME/_oqs" \\',
-    '  -DOQS_MINIMAL_BUILD="KEM_ml_kem_768;SIG_ml_dsa_44;SIG_ml_dsa_65;SIG_ml_dsa_87"',
-    "cmake --build liboqs/build --target install",
-)
-"""Shell lines that build liboqs with git, gcc, cmake and ninja; tried on Debian 12 only."""
 
 _ML_KEM: Final = "ML-KEM-768"
 

@@ -9,9 +9,8 @@ from typing import Final
 
 from tclearn.crypto.errors import ProviderError
 from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_ml_kem
-from tclearn.crypto.keys.providers.liboqs import BUILD_COMMANDS
 from tclearn.crypto.keys.signature import Algorithm, providers
-from tclearn.formatting.parts import Output, Part, Table, Text, Verbatim, bad, good, unsure
+from tclearn.formatting.parts import Output, Part, Table, Text, bad, good, unsure
 from tclearn.installing import pip_install
 
 from .libraries import MODULES, find_import_failures
@@ -123,8 +122,7 @@ def _providers(signers: Sequence[ProviderStatus]) -> Iterator[Part]:
         if each.reason:
             yield from ("", f"{each.name}: {each.reason}")
         if each.name == "liboqs" and not each.available:
-            yield "It is optional. With git, gcc, cmake and ninja (tried on Debian 12 only):"
-            yield Verbatim("".join(f"  {line}\n" for line in BUILD_COMMANDS))
+            yield "It is optional."
 
 
 def _find_broken_packages(names: Sequence[str]) -> dict[str, str]:
