@@ -1,7 +1,8 @@
-"""Pinned numerics: the same bits on every machine with AVX2, whatever is computed side by side.
+"""Pinned numerics: the same bits on one kind of machine, whatever is computed side by side.
 
 MKL chooses kernels by the alignment of its arguments unless `MKL_CBWR` names one, and a slice of a
-batch is aligned differently from the same slice alone. Existing settings are kept.
+batch is aligned differently from the same slice alone. Its choice of AVX2 promises equal bits
+between Intel processors only. Existing settings are kept.
 """
 
 import os

@@ -18,7 +18,7 @@ from tclearn.simulation.consensus_only.wire import CHAIN_ID
 from tclearn.studies.bounds.quorums import Quorums, quorums_of
 from tclearn.studies.placement import place
 from tclearn.studies.random_faults import RandomFaultModel, draw_faulty
-from tclearn.studies.statistics import paired_rates_interval
+from tclearn.studies.statistics import _correlation, paired_rates_interval
 from tclearn.studies.theory import chance_theory
 from tests.support.studies import Here, planned, run
 from tests.support.trust_scenarios import organisations, scenario
@@ -134,6 +134,7 @@ def test_paired_rates_have_newcombes_interval() -> None:
     assert (found.low, found.high) == pytest.approx((0.0569, 0.3404), abs=5e-5)
     none = paired_rates_interval(54, 0, 0, 0, 0.95)
     assert (none.low, none.high) == pytest.approx((-0.0664, 0.0664), abs=5e-5)
+    assert _correlation(5, 1, 1, 4) == pytest.approx((19 - 11 / 2) / 30)  # an odd count
 
 
 @pytest.mark.parametrize(

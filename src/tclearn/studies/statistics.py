@@ -134,9 +134,8 @@ def _correlation(both: int, first: int, second: int, neither: int) -> float:
     if not margins:
         return 0.0
     product, count = both * neither - first * second, both + first + second + neither
-    if product > 0:
-        product = max(0, product - count // 2)
-    return product / sqrt(margins)
+    corrected = max(0, product - count / 2) if product > 0 else product
+    return corrected / sqrt(margins)
 
 
 def clustered_interval(held: Sequence[int], counts: Sequence[int], confidence: float) -> Interval:
