@@ -1,5 +1,6 @@
 """``tclearn export-model`` and ``tclearn watermark``: what leaves a run is signed and traced."""
 
+import base64
 import json
 import shutil
 from pathlib import Path
@@ -45,14 +46,25 @@ def test_of_two_owners_the_one_who_registered_first_is_right(own: Path) -> None:
         status, _, err = called("watermark", "embed", model, "--run", run, "--bits", "64", *words)
         assert status == 0, err
         model = own / f"{owner}.st"
-    keys = ("--key", own / "hospital-4", "--key", own / "hospital-1", "--bits", "64")
+    keys = ("--key", own / "hospital-4", "--key", own / "hospital-1")  # they note the length
     status, out, _ = called("watermark", "extract", model, *keys, "--run", run, "--json")
     found = json.loads(out)
     assert status == 0
     assert [each["found"] for each in found["marks"]] == [True, True]
+    assert [each["bits"] for each in found["marks"]] == [64, 64]
     assert found["owner"] == "hospital-1"
     untouched = called("watermark", "extract", own / "model.safetensors", *keys)
     assert untouched[0] == 1
+
+
+def test_a_card_may_be_in_url_safe_base64(own: Path) -> None:
+    (card,) = (each for each in own.glob("model.*") if each.suffix != ".safetensors")
+    envelope = json.loads(card.read_bytes())
+    signed = envelope["signatures"][0]
+    signed["sig"] = base64.urlsafe_b64encode(base64.b64decode(signed["sig"])).decode()
+    card.write_text(json.dumps(envelope))
+    genesis = own / "run" / "ledger" / "hospital-1" / "00000000.seg"
+    assert called("check-model", own / "model.safetensors", "--genesis", genesis)[0] == 0
 
 
 def test_a_changed_model_is_not_loaded(own: Path) -> None:

@@ -1,13 +1,23 @@
-"""Key files for the watermarks of models and data."""
+"""Key files for the watermarks of models and data.
 
+The first line is the key. A line such as ``bits 64`` notes the length of a mark made with it.
+"""
+
+import re
 import secrets
 from pathlib import Path
+from typing import Final
 
 from tclearn.crypto.digest import digest
 from tclearn.fl.watermarking.signs import KEY_SIZE
 from tclearn.ledger.storage.durability import read_regular, replace_file
 
 from .errors import MarkError
+
+DEFAULT_BITS: Final = 256
+"""The length of a mark whose key notes none."""
+_SIZE_MAX: Final = 4096
+_BITS_LINE: Final = re.compile(rb"^bits (\d{1,6})\r?$", re.MULTILINE)
 
 
 def key_digest(key: bytes) -> str:
@@ -25,7 +35,7 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
         if make and not path.exists():
             path.parent.mkdir(parents=True, exist_ok=True)
             replace_file(path, secrets.token_hex(KEY_SIZE).encode() + b"\n", mode=0o600)
-        text = read_regular(path, 4 * KEY_SIZE)
+        text = _BITS_LINE.sub(b"", read_regular(path, _SIZE_MAX))
     except OSError as error:
         raise MarkError(f"cannot read the key {path}: {error.strerror}") from None
     try:
@@ -37,3 +47,26 @@ def read_key(path: Path, *, make: bool = False) -> bytes:
             f"{path} is not a watermark key: expected {2 * KEY_SIZE} hexadecimal digits"
         )
     return key
+
+
+def read_bit_counts(path: Path) -> list[int]:
+    """The lengths of the marks that were made with a key, which `read_key` has accepted."""
+    return [int(each) for each in _BITS_LINE.findall(read_regular(path, _SIZE_MAX))] or [
+        DEFAULT_BITS
+    ]
+
+
+def note_bit_count(path: Path, bits: int, *, is_new: bool) -> None:
+    """Note the length of a mark in its key; an older key keeps the lengths that it had.
+
+    Raises:
+        MarkError: The key cannot be written.
+    """
+    key, counts = read_key(path), read_bit_counts(path)
+    if bits in counts:
+        return
+    lines = [key.hex(), *(f"bits {each}" for each in ([bits] if is_new else [*counts, bits]))]
+    try:
+        replace_file(path, "\n".join([*lines, ""]).encode(), mode=0o600)
+    except OSError as error:
+        raise MarkError(f"cannot note the length in the key {path}: {error.strerror}") from None

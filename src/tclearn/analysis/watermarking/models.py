@@ -9,7 +9,8 @@ from tclearn.config.data import split_cohort
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
-from tclearn.fl.model import from_bytes, read_model_spec, to_bytes
+from tclearn.fl.errors import FlError
+from tclearn.fl.model import Weights, from_bytes, read_model_spec, to_bytes
 from tclearn.fl.pipeline import preprocessing
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.watermarking.alignment import align_units
@@ -23,7 +24,7 @@ from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
 
 from .cards import card_path, load, sign_model_card, verify_card
 from .errors import MarkError
-from .keys import key_digest, read_key
+from .keys import key_digest, note_bit_count, read_bit_counts, read_key
 from .register import (
     KEY_FILE,
     MARKS_FOLDER,
@@ -112,6 +113,7 @@ def embed_mark(
     node = _require_member(owner, source)
     verify_card(model, source.chain)
     unmarked = load(model)
+    is_new = not key.exists()
     secret = read_key(key, make=True)
     pin()
     with_files = locate_run_data(scenario, run, None)
@@ -120,6 +122,7 @@ def embed_mark(
     cohort = split_cohort(with_files)
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(unmarked.spec, unmarked.weights, samples, MARKING, secret, bits))
+    note_bit_count(key, bits, is_new=is_new)
     signer = voting_key(scenario, node)
     fitted = fit_run_preprocessing(scenario, run)
     _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
@@ -136,7 +139,7 @@ def find_marks(
     model: Path,
     keys: Sequence[Path],
     *,
-    bits: int,
+    bits: int | None,
     run: Path | None,
     original: Path | None,
 ) -> tuple[list[Detection], Registration | None]:
@@ -153,7 +156,7 @@ def find_marks(
     claims: list[Registration] = []
     for path in keys:
         secret = read_key(path)
-        mark = extract(weights, secret, bits)
+        mark = _extract_best(weights, secret, read_bit_counts(path) if bits is None else [bits])
         registered = [each for each in entries if each.key == key_digest(secret)]
         first = first_claim([each for each in registered if each.role == "owner"])
         detected = mark.p_value < ALPHA
@@ -171,6 +174,19 @@ def find_marks(
             )
         )
     return rows, first_claim(claims)
+
+
+def _extract_best(weights: Weights, secret: bytes, bit_counts: Sequence[int]) -> Match:
+    """The clearest mark among those of the lengths that fit this model."""
+    marks, refusal = [], None
+    for bits in bit_counts:
+        try:
+            marks.append(extract(weights, secret, bits))
+        except FlError as error:
+            refusal = error
+    if refusal is not None and not marks:
+        raise refusal
+    return min(marks, key=lambda mark: mark.p_value)
 
 
 def trace_copies(model: Path, run: Path) -> dict[int, tuple[Match, ...]]:

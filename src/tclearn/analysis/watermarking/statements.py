@@ -89,7 +89,10 @@ def _unpack_envelope(data: bytes) -> tuple[bytes, str, bytes]:
     (signed,) = envelope["signatures"]
     if envelope["payloadType"] != _PAYLOAD_TYPE or not isinstance(signed["keyid"], str):
         raise ValueError
-    payload, signature = (b64decode(x, validate=True) for x in (envelope["payload"], signed["sig"]))
+    payload, signature = (  # DSSE allows the standard alphabet and the URL-safe one
+        b64decode(each, altchars=b"-_", validate=True)
+        for each in (envelope["payload"], signed["sig"])
+    )
     return payload, signed["keyid"], signature
 
 

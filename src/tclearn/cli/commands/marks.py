@@ -133,7 +133,10 @@ def embed(
 def extract(
     model: ModelArgument,
     key: Annotated[list[Path], typer.Option(help="The secret key of a watermark; repeatable.")],
-    bits: BitsOption = 256,
+    bits: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Length in bits; by default the key's."),
+    ] = None,
     run: Annotated[
         Path | None, typer.Option(metavar="RUN", help="The run whose register settles claims.")
     ] = None,
