@@ -124,7 +124,7 @@ def test_no_words_at_all_show_the_help(tmp_path: Path) -> None:
 @pytest.mark.parametrize("words", [[], ["ledger"], ["quorums"], ["proof"]])
 def test_help_has_a_whole_sentence_for_each_command(words: list[str]) -> None:
     shown = CliRunner().invoke(app, [*words, "-h"], terminal_width=80).stdout
-    listed = shown.partition("Commands:\n")[2].partition("\n\n")[0]
+    listed = shown.partition("Commands:\n" if words else "Start here:\n")[2].partition("\n\n")[0]
     assert listed.rstrip().endswith(".")
     assert "..." not in listed
     assert max(map(len, shown.splitlines())) <= 80
@@ -235,7 +235,7 @@ def test_an_error_without_a_stderr_keeps_its_status(tmp_path: Path) -> None:
 @pytest.mark.parametrize("columns", ["40", "0", "1000"])
 def test_any_width_shows_every_scenario(tmp_path: Path, columns: str) -> None:
     found = one_object(listed(tmp_path))
-    done = tclearn("list", cwd=tmp_path, variables={"COLUMNS": columns})
+    done = tclearn("list", "--all", cwd=tmp_path, variables={"COLUMNS": columns})
     assert done.returncode == 0
     for kind, table in zip(("scenarios", "studies"), done.stdout.split("\n\n")[1:], strict=True):
         names = [each["name"] for each in found[kind]]

@@ -7,11 +7,13 @@ from functools import wraps
 from typing import Annotated, Any, Final, TypeVar
 
 import typer
-from typer.core import TyperGroup
+from typer.core import TyperCommand, TyperGroup
 
 from tclearn.config.permission import code_allowed
 from tclearn.formatting.parts import Output
 
+from .groups import COMMAND_GROUPS
+from .hints import hint_for_command, hint_for_setting
 from .output import reserve_stdout, show
 
 _Function = TypeVar("_Function", bound=Callable[..., Output])
@@ -24,14 +26,39 @@ class Commands(TyperGroup):
     """Lists its commands with a whole sentence each; click would cut them off at the margin."""
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write the list."""
-        with formatter.section("Commands"):
-            formatter.write_dl(
-                [
-                    (name, self.commands[name].get_short_help_str(SENTENCE_MAX))
-                    for name in self.list_commands(ctx)
-                ]
-            )
+        """Write the list; that of the whole program is in groups."""
+        names = self.list_commands(ctx)
+        groups = COMMAND_GROUPS if ctx.parent is None else {"Commands": names}
+        for title, members in groups.items():
+            with formatter.section(title):
+                formatter.write_dl(
+                    [
+                        (name, self.commands[name].get_short_help_str(SENTENCE_MAX))
+                        for name in members
+                        if name in names
+                    ]
+                )
+
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Find a command, or say how to run the scenario that was named instead."""
+        is_unknown = ctx.parent is None and args[0] not in self.commands
+        if is_unknown and not ctx.resilient_parsing and (hint := hint_for_command(args)):
+            ctx.fail(f"No such command {args[0]!r}. {hint}")
+        return super().resolve_command(ctx, args)
+
+
+class _Command(TyperCommand):
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        words = list(args)
+        try:
+            return super().parse_args(ctx, args)
+        except Exception as error:  # typer's usage errors have no public class
+            options = [option for parameter in self.params for option in parameter.opts]
+            if getattr(error, "exit_code", None) == 2 and (
+                hint := hint_for_setting(words, options)
+            ):
+                ctx.fail(hint)
+            raise
 
 
 def group(description: str, *examples: str, cls: type[Commands] = Commands) -> typer.Typer:
@@ -77,7 +104,7 @@ def command(
 
         parameters = [*inspect.signature(function).parameters.values(), *flags]
         invoke.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # PEP 362
-        parent.command(name, epilog=epilog(*examples))(invoke)
+        parent.command(name, cls=_Command, epilog=epilog(*examples))(invoke)
         return function
 
     return register

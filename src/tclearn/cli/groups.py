@@ -1,6 +1,6 @@
-"""The groups and the order of scenarios and studies in ``tclearn list``."""
+"""The groups and the order of commands in the help, and of the library in ``tclearn list``."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 USES: Final = (
@@ -10,9 +10,35 @@ USES: Final = (
 )
 """The three uses of the program, each with a first command."""
 
+COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
+    "Start here": ("run", "audit", "threshold", "study", "report", "list"),
+    "Scenarios and data": ("show", "data", "examples", "schema", "calibrate", "doctor"),
+    "Ledgers": ("ledger", "replay", "compare", "share", "anchor", "evidence", "principles"),
+    "Agreement": ("quorums", "explore"),
+    "Models": ("export-model", "check-model", "watermark", "unlearning"),
+    "Privacy": ("sees", "proof", "screen", "vault", "classical"),
+}
+"""Commands by topic."""
+
+FIRST_SCENARIOS: Final = (
+    "quickstart",
+    "fedavg",
+    "federated-trust",
+    "majority-twin",
+    "partition-heals",
+    "backdoor",
+    "masked-round",
+    "private",
+    "zkfl-pq",
+    "members-change",
+)
+FIRST_STUDIES: Final = ("two-thirds", "honest-majority")
+"""The starting points that ``tclearn list`` shows without ``--all``."""
+
 SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "First steps": ("quickstart", "honest", "fedavg", "scanners"),
     "Agreement and faults": (
+        "federated-trust",
         "scp-honest",
         "scp-hierarchical",
         "scp-stellar-core",

@@ -11,6 +11,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
+from warnings import warn
 
 from pydantic import ValidationError
 
@@ -21,8 +22,9 @@ from tclearn.ledger.storage.durability import open_regular
 from .checks import Path as YamlPath
 from .data_section import DATA_SETS
 from .error_messages import Grammar, default_at, describe_errors
-from .errors import MisfitError, ScenarioError, sanitise_input
+from .errors import DroppedSettingWarning, MisfitError, ScenarioError, sanitise_input
 from .fields import describe_value
+from .kind_changes import KIND_KEYS, find_stale_keys
 from .plugin_refs import file_part
 from .withdrawals import without_ids
 from .yaml_loader import DEPTH_MAX, Tree, dotted, read_yaml
@@ -249,8 +251,10 @@ class _Setter:
             index = self._index(container, path, step)
             path, container[index] = (*path, index), value
         elif isinstance(container, dict):
+            before, container[step] = dict(container), value
+            if step in KIND_KEYS:
+                self._drop_stale_keys(before, container, path)
             path = (*path, step)
-            container[step] = value
         else:
             raise self._no_container(container, path)
         for below in [
@@ -258,6 +262,21 @@ class _Setter:
         ]:
             del self._document.lines[below]
         self._document.overrides[path] = self._place
+
+    def _drop_stale_keys(
+        self, before: dict[str, Tree], after: dict[str, Tree], path: YamlPath
+    ) -> None:
+        """Drop the keys of a former kind, unless the user has just set them."""
+        stale = [
+            key
+            for key in find_stale_keys(before, after, path, self._grammar)
+            if (*path, key) not in self._document.overrides
+        ]
+        for key in stale:
+            del after[key]
+        if stale:
+            names = ", ".join(dotted((*path, key)) for key in stale)
+            warn(f"{self._place} drops {names}", DroppedSettingWarning, stacklevel=2)
 
     def _first(self, container: Tree, path: YamlPath, rest: list[str]) -> tuple[str, list[str]]:
         """Return the next step and the rest; among dotted keys the longest existing one wins."""

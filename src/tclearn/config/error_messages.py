@@ -36,6 +36,10 @@ def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Proble
                 path,
                 _describe_unknown_key(str(path[-1]), _allowed_keys(path, details["loc"], grammar)),
             )
+        elif kind == "model_attributes_type" and _is_latency(schemas):
+            example = "{distribution: constant, value: 200 ms}"
+            actual = describe_value(details["input"])
+            yield path, f"expected a distribution, such as {example}, found {actual}"
         elif kind == "missing":
             yield path, _describe_missing(schemas)
         elif kind in ("union_tag_invalid", "union_tag_not_found"):
@@ -44,10 +48,19 @@ def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Proble
             yield path, _PHRASES.get(kind, _use_pydantic_message)(details)
 
 
+def list_schemas(path: Path, grammar: Grammar) -> list[Grammar]:
+    """Return the schema of the field at a YAML path, with all its alternatives."""
+    return _follow(path, grammar)[1]
+
+
 def default_at(path: Path, grammar: Grammar) -> object:
     """Return the default of the field at a YAML path, or None."""
-    _, schemas = _follow(path, grammar)
+    schemas = list_schemas(path, grammar)
     return next((schema["default"] for schema in schemas if "default" in schema), None)
+
+
+def _is_latency(schemas: list[Grammar]) -> bool:
+    return any("distribution" in each.get("properties", ()) for each in schemas)
 
 
 def _describe_unknown_key(key: str, keys: list[str]) -> str:

@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from tclearn.formatting.parts import Output
+from tclearn.formatting.shell import command_line
 
 from ..bar import progress_bar
 from ..command import command
@@ -91,6 +92,9 @@ def audit(
     for path in replica or ():
         if not path.is_dir():
             raise StoreError(f"{path} is not the directory of a replica")
+    if directory.suffix.lower() in (".yaml", ".yml") and not directory.is_dir():
+        run = command_line(["tclearn", "run", str(directory)])
+        raise StoreError(f"{directory} is a scenario; audit the folder of its run: {run}")
     subject = identify_target(directory)
     if subject.alone and options.level >= Level.L4:
         raise StoreError(

@@ -19,7 +19,7 @@ from tclearn.config.library import (
 from tclearn.formatting.parts import Facts, Output, Part, Table, Text, Verbatim, bold
 
 from ..command import command
-from ..groups import SCENARIO_GROUPS, STUDY_GROUPS, USES
+from ..groups import FIRST_SCENARIOS, FIRST_STUDIES, SCENARIO_GROUPS, STUDY_GROUPS, USES
 from ..options import SetOption, complete_scenarios, complete_studies
 
 _PACKAGE: Final = Path(version.__file__).resolve().parent
@@ -29,9 +29,11 @@ EXAMPLES: Final = (_PACKAGE / "examples", _PACKAGE.parents[1] / "examples")
 commands = typer.Typer()
 
 
-@command(commands, "list", name="list")
-def list_() -> Output:
-    """List the built-in scenarios and studies."""
+@command(commands, "list", "list --all", name="list")
+def list_(
+    everything: Annotated[bool, typer.Option("--all", help="List the whole library.")] = False,
+) -> Output:
+    """List built-in scenarios and studies: some to start with, or all."""
     scenarios, studies = (
         {each.name: each.description for each in entries(library)}
         for library in (SCENARIOS, STUDIES)
@@ -40,8 +42,17 @@ def list_() -> Output:
         kind: [{"name": name, "description": text} for name, text in descriptions.items()]
         for kind, descriptions in (("scenarios", scenarios), ("studies", studies))
     }
-    parts: list[Part] = [Facts(USES), "", _group_table("scenario", scenarios, SCENARIO_GROUPS), ""]
-    return Output([*parts, _group_table("study", studies, STUDY_GROUPS)], data)
+    parts: list[Part] = [Facts(USES), ""]
+    if everything:
+        parts += [_group_table("scenario", scenarios, SCENARIO_GROUPS), ""]
+        return Output([*parts, _group_table("study", studies, STUDY_GROUPS)], data)
+    for kind, descriptions, names in (
+        ("scenario", scenarios, FIRST_SCENARIOS),
+        ("study", studies, FIRST_STUDIES),
+    ):
+        parts += [Table((kind, "description"), [(name, descriptions[name]) for name in names]), ""]
+    counts = f"{len(scenarios)} scenarios and {len(studies)} studies"
+    return Output([*parts, f"all {counts}: tclearn list --all"], data)
 
 
 def _group_table(

@@ -1,0 +1,33 @@
+"""Hints for command lines that newcomers type: a scenario as a command, a setting as an option."""
+
+import re
+from collections.abc import Sequence
+
+from tclearn.config.library import SCENARIO_SCHEMA, SCENARIOS, STUDIES, is_shipped, read_schema
+from tclearn.formatting.shell import command_line
+
+
+def hint_for_command(words: Sequence[str]) -> str | None:
+    """The command that runs the scenario or study which was typed in place of a command."""
+    if is_shipped(words[0], SCENARIOS) or words[0].lower().endswith((".yaml", ".yml")):
+        return f"To run a scenario: {command_line(['tclearn', 'run', *words])}"
+    if is_shipped(words[0], STUDIES):
+        return f"To run a study: {command_line(['tclearn', 'study', *words])}"
+    return None
+
+
+def hint_for_setting(words: Sequence[str], options: Sequence[str]) -> str | None:
+    """The ``--set`` for a scenario key that was typed as ``--rounds 5`` or as ``rounds=5``."""
+    if "--set" not in options:
+        return None
+    keys = read_schema(SCENARIO_SCHEMA)["properties"]
+    for before, word, after in zip(["", *words], words, [*words[1:], "VALUE"], strict=False):
+        typed = re.fullmatch(r"(--)?(([\w-]+)[\w.-]*)(?:=(.*))?", word)
+        if typed is None or before == "--set" or word.partition("=")[0] in options:
+            continue
+        dashes, path, first, value = typed.groups()
+        if first.replace("-", "_") in keys and (dashes or value is not None):
+            path = path.replace(first, first.replace("-", "_"), 1)
+            setting = f"{path}={after if value is None else value}"
+            return f"To change a key of the scenario: {command_line(['--set', setting])}"
+    return None
