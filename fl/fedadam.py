@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 import torch
 
-from .model import MOMENTS, ModelSpec, Weights, flatten, read_with_moments, shapes
+from .model import MOMENTS, ModelSpec, Weights, read_with_moments, statistics_mask
 from .update import apply
 
 
@@ -47,12 +47,6 @@ class FedAdam:
             step = self.learning_rate * first / (np.sqrt(second) + self.tau)
         if retry:
             first, step = np.zeros_like(first), change
-        delta = torch.where(_is_statistic(spec), aggregate, torch.from_numpy(step).float())
+        delta = torch.where(statistics_mask(spec), aggregate, torch.from_numpy(step).float())
         new_moments = (torch.from_numpy(each).float() for each in (first, second))
         return {**apply(spec, weights, delta), **dict(zip(MOMENTS, new_moments, strict=True))}
-
-
-def _is_statistic(spec: ModelSpec) -> torch.Tensor:
-    """Whether each entry of an update is a running statistic, bool[n_params]."""
-    names = frozenset() if spec.net is None else spec.net.statistics
-    return flatten({name: torch.full(size, name in names) for name, size in shapes(spec).items()})

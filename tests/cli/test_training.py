@@ -1,6 +1,7 @@
 """Own loops, FedAdam, sampled hospitals and baselines, from the scenario to its audit."""
 
 import json
+import re
 from difflib import ndiff
 from textwrap import dedent
 
@@ -80,6 +81,7 @@ def test_a_loop_with_batch_norm_and_fedadam_is_valid_under_masks(tmp_path):
     assert status == 0, out
     assert "3 accepted, 0 rejected" in out
     assert "baselines not trained" in out
+    assert re.search(r"BatchNorm statistics took [1-9]\d? % of the squared norm", out)
     first, *_, last = accepted_models(tmp_path)
     for name in ("1.running_mean", "1.running_log_var", *MOMENTS):
         assert not first[name].any()

@@ -4,8 +4,9 @@ A proof bounds the length of an update and says nothing of its direction: poison
 proven, too. Output therefore names the bound and never says "proven" alone.
 """
 
+import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from tclearn.formatting.humanize import plural
 if TYPE_CHECKING:
     from tclearn.ledger.format.norm import NormRule
 
+    from ..coalition.learning.update_log import Origin
     from ..coalition.outcome import Outcome
 
 _CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
@@ -39,6 +41,8 @@ class NormProofs:
     """Those that exceeded the bound and were scaled down to it."""
     verified_by: tuple[str, ...]
     """Hospitals that judged such a candidate; a hospital verifies the proofs before it judges."""
+    statistics_share: float | None = None
+    """With batch normalisation: the share of running statistics in honest squared norms."""
 
 
 def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
@@ -55,7 +59,17 @@ def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
         honest=len(honest),
         honest_clipped=sum(row.origin.over_bound for row in honest),
         verified_by=tuple(sorted(judges, key=natural_sort_key)),
+        statistics_share=_statistics_share([row.origin for row in honest]),
     )
+
+
+def _statistics_share(origins: Sequence["Origin"]) -> float | None:
+    shares = [
+        (each.statistics_norm / each.norm) ** 2
+        for each in origins
+        if each.statistics_norm is not None and 0 < each.norm < math.inf
+    ]
+    return sum(shares) / len(shares) if shares else None
 
 
 def proven_words(norm_bound: float) -> str:
@@ -76,4 +90,8 @@ def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:
     verifiers = plural(len(proofs.verified_by), "hospital")
     yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
     honest = plural(proofs.honest, "honest update")
-    yield "clipped", f"{proofs.honest_clipped} of {honest} exceeded the bound"
+    clipped = f"{proofs.honest_clipped} of {honest} exceeded the bound"
+    if proofs.statistics_share is not None:
+        share = f"{100 * proofs.statistics_share:.0f} % of the squared norm"
+        clipped += f"; BatchNorm statistics took {share}"
+    yield "clipped", clipped

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.config.rng import stream
+from tclearn.fl.model import statistics_mask
 from tclearn.fl.update import Update, l2_norm, update_digest
 from tclearn.fl.validate import AcceptanceThreshold
 from tclearn.ledger.storage.budget import BudgetBook
@@ -69,7 +70,10 @@ class Trainer:
             if rules.direction is not None and any(each.evades for each in active):
                 integers = norm.projected(integers, rules.direction)
             sent, over = norm.update_of(integers), length > norm.quantizer.clip
-        origin = Origin(length, l2_norm(sent), over, bool(active), forges, integers)
+        spec, statistics = data.plan.model, None
+        if spec.net is not None and spec.net.statistics:
+            statistics = l2_norm(delta[statistics_mask(spec)])
+        origin = Origin(length, l2_norm(sent), over, bool(active), forges, integers, statistics)
         claims = max((each.claims for each in active), default=1)
         return TrainedUpdate(data.node, sent, data.train_count * claims, origin)
 

@@ -30,6 +30,8 @@ class Origin:
     """Whether its author ignored the norm bound."""
     integers: NDArray[np.int64] | None = field(default=None, repr=False, compare=False)
     """The same in integers, int64[n_params], where norms are proven; no table keeps it."""
+    statistics_norm: float | None = None
+    """The part of `norm` that running statistics have; None for a model without them."""
 
 
 @unique
