@@ -12,7 +12,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 from ..errors import StoreError, Violation
 from ..format.checkpoint import log_origin
-from ..format.genesis import KEYS_FROM_SEED
+from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from ..storage.segments import WITNESS_STATE_FILE
 from ..storage.sign_state import read_cosigned_sizes
 from ..transparency.anchor import Anchor
@@ -36,6 +36,10 @@ _NO_ANCHOR = (
 )
 _SEED_KEYS = (
     "All keys derive from the scenario's seed, so the operator of this run could have forged any"
+    " signature."
+)
+_OPERATOR_KEYS = (
+    "All keys derive from one random secret, so the operator of this run could have forged any"
     " signature."
 )
 _ALONE = "Only one replica was audited. A fork or an equivocation would not be detected."
@@ -149,6 +153,8 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
     founded = [each.founded for each in scan.chains.counting]
     if any(each.keys == KEYS_FROM_SEED for each in founded):
         yield _SEED_KEYS
+    if any(each.keys == KEYS_FROM_SECRET for each in founded):
+        yield _OPERATOR_KEYS
     if any(each.protocol == OWN for each in founded):
         yield _OWN_PROTOCOL
     if options.anchor is None:

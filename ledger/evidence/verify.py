@@ -22,7 +22,7 @@ from tclearn.crypto.keys.identity import NodeId
 from .. import chain
 from ..errors import Violation
 from ..format.block import Block, core_hash
-from ..format.genesis import KEYS_FROM_SEED
+from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from ..format.norm import check_committed, check_update_proof
 from ..format.notice import EvidenceNotice, Misconduct
 from ..format.seal import check_vote_kind
@@ -67,9 +67,9 @@ __all__ = [
     "evidence_subject",
 ]
 
-_SEED_KEYS = (
-    ". All keys of this chain derive from the scenario's seed, so its operator could have forged"
-    " these signatures"
+_KEY_SOURCES = {KEYS_FROM_SEED: "the scenario's seed", KEYS_FROM_SECRET: "one random secret"}
+_KEY_CAVEAT = (
+    ". All keys of this chain derive from {}, so its operator could have forged these signatures"
 )
 
 
@@ -170,7 +170,8 @@ def _build_context(block: Block, history: Sequence[Membership], slot: int) -> Se
 
 def _key_caveat(context: SealContext) -> str:
     """The caveat that ends every explanation if the keys are not secret."""
-    return _SEED_KEYS if context.genesis.keys == KEYS_FROM_SEED else ""
+    source = _KEY_SOURCES.get(context.genesis.keys)
+    return "" if source is None else _KEY_CAVEAT.format(source)
 
 
 def _check_equivocation(evidence: Equivocation, context: SealContext) -> Conviction:

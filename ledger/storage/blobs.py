@@ -30,7 +30,8 @@ KEY_FILE = "files.key"
 """The keys of an encrypted store, next to its directory: 32 bytes each."""
 KEY_COUNT_MAX = 100_000
 """Keys of a store."""
-_ENCRYPTED_MARKER = "sealed"
+ENCRYPTED_MARKER = "sealed"
+"""An empty file in the directory of an encrypted store."""
 
 
 class BlobStore:
@@ -45,7 +46,7 @@ class BlobStore:
         """
         self._directory = directory
         self._root = directory / "sha256"
-        self.encrypted = (directory / _ENCRYPTED_MARKER).exists()
+        self.encrypted = (directory / ENCRYPTED_MARKER).exists()
         """Whether reading it needs a key."""
         self._keys = _read_keys(directory) if self.encrypted and with_key else ()
         self._key = self._keys[-1] if self._keys else None
@@ -168,7 +169,7 @@ def encrypt_store(directory: Path, key: bytes) -> None:
     add_key(directory, key)
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        replace_file(directory / _ENCRYPTED_MARKER, b"")
+        replace_file(directory / ENCRYPTED_MARKER, b"")
     except OSError as error:
         raise StoreError(f"cannot encrypt {directory}: {error.strerror}") from None
 

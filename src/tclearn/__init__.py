@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from tclearn.reports.data_dictionary import DataDictionary
     from tclearn.simulation.runs.errors import ReportError
     from tclearn.simulation.runs.results import RunResult
+    from tclearn.simulation.runs.sharing import SharedCopy
     from tclearn.studies.errors import StudyError
     from tclearn.studies.results import StudyResults
     from tclearn.studies.tolerance.result import FaultTolerance
@@ -52,6 +53,7 @@ __all__ = [
     "load_study",
     "quorums",
     "run",
+    "share",
     "study",
     "threshold",
 ]
@@ -248,6 +250,32 @@ def audit(directory: "RunResult | str | Path") -> "AuditReport":
     from tclearn.api.analyses import audit_directory
 
     return audit_directory(directory)
+
+
+def share(
+    directory: "RunResult | str | Path",
+    out: str | Path,
+    *,
+    consent: bool = False,
+    files_key: bool = False,
+    force: bool = False,
+) -> "SharedCopy":
+    """Copy the public files of a run for an outsider, and audit the copy.
+
+    Args:
+        directory: The directory of a run, or what `run` returned.
+        out: The directory to write; it must be new or empty.
+        consent: Add the hospitals' lists of patients' ids, so that an audit counts withdrawals.
+        files_key: Add the key of encrypted models and proofs.
+        force: Copy a run although its masks, keys or noise follow from the seed.
+
+    Raises:
+        ReportError: The directory is not a run.
+        StoreError: The copy would give away secrets, or cannot be written.
+    """
+    from tclearn.api.analyses import share_directory
+
+    return share_directory(directory, Path(out), consent=consent, files_key=files_key, force=force)
 
 
 def compare(*runs: "RunResult | str | Path") -> "Comparison":

@@ -138,6 +138,12 @@ def test_commands_that_a_release_did_not_have_open_its_runs(stored):
         assert done.returncode == 0, done.stderr
 
 
+def test_a_run_of_a_release_is_shared_but_never_with_its_record_lists(stored, tmp_path):
+    assert tclearn("share", "runs/fedavg", "--out", tmp_path / "copy", cwd=stored).returncode == 0
+    refused = tclearn("share", "runs/fedavg", "--consent", "--out", tmp_path / "ids", cwd=stored)
+    assert (refused.returncode, "gives away" in refused.stderr) == (2, True)
+
+
 def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
     then = {}
     for group in "write", "read", "other":

@@ -22,7 +22,9 @@ from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport, audit_run
 from tclearn.reports.console.compare import comparison_output
 from tclearn.reports.console.quorums import analysis_output
+from tclearn.reports.console.share import share_output
 from tclearn.simulation.runs.results import RunResult, load_run
+from tclearn.simulation.runs.sharing import SharedCopy, share_run
 
 FINDINGS_MAX = 10
 """The most findings of an audit that are printed; the report has all."""
@@ -48,6 +50,14 @@ class PrintedAudit(Displayable, AuditReport):
         return [bold(f"Audit, level {self.level.name}: {self.judgement.value}"), Facts(rows)]
 
 
+class PrintedCopy(Displayable, SharedCopy):
+    """A shared copy of a run."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn share`` prints."""
+        return share_output(self).parts
+
+
 class PrintedComparison(Displayable, Comparison):
     """Runs side by side."""
 
@@ -67,6 +77,12 @@ class PrintedQuorums(Displayable, QuorumAnalysis):
 def audit_directory(run: "RunResult | str | Path") -> PrintedAudit:
     """Audit a run, levels L0 to L3."""
     return _convert(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
+
+
+def share_directory(run: "RunResult | str | Path", out: Path, **options: bool) -> PrintedCopy:
+    """Copy the public files of a run."""
+    path = run.path if isinstance(run, RunResult) else Path(run)
+    return _convert(PrintedCopy, share_run(path, out, **options))
 
 
 def compare_results(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:

@@ -27,7 +27,7 @@ def later_keys(table: LaterKeys) -> LaterKeys:
 
 _LATER: Final = later_keys(
     {
-        Scenario: {"recall": None, "task": CLASSIFICATION, "withdraw": []},
+        Scenario: {"recall": None, "secrets": "seed", "task": CLASSIFICATION, "withdraw": []},
         DataSection: {
             "arrivals": None,
             "decimal": None,

@@ -4,7 +4,7 @@ A stream depends only on the seed and its labels, not on earlier streams. An add
 fault does not shift the randomness of the others.
 """
 
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -13,6 +13,9 @@ from numpy.random.bit_generator import ISeedSequence
 from tclearn.crypto.digest import Digest, digest
 
 _LABEL: Final = "tclearn/stream/v1"
+
+Secret: TypeAlias = int | bytes
+"""The source of what must stay secret: the seed, or random bytes with `secrets: random`."""
 
 
 class _Words(ISeedSequence):
@@ -29,7 +32,7 @@ class _Words(ISeedSequence):
         return words.astype(dtype, copy=False)
 
 
-def stream(seed: int, *labels: str | int) -> np.random.Generator:
+def stream(seed: Secret, *labels: str | int) -> np.random.Generator:
     """Return the generator of a purpose: ``stream(seed, "network", sender, receiver)``."""
     words = _Words(_derive(seed, labels))
     return np.random.Generator(
@@ -42,6 +45,6 @@ def stream_seed(seed: int, *labels: str | int) -> int:
     return int.from_bytes(_derive(seed, labels)[:8]) >> 1
 
 
-def _derive(seed: int, labels: tuple[str | int, ...]) -> Digest:
+def _derive(seed: Secret, labels: tuple[str | int, ...]) -> Digest:
     # The encoding under the digest is injective: ("ab", "c"), ("a", "bc") and (1,), ("1",) differ.
     return digest(_LABEL, [seed, *labels])

@@ -138,6 +138,10 @@ class Scenario(Section):
     seed: Annotated[int, Field(ge=0, le=SEED_MAX)] = 42
     """The seed of all randomness in the run."""
 
+    secrets: Literal["seed", "random"] = "seed"
+    """The source of keys, masks, proof randomness and privacy noise. `random` draws a secret that
+    no seed reveals, and keeps it in the run's `secret.key`; every run then has another chain."""
+
     rounds: Annotated[int, Field(ge=1, le=ROUNDS_MAX)] = 10
     """The number of training rounds."""
 

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.config.data import split_cohort
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
@@ -21,6 +22,7 @@ from tclearn.osutil.files import check_new, write_new
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.models import RecordedModel, recorded_model
 from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
+from tclearn.simulation.runs.secret_file import read_secret
 
 from .cards import card_path, load, sign_model_card, verify_card
 from .errors import MarkError
@@ -78,7 +80,7 @@ def export_model(
     if onnx and path.suffix == ".onnx":
         raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
     node = scenario.hospitals[0]
-    signer = voting_key(scenario, node)
+    signer = _signing_key(run, scenario, source, node)
     file, entry = source.file, None
     copy_for = None if member is None else _require_member(member, source)
     if copy_for is not None:
@@ -123,7 +125,7 @@ def embed_mark(
     samples = cohort.shares[scenario.hospitals.index(owner)].train
     file = to_bytes(embed(unmarked.spec, unmarked.weights, samples, MARKING, secret, bits))
     note_bit_count(key, bits, is_new=is_new)
-    signer = voting_key(scenario, node)
+    signer = _signing_key(run, scenario, source, node)
     fitted = fit_run_preprocessing(scenario, run)
     _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
     return register(
@@ -133,6 +135,11 @@ def embed_mark(
         node,
         signer,
     )
+
+
+def _signing_key(run: Path, scenario: Scenario, source: RecordedModel, node: NodeId) -> PrivateKey:
+    secret = read_secret(run, scenario, source.chain.genesis)
+    return voting_key(scenario, scenario.seed if secret is None else secret, node)
 
 
 def find_marks(

@@ -1,4 +1,4 @@
-"""``tclearn audit``, ``anchor`` and ``evidence``."""
+"""``tclearn audit``, ``share``, ``anchor`` and ``evidence``."""
 
 from dataclasses import replace
 from functools import partial
@@ -117,6 +117,37 @@ def audit(
     if report is not None:
         write_report(report, result, place)
     return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
+
+
+@command(commands, "share runs/quickstart --out for-the-auditor")
+def share(
+    directory: Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")],
+    out: Annotated[Path, typer.Option(metavar="DIR", help="The new directory.")],
+    consent: Annotated[
+        bool,
+        typer.Option("--consent", help="Add the lists of patients' ids, to count withdrawals."),
+    ] = False,
+    files_key: Annotated[
+        bool, typer.Option("--files-key", help="Add the key of encrypted models and proofs.")
+    ] = False,
+    force: Annotated[
+        bool,
+        typer.Option("--force", help="Copy although masks, keys or noise follow from the seed."),
+    ] = False,
+) -> Output:
+    """Copy the public files of a run for an outsider, and audit the copy.
+
+    The whole folder of a run is as sensitive as its data.
+
+    Exit status: 0 valid, 1 invalid, 2 not written, 3 incomplete.
+    """
+    from tclearn.reports.console.share import share_output
+    from tclearn.simulation.runs.sharing import share_run
+
+    with progress_bar() as bar:
+        bar.step("copying and auditing")
+        copy = share_run(directory, out, consent=consent, files_key=files_key, force=force)
+    return share_output(copy)
 
 
 @command(commands, "anchor runs/quickstart --out kept/quickstart.anchor.json")

@@ -9,6 +9,7 @@ from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
 from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
 
 from ..animation import AnimationPart
@@ -57,6 +58,12 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
     """Build the page of a run or a study; `slots` must be in its animation."""
     # pandas takes a second to load, so it is imported only when there is something to read.
     if detect_result_kind(directory) == "run":
+        if (facts := read_summary(directory)).shared:
+            if slots:
+                raise ReportError("--slot needs the trace, which a shared copy does not have")
+            from ..shared_report import shared_page
+
+            return shared_page(directory, facts.scenario or directory.name, progress)
         from tclearn.simulation.runs.results import load_run
 
         from ..run_report import run_page

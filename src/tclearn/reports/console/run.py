@@ -27,7 +27,7 @@ from tclearn.simulation.runs.norm_proofs import proven_words
 from tclearn.simulation.runs.records import years_table
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.summary_text import measurement_rows
+from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow
@@ -109,6 +109,7 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
         ("chain head", facts.chain_head or ""),
         ("trace", facts.trace_digest or ""),
         ("run", quote_word(str(result.path))),
+        ("", SENSITIVE),
         ("repeat", repeat),
         ("audit", command_line(["tclearn", "audit", str(result.path)])),
     ]

@@ -30,6 +30,7 @@ from tclearn.fl.frozen import frozen_digest
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.format.block import Block, core_hash, founding_core, launch_id
 from tclearn.ledger.format.genesis import (
+    KEYS_FROM_SECRET,
     KEYS_FROM_SEED,
     DataCommitment,
     DataCommitments,
@@ -46,7 +47,14 @@ from tclearn.ledger.format.versions.format import Format
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
 from .costs import CostProfile, load_profile
-from .keys import derive_first_secrets, derive_later_keys, derive_sum_keys, voting_key, witness_key
+from .keys import (
+    derive_first_secrets,
+    derive_later_keys,
+    derive_sum_keys,
+    draw_secret,
+    voting_key,
+    witness_key,
+)
 from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
@@ -130,6 +138,7 @@ def bootstrap(
     secrets: Mapping[NodeId, SaltSecrets] | None = None,
     *,
     recorded: Genesis | None = None,
+    random_secret: bytes | None = None,
 ) -> Coalition:
     """Found the coalition of a scenario, with a new launch.
 
@@ -139,6 +148,7 @@ def bootstrap(
         secrets: With `data.random_salts`, those of an earlier run; by default new ones.
         recorded: The genesis of a stored run of this scenario. Commitments to data and secrets
             are then computed as in its format.
+        random_secret: With `secrets: random`, that of an earlier run; by default a new one.
 
     Raises:
         DataError: When the data cannot be read or scaled.
@@ -150,12 +160,13 @@ def bootstrap(
     costs = load_profile(scenario.costs)
     cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
     plan = make_training_plan(scenario, cohort)
+    plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_set))
     nodes = tuple(sorted(scenario.hospitals, key=natural_sort_key))
-    keys = {node: voting_key(scenario, node) for node in nodes}
-    witness_keys = {node: witness_key(scenario, node) for node in nodes}
+    keys = {node: voting_key(scenario, plan.secret, node) for node in nodes}
+    witness_keys = {node: witness_key(plan.secret, node) for node in nodes}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
     genesis = _make_genesis(
         scenario,
@@ -171,7 +182,7 @@ def bootstrap(
     return Coalition(
         nodes=nodes,
         keys=keys,
-        later_keys=derive_later_keys(scenario),
+        later_keys=derive_later_keys(scenario, plan.secret),
         witness_keys=witness_keys,
         quorum_sets=quorum_sets,
         trust=CompiledQuorumSets(quorum_sets),
@@ -182,8 +193,8 @@ def bootstrap(
         genesis=_launch(genesis, made_by or provenance(), keys, witness_keys),
         costs=costs,
         poisonings=poisonings,
-        first_secrets=derive_first_secrets(scenario, run, nodes),
-        sum_keys=derive_sum_keys(scenario, run, nodes, quorum_sets, plan.norm),
+        first_secrets=derive_first_secrets(scenario, plan.secret, run, nodes),
+        sum_keys=derive_sum_keys(scenario, plan.secret, run, nodes, quorum_sets, plan.norm),
         data=data,
         reported=tuple(reported_targets(scenario.recall, cohort)),
         answers=_read_answer_files(scenario),
@@ -258,7 +269,7 @@ def _make_genesis(
         round_count=scenario.rounds,
         quarantine_after=scenario.protocol.quarantine_after,
         norm=None if plan.norm is None else plan.norm.rule,
-        keys=KEYS_FROM_SEED,
+        keys=KEYS_FROM_SEED if plan.random_secret is None else KEYS_FROM_SECRET,
         scenario=scenario_hash,
         semantics=scenario.data.semantics,
         data=data,
@@ -304,9 +315,9 @@ def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
     return ReviewRule(section.reviewers, section.every, conflicts)
 
 
-def files_key(scenario: Scenario, coalition: Coalition) -> Digest:
+def files_key(coalition: Coalition) -> Digest:
     """The members' key for encrypted models and proofs."""
-    return digest("tclearn/files-key/v1", [scenario.seed, coalition.chain_id])
+    return digest("tclearn/files-key/v1", [coalition.plan.secret, coalition.chain_id])
 
 
 def make_batch_training(

@@ -1,15 +1,18 @@
-"""Derives all keys of a simulated coalition from the scenario's seed.
+"""Derives all keys of a simulated coalition from one secret: the seed, or random bytes.
 
-That makes a run repeatable, and its signatures worthless as evidence against its operator. The
-genesis says so.
+The run's operator has that secret, so signatures are worthless as evidence against it. The genesis
+says so.
 """
 
 from collections import Counter
 from collections.abc import Mapping
+from secrets import token_bytes
+from typing import Final
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.notices import Replace, Rotate
 from tclearn.config.recalls import hospitals_with_stolen_keys
+from tclearn.config.rng import Secret
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest, digest
@@ -23,18 +26,27 @@ from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 from .learning.norms import Norm
 from .wire.joint_key import ATTEMPTS_MAX, SumKeys, compute_flooding_bits, make_sum_keys, packing_of
 
+SECRET_SIZE: Final = 32
+"""The bytes of a random secret."""
+
+
+def draw_secret(scenario: Scenario) -> bytes | None:
+    """A new secret from the operating system; None if the scenario's secrets follow its seed."""
+    return token_bytes(SECRET_SIZE) if scenario.secrets == "random" else None
+
 
 def derive_first_secrets(
-    scenario: Scenario, run: Digest, nodes: tuple[NodeId, ...]
+    scenario: Scenario, secret: Secret, run: Digest, nodes: tuple[NodeId, ...]
 ) -> Mapping[NodeId, Digest]:
     """Each hospital's secret for all later keys; no two scenarios have the same."""
     if not scenario.makes_keys:
         return {}
-    return {node: digest("tclearn/first-secret/v1", [scenario.seed, run, node]) for node in nodes}
+    return {node: digest("tclearn/first-secret/v1", [secret, run, node]) for node in nodes}
 
 
 def derive_sum_keys(
     scenario: Scenario,
+    secret: Secret,
     run: Digest,
     nodes: tuple[NodeId, ...],
     quorum_sets: Mapping[NodeId, QuorumSet],
@@ -49,34 +61,36 @@ def derive_sum_keys(
     packing = packing_of(norm.rule)
     if section.aggregation == "he-single-key":
         holders = (NodeId(section.holder or nodes[0]),)
-        return make_sum_keys(scenario.seed, run, nodes, holders, 1, quorum, packing)
+        return make_sum_keys(secret, run, nodes, holders, 1, quorum, packing)
     try:
         check_flooding(compute_flooding_bits(norm.rule, scenario.rounds * ATTEMPTS_MAX))
     except HomomorphicError as error:
         raise MisfitError(("protection", "aggregation"), str(error)) from None
     needed = section.openers or quorum
-    return make_sum_keys(scenario.seed, run, nodes, nodes, needed, quorum, packing)
+    return make_sum_keys(secret, run, nodes, nodes, needed, quorum, packing)
 
 
-def derive_later_keys(scenario: Scenario) -> Mapping[NodeId, tuple[PrivateKey, ...]]:
+def derive_later_keys(
+    scenario: Scenario, secret: Secret
+) -> Mapping[NodeId, tuple[PrivateKey, ...]]:
     """The voting keys that hospitals rotate to, in the order of their use."""
     changes = Counter(
         each.hospital for each in scenario.notices if isinstance(each, Rotate | Replace)
     )
     changes.update(hospitals_with_stolen_keys(scenario.faults))
     return {
-        node: tuple(voting_key(scenario, node, number + 1) for number in range(count))
+        node: tuple(voting_key(scenario, secret, node, number + 1) for number in range(count))
         for node, count in changes.items()
     }
 
 
-def voting_key(scenario: Scenario, node: NodeId, number: int = 0) -> PrivateKey:
+def voting_key(scenario: Scenario, secret: Secret, node: NodeId, number: int = 0) -> PrivateKey:
     """A hospital's first voting key, or a later one by its number."""
-    fields: list[Value] = [scenario.seed, node]
+    fields: list[Value] = [secret, node]
     seed = digest("tclearn/voting-key/v1", [*fields, number] if number else fields)
     return private_key(Algorithm(scenario.signature), seed)
 
 
-def witness_key(scenario: Scenario, node: NodeId) -> PrivateKey:
+def witness_key(secret: Secret, node: NodeId) -> PrivateKey:
     """A hospital's key for checkpoints."""
-    return private_key(WITNESS_ALGORITHM, digest("tclearn/witness-key/v1", [scenario.seed, node]))
+    return private_key(WITNESS_ALGORITHM, digest("tclearn/witness-key/v1", [secret, node]))

@@ -85,7 +85,7 @@ def simulate(
         StoreError: The run cannot be written.
     """
     if scenario.seals_files:
-        directory.encrypt(files_key(scenario, coalition))
+        directory.encrypt(files_key(coalition))
     run = _Simulation(expand_faults(scenario), coalition, directory, progress, follower, barrier)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes

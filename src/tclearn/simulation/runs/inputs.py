@@ -28,6 +28,7 @@ from ..coalition.learning.judge import Judge
 from ..engine.directory import SCENARIO_FILE
 from .commitments import find_differences
 from .recorded import locate_run_data, read_run_scenario
+from .secret_file import read_secret
 
 SCENARIO_DIFFERS = "SCENARIO_DIFFERS"
 """The code of a scenario file that is not the one of the genesis."""
@@ -80,8 +81,9 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs | tuple[Vio
         return (Violation(SCENARIO_DIFFERS, expected, str(scenario.data.semantics)),)
     scenario = _with_files(run, scenario, data)
     try:
-        coalition = bootstrap(scenario, secrets=_salt_secrets(run, scenario), recorded=genesis)
-    except (ScenarioError, FlError, CryptoError) as error:
+        salts, secret = _salt_secrets(run, scenario), read_secret(run, scenario, genesis)
+        coalition = bootstrap(scenario, secrets=salts, recorded=genesis, random_secret=secret)
+    except (ScenarioError, FlError, CryptoError, StoreError) as error:
         raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
     return tuple(find_differences(coalition.founded, genesis)) or RunInputs(scenario, coalition)
 

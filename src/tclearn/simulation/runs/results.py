@@ -195,7 +195,13 @@ def load_run(directory: str | Path) -> RunResult:
     """
     path = Path(directory)
     stated = read_summary_json(path)
-    return RunResult(path, stated, parse_summary(stated, path), _read_scenario(path))
+    facts = parse_summary(stated, path)
+    if facts.shared:
+        raise ReportError(
+            f"{path} is a shared copy, without scenario and tables; tclearn audit, report and "
+            "ledger read it"
+        )
+    return RunResult(path, stated, facts, _read_scenario(path))
 
 
 def _read_scenario(run: Path) -> Scenario:

@@ -122,6 +122,7 @@ def run(
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
     from ..coalition.learning.own_code_trial import try_own_code
+    from .secret_file import write_secret
 
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
@@ -146,6 +147,7 @@ def run(
         )
         text, inputs = pack_scenario(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
+        write_secret(directory, coalition.plan.random_secret)
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():

@@ -224,6 +224,8 @@ class Summary:
     """The gain from arrivals and the cost of unlearning, if the scenario has either."""
     resumed_at: tuple[int, ...] | None = None
     """The heights from which it was resumed."""
+    shared: bool | None = None
+    """True in a copy that `tclearn share` wrote."""
 
     @property
     def unexpected(self) -> Mapping[str, InvariantResult]:

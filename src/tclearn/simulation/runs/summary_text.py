@@ -18,6 +18,9 @@ from .recall_metrics import drill_rows, read_only_words
 from .records import record_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
 
+SENSITIVE = "as sensitive as the data; tclearn share copies its public files"
+"""What a summary says of the folder of a run."""
+
 _ENDS = {
     RUNNING: "running, or killed",
     FAILED: "failed",
@@ -39,7 +42,7 @@ def overview(run: Path, facts: Summary) -> list[Part]:
     rows += [("warning", each) for each in facts.warnings or ()]
     rows += [(name, _describe_invariant(each)) for name, each in (facts.verdicts or {}).items()]
     rows += measurement_rows(facts)
-    rows.append(("directory", str(run)))
+    rows += [("directory", str(run)), ("", SENSITIVE)]
     return [bold(f"Run of {facts.scenario or 'a scenario'}, seed {facts.seed}"), Facts(rows)]
 
 

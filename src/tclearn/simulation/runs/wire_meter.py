@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from tclearn.config.errors import SimulationError
+from tclearn.config.rng import Secret
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import ChannelError, SessionKeys, Suite
 from tclearn.crypto.digest import Digest
@@ -21,7 +22,7 @@ class WireMeter(Wiretap):
     """A wiretap that tries to read each frame at once and keeps only the counts."""
 
     def __init__(
-        self, seed: int, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
+        self, seed: Secret, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
     ) -> None:
         super().__init__(seed, chain, keys, suite)
         self.counted: WireBytes | None = WireBytes(0, 0, 0)
@@ -63,7 +64,7 @@ def make_wire_meter(scenario: Scenario, coalition: Coalition) -> WireMeter | Non
     if scenario.protection is None or not scenario.seals_messages:
         return None
     suite = Suite(scenario.protection.transport)
-    return WireMeter(scenario.seed, coalition.chain_id, coalition.keys, suite)
+    return WireMeter(coalition.plan.secret, coalition.chain_id, coalition.keys, suite)
 
 
 def _is_plaintext(body: bytes) -> bool:

@@ -1,7 +1,7 @@
 """Captures all messages between hospitals as the bytes on the wire.
 
 Where the scenario encrypts messages, every two instances have a session (`crypto.channel`) from a
-real handshake. Its secrets follow from the scenario's seed, as all keys of a simulation do: an
+real handshake. Its secrets follow from the run's secret, as all keys of a simulation do: an
 observer is given the keys that it would have, and opens the bytes with them.
 """
 
@@ -12,6 +12,7 @@ from typing import Final, TypeAlias
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import hospital_of
+from tclearn.config.rng import Secret
 from tclearn.consensus.messages import Input, Output
 from tclearn.crypto.channel import (
     Link,
@@ -80,12 +81,12 @@ class Wiretap:
     """Follows a run and keeps its traffic. Satisfies `coalition.run.Follower`."""
 
     def __init__(
-        self, seed: int, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
+        self, seed: Secret, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
     ) -> None:
         """Start without any traffic.
 
         Args:
-            seed: The scenario's seed.
+            seed: The run's secret.
             chain: The chain id.
             keys: The voting keys of the hospitals, which sign handshakes.
             suite: The cipher suite of the messages; None for plaintext.

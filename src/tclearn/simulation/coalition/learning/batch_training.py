@@ -177,7 +177,7 @@ class BatchTraining:
         else:
             # New noise for every base: the difference of two updates would show what is under it.
             labels = "privacy", slot, sha256(base_file).hex()
-            chances = [stream(plan.seed, each, *labels) for each in instances]
+            chances = [stream(plan.secret, each, *labels) for each in instances]
             if privacy.level == "hospital":
                 bare = self._compute_deltas(slot, base, instances, sets)
                 pairs = zip(bare, chances, strict=True)

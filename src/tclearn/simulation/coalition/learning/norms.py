@@ -8,6 +8,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
+from tclearn.config.rng import Secret
 from tclearn.config.sections import ProofSection, ProtectionSection
 from tclearn.crypto.digest import digest, sha256
 from tclearn.crypto.errors import ProofError
@@ -163,9 +164,9 @@ def prove_update(
     return ProvenUpdate(replace(entry, proof=sha256(file)), file, written(opening.payload))
 
 
-def proof_randomness(seed: int, labels: tuple[str | int, ...]) -> Sequence[bytes]:
+def proof_randomness(secret: Secret, labels: tuple[str | int, ...]) -> Sequence[bytes]:
     """The randomness of the commitment and the proof of an update."""
-    return [digest(_RANDOMNESS_LABEL, [seed, *labels, number]) for number in range(2)]
+    return [digest(_RANDOMNESS_LABEL, [secret, *labels, number]) for number in range(2)]
 
 
 _ENTRY_MAX = 2**25

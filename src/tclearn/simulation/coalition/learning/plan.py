@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 import torch
 
-from tclearn.config.rng import stream_seed
+from tclearn.config.rng import Secret, stream_seed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
@@ -82,6 +82,8 @@ class TrainingPlan:
     """The user's own checks of candidates."""
     server: FedAdam | None = None
     """The step that is taken with an aggregate; None adds it to the model."""
+    random_secret: bytes | None = field(default=None, kw_only=True, repr=False)
+    """With `secrets: random`, the secret of the run."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -94,6 +96,11 @@ class TrainingPlan:
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last result of `proven_sum`, by its arguments: every hospital checks the same sum."""
+
+    @property
+    def secret(self) -> Secret:
+        """The source of keys, masks, proof randomness and privacy noise."""
+        return self.seed if self.random_secret is None else self.random_secret
 
     def round_rules(
         self,

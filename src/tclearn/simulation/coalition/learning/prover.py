@@ -20,8 +20,8 @@ from .trainer import TrainedUpdate
 class Prover:
     """Commits to the updates of one instance under the rules of one round.
 
-    The randomness of a proof derives from the seed, so that a replay gives the same file. The
-    operator of a simulation can therefore recompute it.
+    The randomness of a proof derives from the run's secret, so that a replay gives the same file.
+    The operator of a simulation can therefore recompute it.
     """
 
     def __init__(self, data: LocalData, rules: RoundRules) -> None:
@@ -50,7 +50,7 @@ class Prover:
         data, norm, integers = self._data, self._rules.norm, update.integers
         if norm is None or integers is None:
             return None
-        secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
+        secrets = proof_randomness(data.plan.secret, (data.instance, place.slot))
         encode = encode_payload if keys is None else partial(encrypt_opening, norm.rule, keys)
         proof = prove_update(
             norm.rule, integers, data.node, update.sample_count, place, secrets, encode
@@ -67,7 +67,7 @@ class Prover:
         data, norm, integers = self._data, self._rules.norm, update.integers
         if norm is None or integers is None:
             raise SimulationError("expected hidden updates to be proven")
-        secrets = proof_randomness(data.plan.seed, (data.instance, place.slot))
+        secrets = proof_randomness(data.plan.secret, (data.instance, place.slot))
         place = replace(place, direction=self._rules.direction)
         masked = mask_update(
             norm.rule, threshold, integers, update.sample_count, place, keys, secrets

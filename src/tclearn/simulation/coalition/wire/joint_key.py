@@ -16,6 +16,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from tclearn.config.rng import Secret
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic import bfv, threshold
@@ -56,7 +57,7 @@ class SumKeys:
 
 
 def make_sum_keys(
-    seed: int,
+    secret: Secret,
     run: Digest,
     members: Sequence[NodeId],
     holders: Sequence[NodeId],
@@ -66,16 +67,16 @@ def make_sum_keys(
 ) -> Mapping[NodeId, SumKeys]:
     """Make the threshold key of a coalition.
 
-    Like all keys of a simulation, it derives from the scenario's `seed`; `run` makes it differ
+    Like all keys of a simulation, it derives from the run's `secret`; `run` makes it differ
     between runs. For the other arguments, see `SumKeys`.
     """
-    seeds = {node: digest(_MEMBER_LABEL, [seed, run, node]) for node in members}
+    seeds = {node: digest(_MEMBER_LABEL, [secret, run, node]) for node in members}
     keys = [threshold.member_key(run, seeds[node]) for node in holders]
     publics = [key.public for key in keys]
     commitments = [key.commitment for key in keys]
     public_key = threshold.joint_public_key(run, publics, commitments, packing)
     dealt = _shares(keys, needed, [seeds[each] for each in holders])
-    paired = threshold.pair_members(dealt, digest("tclearn/sum-pairs/v1", [seed, run]))
+    paired = threshold.pair_members(dealt, digest("tclearn/sum-pairs/v1", [secret, run]))
     shares = dict(zip(holders, paired, strict=True))
     who = tuple(holders)
     return {

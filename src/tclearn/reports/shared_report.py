@@ -1,0 +1,72 @@
+"""The report of a shared copy: only what its ledgers and their audit show."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.shell import quote_word
+from tclearn.ledger.audit import AuditReport, Judgement, audit_run
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.notice import MILLION
+
+from .audit_part import audit_section
+from .audit_report import MEANINGS
+from .blocks import ReplicaBlocks, blocks_table, read_replica
+from .chart import ChartAxis, Line, LineChart
+from .downsampling import POINTS_MAX
+from .page_parts import Page, PageSection, Verdict
+
+
+def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
+    """Lay out the report of what `tclearn share` wrote.
+
+    Raises:
+        StoreError: It has no ledger that can be audited.
+    """
+    progress("auditing the ledgers")
+    audit, replica = audit_run(copy), read_replica(copy)
+    return Page(
+        kicker="tclearn · report of a shared copy",
+        title=name,
+        story="",
+        description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
+        verdict=_verdict(audit),
+        facts=(),
+        sections=(audit_section(copy, audit), *(_sections(copy, replica) if replica else ())),
+        repeat=(("chain id", replica.blocks[0].core_hash.hex()),) if replica else (),
+    )
+
+
+def _verdict(audit: AuditReport) -> Verdict:
+    words, meaning = f"Audit: {audit.judgement.value}", MEANINGS[audit.judgement]
+    if audit.judgement is Judgement.VALID:
+        return Verdict("good", words, meaning)
+    return Verdict("bad" if audit.judgement is Judgement.INVALID else "unsure", words, meaning)
+
+
+def _sections(copy: Path, replica: ReplicaBlocks) -> Iterator[PageSection]:
+    scores = {
+        core.height: core.body.global_score / MILLION
+        for core in (each.block.core for each in replica.blocks)
+        if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate)
+    }
+    if scores:
+        x, y = tuple(scores), tuple(scores.values())
+        chart = LineChart(
+            "accuracy",
+            "Score of each accepted model on G",
+            "As its proposer signed it; this audit did not compute it again.",
+            ChartAxis("height", whole=True),
+            ChartAxis("score on G", percent=True),
+            (Line("accepted", x, y, "accepted", "line" if len(x) > POINTS_MAX else "line+points"),),
+        )
+        words = f"The replica of {replica.name} has {plural(len(scores), 'accepted model')}."
+        yield PageSection("learning", "Learning", words, (chart,))
+    yield PageSection(
+        "ledger",
+        "Ledger",
+        "Every hospital has its own replica. To read a replica with all fields and signatures:",
+        (blocks_table(replica),),
+        f"tclearn ledger log {quote_word(str(copy))}",
+    )
