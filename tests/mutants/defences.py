@@ -73,8 +73,8 @@ _MASKS = (
     Defence(
         "the masks of one run serve in another",
         "src/tclearn/simulation/coalition/keys.py",
-        "[scenario.seed, run, node]",
-        "[scenario.seed, node]",
+        "[secret, run, node]",
+        "[secret, node]",
         _EPOCHS + "no_two_runs_have_the_same_secrets",
     ),
     Defence(
