@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
+from ..evidence.verify import Conviction
 from .finding import EvidenceSource, Finding, RecordedFault
 
 
@@ -24,10 +25,8 @@ class FindingGroup:
 class ProvenFault:
     """A rule that a hospital is proven to have broken."""
 
-    node: NodeId
-    """The hospital."""
-    code: str
-    """Name of the rule that it broke, as in findings."""
+    conviction: Conviction
+    """Its first conviction of this kind, of this hospital alone."""
     heights: tuple[int, ...]
     """The first and the last height at which it did."""
     evidence: str | None
@@ -39,12 +38,22 @@ class ProvenFault:
     judged_by: str | None = None
     """The replica whose chain assigns keys to hospitals."""
 
+    @property
+    def node(self) -> NodeId:
+        """The hospital."""
+        return self.conviction.culprits[0]
+
+    @property
+    def code(self) -> str:
+        """Name of the rule that it broke, as in findings."""
+        return self.conviction.code
+
 
 def group_by_cause(findings: Iterable[Finding]) -> list[FindingGroup]:
-    """Group the findings of one rule that have the same culprits, or are in one replica."""
+    """Group the findings of one rule that have the same culprits, replica, or else result."""
     groups: dict[tuple[str, object], list[Finding]] = {}
     for each in findings:
-        groups.setdefault((each.code, each.culprits or each.node), []).append(each)
+        groups.setdefault((each.code, each.culprits or each.node or each.found), []).append(each)
     return [
         FindingGroup(
             same[0],
@@ -63,21 +72,19 @@ def list_proven_faults(
     broken: dict[tuple[NodeId, str], list[Finding]] = {}
     for finding in findings:
         for culprit in finding.culprits:
-            broken.setdefault((NodeId(culprit), finding.code), []).append(finding)
+            broken.setdefault((culprit, finding.code), []).append(finding)
     faults = [
         ProvenFault(
-            node,
-            code,
+            conviction.limit_to([node]),
             _height_range(each.height for each in same),
             same[0].evidence,
             judged_by=same[0].judged_by,
         )
-        for (node, code), same in broken.items()
+        for (node, _), same in broken.items()
+        if (conviction := same[0].conviction) is not None
     ]
     faults += [
-        ProvenFault(
-            each.node, each.code, (each.height,), None, each.file, each.proof, each.judged_by
-        )
+        ProvenFault(each.conviction, (each.height,), None, each.file, each.proof, each.judged_by)
         for each in recorded
     ]
     return sorted(

@@ -7,12 +7,15 @@ replica to another chain is not named until an anchor is given.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
-from ..format.block import Block
+from ..errors import Violation
+from ..evidence.files import Evidence, slot_of
+from ..evidence.verify import Conviction, check_evidence, has_proven_keys
 from ..format.genesis import Genesis
 from ..membership import Membership
 from .replica import ReplicaAudit
@@ -37,11 +40,6 @@ class Chain:
         return self.reference.keys.launch_id
 
     @property
-    def genesis(self) -> Block:
-        """The genesis block."""
-        return self.reference.keys.genesis
-
-    @property
     def founded(self) -> Genesis:
         """The content of the genesis."""
         return self.reference.keys.founded
@@ -51,7 +49,23 @@ class Chain:
         """Current and former members."""
         return frozenset(node for each in self.reference.keys.history for node in each.nodes)
 
-    def histories(self, slot: int) -> Iterator[Sequence[Membership]]:
+    def verify(self, evidence: Evidence, judge: ReplicaAudit | None = None) -> Conviction | None:
+        """What evidence proves on this chain; None if nothing.
+
+        The keys are those of the `judge`, by default of any certified replica. The genesis is that
+        of any replica, so that a culprit gains nothing by damaging its own.
+        """
+        histories = [judge.keys.history] if judge else list(self._histories(slot_of(evidence)))
+        for replica in self.replicas:
+            genesis = replica.keys.genesis
+            if has_proven_keys(genesis):
+                for history in histories:
+                    with suppress(Violation):
+                        return check_evidence(evidence, genesis, history)
+                break
+        return None
+
+    def _histories(self, slot: int) -> Iterator[Sequence[Membership]]:
         """Yield each distinct membership history up to a slot.
 
         A replica that ends before the slot does not know later key changes. If all replicas end

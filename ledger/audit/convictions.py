@@ -1,20 +1,21 @@
 """Collects convictions from forks, from contradictions between replicas, and from evidence files.
 
-A conviction needs the culprit's signatures and a chain that may convict it (`ledger.audit.chains`).
+A conviction needs verified evidence and a chain that may convict (`ledger.audit.chains`).
 Weaker evidence against a hospital that is already convicted is not reported.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..evidence.files import Evidence
+from .accusation import Accusation
 from .chains import Chains
 from .compare import Fork, compare_chains, compare_replicas
-from .equivocation import Contradictions, report_contradiction
 from .evidence_files import EvidenceFiles
-from .finding import EvidenceSource, Finding, Level, RecordedFault
+from .finding import EvidenceSource, Exclusion, Finding, Level, RecordedFault
 from .reading import ReplicaScan
 from .target import AuditTarget
 
@@ -40,6 +41,8 @@ class Convictions:
     """Other chains, forks and contradictions."""
     recorded: tuple[RecordedFault, ...]
     """The hospitals that the run's own evidence convicts, once for each rule."""
+    excluded: tuple[Exclusion, ...]
+    """The other hospitals that evidence blocks exclude."""
     evidence: Mapping[str, Evidence]
     """The self-contained evidence of findings, by the names that they use."""
     forked: bool
@@ -51,9 +54,13 @@ class Convictions:
 
     @property
     def names(self) -> frozenset[str]:
-        """The convicted hospitals."""
+        """The hospitals that are convicted, or excluded by a quorum."""
         by_findings = {name for each in self.findings for name in each.culprits}
-        return frozenset(by_findings | {each.node for each in self.recorded})
+        return frozenset(
+            by_findings
+            | {each.node for each in self.recorded}
+            | {each.node for each in self.excluded}
+        )
 
 
 def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -> Convictions:
@@ -67,26 +74,28 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
     if level >= Level.L2 and not subject.alone:
         rulings += files.judge(chains)
     allowed = [each.recorded for each in rulings if chains.scope.convicts(each.chain_id, each.node)]
-    proven = [each for each in allowed if each.proof is not EvidenceSource.WORD]
+    proven = [each for each in allowed if isinstance(each, RecordedFault)]
     convicted = {name for each in forks for name in each.finding.culprits}
     on_chain = {each.node for each in proven if each.proof is EvidenceSource.RECORD}
-    equivocations, evidence = _report_equivocations(
-        scan.contradictions, chains, convicted | on_chain
-    )
-    convicted |= {name for each in equivocations for name in each.culprits} | {
-        each.node for each in proven
-    }
-    unproven = [
-        each for each in allowed if each.proof is EvidenceSource.WORD and each.node not in convicted
+    evidence: dict[str, Evidence] = {}
+    from_seals = [
+        *_verify_accusations(
+            scan.contradictions.by_culprit, chains, evidence, convicted | on_chain
+        ),
+        *_verify_accusations(scan.false_verdicts.by_culprit, chains, evidence),
+    ]
+    convicted |= {name for each in from_seals for name in each.culprits}
+    convicted |= {each.node for each in proven}
+    excluded = [
+        each for each in allowed if isinstance(each, Exclusion) and each.node not in convicted
     ]
     for fork in forks:
         if fork.finding.evidence is not None and fork.evidence is not None:
             evidence[fork.finding.evidence] = fork.evidence
     return Convictions(
-        findings=(*other_chains, *(each.finding for each in forks), *equivocations),
-        recorded=tuple(
-            {(each.node, each.code): each for each in (*unproven, *proven)[::-1]}.values()
-        ),
+        findings=(*other_chains, *(each.finding for each in forks), *from_seals),
+        recorded=tuple({(each.node, each.code): each for each in proven[::-1]}.values()),
+        excluded=tuple({each.node: each for each in excluded[::-1]}.values()),
         evidence=evidence,
         forked=bool(other_chains or forks),
         doubts=tuple(files.doubts),
@@ -96,27 +105,31 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
 
 def _limit_culprits(fork: Fork, chains: Chains) -> Fork:
     """The fork without the culprits that its chain may not convict."""
-    culprits = tuple(
-        each for each in fork.finding.culprits if chains.scope.convicts(fork.chain_id, NodeId(each))
-    )
-    return replace(fork, finding=replace(fork.finding, culprits=culprits))
+    finding = fork.finding
+    if finding.conviction is None:
+        return fork
+    allowed = [each for each in finding.culprits if chains.scope.convicts(fork.chain_id, each)]
+    return replace(fork, finding=replace(finding, conviction=finding.conviction.limit_to(allowed)))
 
 
-def _report_equivocations(
-    collected: Contradictions, chains: Chains, convicted: frozenset[str] | set[str]
-) -> tuple[list[Finding], dict[str, Evidence]]:
-    """The contradictions, with evidence, of hospitals that no fork or block convicts."""
-    findings: list[Finding] = []
-    evidence: dict[str, Evidence] = {}
-    for (chain_id, node), contradictions in collected.by_culprit.items():
-        if node in convicted or not chains.scope.convicts(chain_id, node):
+def _verify_accusations(
+    by_culprit: Mapping[tuple[Digest, NodeId], Sequence[Accusation]],
+    chains: Chains,
+    evidence: dict[str, Evidence],
+    except_of: Set[NodeId] = frozenset(),
+) -> Iterator[Finding]:
+    """Yield a finding for each accusation that is proven, and add its file to `evidence`."""
+    for (launch_id, node), accusations in by_culprit.items():
+        chain = chains.by_id[launch_id]
+        if node in except_of or not accusations or not chains.scope.convicts(chain.chain_id, node):
             continue
-        for each in contradictions:
-            finding = report_contradiction(each)
-            name = each.name if each.name not in evidence else f"{each.name}-{chain_id.hex()}"
-            evidence[name] = each.evidence
-            findings.append(replace(finding, evidence=name))
-    return findings, evidence
+        for each in accusations:
+            if conviction := chain.verify(each.evidence, each.judge):
+                name = each.name if each.name not in evidence else f"{each.name}-{launch_id.hex()}"
+                evidence[name] = each.evidence
+                yield replace(
+                    each.finding, conviction=conviction, evidence=name, judged_by=each.judge.name
+                )
 
 
 def _list_notes(chains: Chains, *, copies: bool) -> Iterator[str]:

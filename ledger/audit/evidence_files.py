@@ -5,14 +5,12 @@ Any member can put files there. Files that prove nothing are only counted.
 
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from ..errors import Violation
-from ..evidence.files import EVIDENCE_SIZE_MAX, Evidence, chain_of, decode_evidence, slot_of
-from ..evidence.verify import check_evidence
+from ..evidence.files import EVIDENCE_SIZE_MAX, Evidence, chain_of, decode_evidence
 from ..storage.durability import read_regular
 from .chains import Chains
 from .finding import EvidenceSource, RecordedFault
@@ -89,14 +87,11 @@ def _by_name(path: Path) -> tuple[bool, str]:
 
 def _find_faults(evidence: Evidence, file: str, chains: Chains) -> Sequence[FaultOnChain] | None:
     """The convictions by a file on its own chain; None if it proves nothing."""
-    launches = (each for each in chains.by_id.values() if each.chain_id == chain_of(evidence))
-    slot = slot_of(evidence)
-    for chain, history in ((each, keys) for each in launches for keys in each.histories(slot)):
-        with suppress(Violation):
-            conviction = check_evidence(evidence, chain.genesis, history)
+    for chain in chains.by_id.values():
+        if chain.chain_id == chain_of(evidence) and (conviction := chain.verify(evidence)):
             where = conviction.slot, file, chain.reference.name, EvidenceSource.FILE
             return [
-                FaultOnChain(chain.chain_id, RecordedFault(node, conviction.code, *where))
+                FaultOnChain(chain.chain_id, RecordedFault(conviction.limit_to([node]), *where))
                 for node in conviction.culprits
             ]
     return None

@@ -1,12 +1,13 @@
 """The results of an audit: findings, counters, and a result for each replica and the run."""
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from enum import IntEnum, StrEnum
 
 from tclearn.crypto.keys.identity import NodeId
 
 from ..evidence.files import Evidence
+from ..evidence.verify import Conviction
 from ..format.norm import NormRule
 
 
@@ -24,7 +25,7 @@ class Level(IntEnum):
     L4 = 4
     """Re-validation: every verdict is recomputed on the stored candidates."""
     L5 = 5
-    """Replay: the run is repeated and compared block by block."""
+    """Retraining: every update is recomputed from its stored parent."""
 
 
 class Judgement(StrEnum):
@@ -70,12 +71,22 @@ class Finding:
     """The expected value."""
     found: str
     """The value that was found."""
-    culprits: tuple[str, ...] = ()
-    """Nodes that the finding convicts by their own signatures."""
+    conviction: Conviction | None = None
+    """What its evidence proves, if it has any."""
     evidence: str | None = None
     """The key of its self-contained evidence in `AuditReport.evidence`."""
     judged_by: str | None = None
     """The replica whose chain assigns keys to hospitals, if there are culprits."""
+
+    @property
+    def culprits(self) -> tuple[NodeId, ...]:
+        """The nodes that the finding convicts by their own signatures."""
+        return () if self.conviction is None else self.conviction.culprits
+
+    def as_json(self) -> dict[str, object]:
+        """The finding as ``--json`` shows it: with the names of the culprits."""
+        names = ("culprits" if each.name == "conviction" else each.name for each in fields(self))
+        return {name: getattr(self, name) for name in names}
 
     def __str__(self) -> str:
         place = self.file if self.offset is None else f"{self.file} at byte {self.offset}"
@@ -152,9 +163,6 @@ class EvidenceSource(StrEnum):
 
     RECORD = "record"
     """A block of the chain, together with its evidence file."""
-    WORD = "word"
-    """The block alone; its file is missing or damaged. It is signed by a quorum that the culprit
-    itself trusts."""
     FILE = "file"
     """A file that the hospitals kept, without a block."""
 
@@ -163,10 +171,8 @@ class EvidenceSource(StrEnum):
 class RecordedFault:
     """A hospital that the run's own evidence convicts."""
 
-    node: NodeId
-    """The hospital."""
-    code: str
-    """The broken rule."""
+    conviction: Conviction
+    """The conviction of this one hospital."""
     height: int
     """Height of the block; for a kept file, its slot."""
     file: str
@@ -175,6 +181,32 @@ class RecordedFault:
     """The replica whose chain assigns keys to hospitals."""
     proof: EvidenceSource = EvidenceSource.RECORD
     """The source of the evidence."""
+
+    @property
+    def node(self) -> NodeId:
+        """The hospital."""
+        return self.conviction.culprits[0]
+
+    @property
+    def code(self) -> str:
+        """The broken rule."""
+        return self.conviction.code
+
+
+@dataclass(frozen=True, slots=True)
+class Exclusion:
+    """A hospital that a quorum has excluded for evidence whose file is missing or damaged.
+
+    The hospital itself trusts that quorum. Its word is still no proof.
+    """
+
+    node: NodeId
+    code: str
+    """The rule that the block says it broke."""
+    height: int
+    """Height of the block."""
+    replica: str
+    """A replica that has the block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,6 +251,8 @@ class AuditReport:
     """
     consent: ConsentCount | None = field(default=None, kw_only=True)
     """None unless data are kept in blocks, and a hospital's own folder is present."""
+    excluded: tuple[Exclusion, ...] = field(default=(), kw_only=True)
+    """The hospitals that evidence blocks exclude, and that no evidence at hand convicts."""
     replayed: Mapping[str, int] | None = None
     """The counts of repeated validations and replayed blocks, at levels L4 and L5."""
 

@@ -2,7 +2,7 @@
 
 A quorum signs the content of such a block, but not the name of its evidence file. The block is
 therefore checked against every file that a replica names for it, and a wrong file clears no
-culprit. If the file is missing, the block convicts only a hospital that trusts the signing quorum.
+culprit. If the file is missing, the block convicts nobody: its hospital is excluded by a quorum.
 """
 
 from collections.abc import Callable, Iterator
@@ -13,12 +13,12 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..errors import BlobError, Violation
-from ..evidence.verify import check_exhibit
+from ..evidence.verify import Conviction, check_exhibit
 from ..format.block import Block, RecordType, core_hash
 from ..format.notice import EvidenceNotice
 from ..membership import Membership
 from ..storage.blobs import BlobStore
-from .finding import EvidenceSource, RecordedFault
+from .finding import Exclusion, RecordedFault
 from .replica import ReplicaAudit
 
 Report = Callable[[str, int, Digest, str, str], None]
@@ -43,11 +43,11 @@ class _Record:
 
 @dataclass(frozen=True, slots=True)
 class FaultOnChain:
-    """A fault that a block proves."""
+    """A fault that a block proves, or only states."""
 
     chain_id: Digest
     """The chain that contains the block."""
-    recorded: RecordedFault
+    recorded: RecordedFault | Exclusion
     """The culprit and the location."""
 
     @property
@@ -95,39 +95,42 @@ class EvidenceRecords:
             report: Receives the findings about them.
         """
         for record in self._records.values():
-            exhibit = _find_exhibit(record, store, report)
-            if exhibit is None or not record.accepted:
-                continue
-            name, proof = exhibit
-            code, file = record.notice.misconduct.name, str(store.path(name).relative_to(root))
-            for node in record.notice.culprits:
-                if proof is EvidenceSource.RECORD or node in record.convinced:
-                    fault = RecordedFault(node, code, record.height, file, record.replica, proof)
-                    yield FaultOnChain(core_hash(record.genesis.core), fault)
+            proof, unreadable = _check_exhibits(record, store, report)
+            chain_id, height, replica = (
+                core_hash(record.genesis.core),
+                record.height,
+                record.replica,
+            )
+            for node in record.notice.culprits if record.accepted else ():
+                if proof is not None:
+                    file, conviction = str(store.path(proof[0]).relative_to(root)), proof[1]
+                    fault = RecordedFault(conviction.limit_to([node]), height, file, replica)
+                    yield FaultOnChain(chain_id, fault)
+                elif unreadable and node in record.convinced:
+                    code = record.notice.misconduct.name
+                    yield FaultOnChain(chain_id, Exclusion(node, code, height, replica))
 
 
-def _find_exhibit(
+def _check_exhibits(
     record: _Record, store: BlobStore, report: Report
-) -> tuple[Digest, EvidenceSource] | None:
-    """The file that proves a block's claim, or else an unreadable one that might have."""
-    proving: Digest | None = None
-    unreadable: Digest | None = None
+) -> tuple[tuple[Digest, Conviction] | None, bool]:
+    """The file that proves a block's claim, and whether one that might have is unreadable."""
+    proof: tuple[Digest, Conviction] | None = None
+    unreadable = False
     for name, is_ours in record.exhibits.items():
         report_finding = report if is_ours else _ignore
         try:
             file = store.get(name)
             if record.accepted:
-                check_exhibit(file, record.notice, record.genesis, record.history)
-                proving = proving or name
+                conviction = check_exhibit(file, record.notice, record.genesis, record.history)
+                proof = proof or (name, conviction)
         except BlobError as error:
-            unreadable = unreadable or name
+            unreadable = True
             code = "BLOB_UNREADABLE" if store.path(name).exists() else "BLOB_MISSING"
             report_finding(code, record.height, name, "the file of evidence", str(error))
         except Violation as violation:
             report_finding("BAD_EXHIBIT", record.height, name, violation.expected, violation.found)
-    if proving is not None:
-        return proving, EvidenceSource.RECORD
-    return None if unreadable is None else (unreadable, EvidenceSource.WORD)
+    return proof, unreadable
 
 
 def _ignore(*_: object) -> None:

@@ -9,6 +9,7 @@
     claim          a signed claim about a mask, and the seed that it comes from
     shares         a pledge, and shares that its author dealt
     sum            all masked updates of a collection, and their sum as its proposer signed it
+    verdict        a block, and the hospital whose verdict in its seal is meant
 
 `ledger.evidence.verify` verifies it.
 """
@@ -103,6 +104,16 @@ class TwoUpdates:
     second: SignedUpdate
 
 
+@dataclass(frozen=True, slots=True)
+class FalseVerdict:
+    """A verdict that contradicts its own scores (`ledger.evidence.verdicts`)."""
+
+    block: Annotated[Block, _BLOCK]
+    """A block with the candidate, and with the verdict in its seal."""
+    node: NodeId
+    """The signer of the verdict."""
+
+
 _Collection = Annotated[Block, _BLOCK]
 _Vector = Annotated[bytes, range(1, EVIDENCE_SIZE_MAX + 1)]
 _Proof = Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
@@ -193,7 +204,15 @@ class FalseShares:
 
 UnmaskingEvidence = FalseOpening | FalseClaim | FalseSum | FalseShares
 """The kinds of evidence that a failed recovery of a sum can yield."""
-Evidence = Equivocation | ForkEvidence | FalseProof | FalseRowCount | TwoUpdates | UnmaskingEvidence
+Evidence = (
+    Equivocation
+    | ForkEvidence
+    | FalseProof
+    | FalseRowCount
+    | TwoUpdates
+    | FalseVerdict
+    | UnmaskingEvidence
+)
 _KINDS: dict[str, type[Evidence]] = {
     Misconduct.EQUIVOCATION: Equivocation,
     Misconduct.FORK: ForkEvidence,
@@ -204,6 +223,7 @@ _KINDS: dict[str, type[Evidence]] = {
     Misconduct.SUM: FalseSum,
     Misconduct.SHARES: FalseShares,
     Misconduct.UPDATES: TwoUpdates,
+    Misconduct.VERDICT: FalseVerdict,
 }
 _EVIDENCE: Codec[Evidence] = union(_KINDS, "evidence")
 
@@ -218,7 +238,7 @@ def slot_of(evidence: Evidence) -> int:
     match evidence:
         case Equivocation(first=first):
             return first.statement.slot
-        case ForkEvidence(first=block):
+        case ForkEvidence(first=block) | FalseVerdict(block=block):
             return block.core.slot
         case SignedUpdate(slot=slot) | TwoUpdates(first=SignedUpdate(slot=slot)):
             return slot
@@ -233,7 +253,7 @@ def chain_of(evidence: Evidence) -> Digest:
             return chain_id
         case TwoUpdates(first=SignedUpdate(chain_id=chain_id)):
             return chain_id
-        case ForkEvidence(first=block):
+        case ForkEvidence(first=block) | FalseVerdict(block=block):
             return block.core.chain
         case FalseOpening() | FalseClaim() | FalseSum() | FalseShares():
             return evidence.collection.core.chain
@@ -282,6 +302,8 @@ def evidence_subject(evidence: Evidence) -> Digest:
         case FalseClaim(collection=block, answer=answer):
             who = [answer.node, evidence.author, evidence.partner]
             about = [block.core.chain, core_hash(block.core), *who]
+        case FalseVerdict(block=block, node=node):
+            about = [block.core.chain, block.core.slot, node]
         case FalseSum(collection=block):
             about = [block.core.chain, core_hash(block.core)]
         case FalseShares(collection=block, author=author):

@@ -5,17 +5,22 @@ before the slot, and no trust in the sender. Evidence shows something that a cor
 does, such as signing contradictory statements (`consensus.proofs.forensics`) or an update with an
 invalid proof. It cannot show an omission.
 
+Only this module makes a `Conviction`, and only of evidence that it has verified. Findings and pages
+take that type, so nothing else, least of all a recomputed score, can call a hospital faulty.
+
 Source: docs/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate is.
 """
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import InitVar, dataclass, replace
+from typing import Final
 
 from tclearn.consensus.proofs.certificate import decided_quorum
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.statements import Statement, claimed_quorum_set, kind_of, statement_body
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import Value
+from tclearn.crypto.identity_cache import cache_by_identity
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 
@@ -25,10 +30,11 @@ from ..format.block import Block, core_hash
 from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from ..format.norm import check_committed, check_update_proof
 from ..format.notice import EvidenceNotice, Misconduct
-from ..format.seal import check_vote_kind
+from ..format.seal import check_vote_kind, sealed_verdict
 from ..membership import Membership, membership_at, names
 from ..seal_verification import (
     SealContext,
+    build_seal_context,
     check_votes,
     check_voting_keys,
     extract_votes,
@@ -41,6 +47,7 @@ from .files import (
     Evidence,
     FalseProof,
     FalseRowCount,
+    FalseVerdict,
     ForkEvidence,
     SignedUpdate,
     TwoUpdates,
@@ -53,6 +60,7 @@ from .files import (
     slot_of,
 )
 from .opening import verify_unmasking_evidence
+from .verdicts import find_contradiction
 
 __all__ = [
     "Equivocation",
@@ -71,11 +79,15 @@ _KEY_SOURCES = {KEYS_FROM_SEED: "the scenario's seed", KEYS_FROM_SECRET: "one ra
 _KEY_CAVEAT = (
     ". All keys of this chain derive from {}, so its operator could have forged these signatures"
 )
+_VERIFIED: Final = object()
+"""The token without which a `Conviction` can be neither made nor copied with changes."""
+_GENESES_MAX: Final = 8
+"""The genesis blocks whose proofs of possession are remembered."""
 
 
 @dataclass(frozen=True, slots=True)
 class Conviction:
-    """The result of verifying evidence."""
+    """The result of verifying evidence; `check_evidence` is its only source."""
 
     misconduct: Misconduct
     """The kind of misconduct."""
@@ -85,15 +97,36 @@ class Conviction:
     """The culprits, sorted; empty if the genesis has two disjoint quorums."""
     explanation: str
     """The signers and their statements, in words."""
-    apart: bool = False
+    apart: bool
     """For a fork: whether no node voted on both sides."""
+    token: InitVar[object]
+
+    def __post_init__(self, token: object) -> None:
+        if token is not _VERIFIED:
+            raise TypeError("only check_evidence makes a conviction")
 
     @property
     def code(self) -> str:
         """Its finding code in the audit."""
-        if self.misconduct is Misconduct.FORK and self.apart:
-            return "FORK_CONFIG_NO_INTERSECTION"
-        return self.misconduct.name
+        if self.misconduct is Misconduct.FORK:
+            return "FORK_CONFIG_NO_INTERSECTION" if self.apart else "FORK"
+        return "FALSE_VERDICT" if self.misconduct is Misconduct.VERDICT else self.misconduct.name
+
+    def limit_to(self, nodes: Iterable[NodeId]) -> "Conviction":
+        """The conviction of those culprits that are among some nodes."""
+        culprits = tuple(sorted({*self.culprits} & {*nodes}))
+        return _convict(self.misconduct, self.slot, culprits, self.explanation, apart=self.apart)
+
+
+def _convict(
+    misconduct: Misconduct,
+    slot: int,
+    culprits: tuple[NodeId, ...],
+    explanation: str,
+    *,
+    apart: bool = False,
+) -> Conviction:
+    return Conviction(misconduct, slot, culprits, explanation, apart, _VERIFIED)
 
 
 def build_evidence_notice(
@@ -104,14 +137,16 @@ def build_evidence_notice(
     Raises:
         Violation: As `check_evidence`, which also describes the arguments.
     """
-    conviction = check_evidence(evidence, genesis, history)
-    subject = evidence_subject(evidence)
-    return EvidenceNotice(conviction.misconduct, conviction.culprits, subject)
+    return _notice_of(evidence, check_evidence(evidence, genesis, history))
+
+
+def _notice_of(evidence: Evidence, conviction: Conviction) -> EvidenceNotice:
+    return EvidenceNotice(conviction.misconduct, conviction.culprits, evidence_subject(evidence))
 
 
 def check_exhibit(
     file: bytes, notice: EvidenceNotice, genesis: Block, history: Sequence[Membership] = ()
-) -> None:
+) -> Conviction:
     """Check that an evidence file proves the claim of a notice.
 
     Args:
@@ -121,11 +156,14 @@ def check_exhibit(
     Raises:
         Violation: It does not.
     """
-    proven = build_evidence_notice(decode_evidence(file), genesis, history)
+    evidence = decode_evidence(file)
+    conviction = check_evidence(evidence, genesis, history)
+    proven = _notice_of(evidence, conviction)
     if proven != notice:
         expected = f"evidence against {names(notice.culprits)} of {short(notice.subject)}"
         actual = f"against {names(proven.culprits)} of {short(proven.subject)}"
         raise Violation("BAD_EXHIBIT", expected, actual)
+    return conviction
 
 
 def check_evidence(
@@ -145,7 +183,7 @@ def check_evidence(
     if isinstance(evidence, UnmaskingEvidence):
         culprit, why = verify_unmasking_evidence(evidence, context)
         explanation = f"in slot {slot_of(evidence)} {why}{_key_caveat(context)}"
-        return Conviction(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
+        return _convict(misconduct_of(evidence), slot_of(evidence), (culprit,), explanation)
     match evidence:
         case Equivocation():
             return _check_equivocation(evidence, context)
@@ -157,15 +195,31 @@ def check_evidence(
             return _check_false_count(evidence, context)
         case TwoUpdates():
             return _check_two_updates(evidence, context)
+        case FalseVerdict():
+            return _check_false_verdict(evidence, context)
+
+
+def has_proven_keys(genesis: Block) -> bool:
+    """Whether evidence can be verified against a genesis: its founders hold their keys."""
+    try:
+        _verify_founders(genesis)
+    except Violation:
+        return False
+    return True
 
 
 def _build_context(block: Block, history: Sequence[Membership], slot: int) -> SealContext:
     """The members of the slot in question, with the founders' proofs of possession verified."""
+    founders = _verify_founders(block)
+    return replace(founders, members=membership_at(history or (founders.members,), slot))
+
+
+@cache_by_identity(_GENESES_MAX)  # an audit verifies much evidence of one chain
+def _verify_founders(block: Block) -> SealContext:
     state = chain.start(block, core_hash(block.core))
     # A key convicts a node only if the node has proven possession of it.
     check_all(check_voting_keys(block, state.genesis))
-    members = membership_at(history or state.memberships, slot)
-    return SealContext(state.genesis, state.chain_id, state.launch_id, None, members)
+    return build_seal_context(state, None)
 
 
 def _key_caveat(context: SealContext) -> str:
@@ -190,7 +244,7 @@ def _check_equivocation(evidence: Equivocation, context: SealContext) -> Convict
         raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", actual)
     for signed in (first, second):
         _check_signed(signed, context)
-    return Conviction(
+    return _convict(
         Misconduct.EQUIVOCATION,
         slot,
         (node,),
@@ -235,7 +289,7 @@ def _check_fork(evidence: ForkEvidence, context: SealContext) -> Conviction:
             f"{names(quorums[0])} and {names(quorums[1])} are disjoint quorums of the genesis, so "
             "all nodes may be honest"
         )
-    return Conviction(
+    return _convict(
         Misconduct.FORK, slot, culprits, decided + verdict + _key_caveat(context), apart=not both
     )
 
@@ -284,7 +338,7 @@ def _check_false_count(evidence: FalseRowCount, context: SealContext) -> Convict
     _check_update_signed(evidence, context)
     why = f"that claims {claimed} rows, but committed to {committed}"
     explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
-    return Conviction(Misconduct.ROWS, slot, (author,), explanation)
+    return _convict(Misconduct.ROWS, slot, (author,), explanation)
 
 
 def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction:
@@ -299,7 +353,7 @@ def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction
         _check_update_signed(each, context)
     names = " and ".join(short(each.entry.update) for each in pair)
     explanation = f"{author} signed two updates in slot {slot}: {names}{_key_caveat(context)}"
-    return Conviction(Misconduct.UPDATES, slot, (author,), explanation)
+    return _convict(Misconduct.UPDATES, slot, (author,), explanation)
 
 
 def _check_false_proof(evidence: FalseProof, context: SealContext) -> Conviction:
@@ -318,8 +372,25 @@ def _check_false_proof(evidence: FalseProof, context: SealContext) -> Conviction
             raise
         why = f"with an invalid norm proof: {violation.found}"
         explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
-        return Conviction(Misconduct.NORM, slot, (author,), explanation)
+        return _convict(Misconduct.NORM, slot, (author,), explanation)
     raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")
+
+
+def _check_false_verdict(evidence: FalseVerdict, context: SealContext) -> Conviction:
+    core, node = evidence.block.core, evidence.node
+    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), core.chain.hex())
+    _check_same(
+        "BAD_VERSION", "format", str(context.genesis.format.number), str(core.format.number)
+    )
+    seal = next((each for each in evidence.block.seal.verdicts if each.node == node), None)
+    why = None if seal is None else find_contradiction(seal, core)
+    if seal is None or why is None:
+        expected = f"a verdict of {node} that contradicts its scores"
+        raise Violation("NO_CONTRADICTION", expected, "none")
+    verdict = sealed_verdict(seal, core.slot)
+    _check_signed(Signed(verdict, node, seal.signature), context)
+    explanation = f"{node} signed a verdict in slot {core.slot} that {why}: {describe(verdict)}"
+    return _convict(Misconduct.VERDICT, core.slot, (node,), explanation + _key_caveat(context))
 
 
 def _check_signed(signed: Signed[Statement], context: SealContext) -> None:

@@ -43,6 +43,8 @@ class Misconduct(StrEnum):
     """Shares were dealt of another seed than the one that was pledged."""
     UPDATES = "updates"
     """Two updates were signed for one slot."""
+    VERDICT = "verdict"
+    """A verdict was signed that contradicts its own scores."""
 
 
 class Action(StrEnum):

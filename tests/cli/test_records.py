@@ -76,7 +76,7 @@ def test_an_audit_with_the_data_needs_the_true_list_of_patients(folder):
     assert done.returncode == 0
     assert "withdrawn patients in committed training sets: 0" in done.stdout
     (run / "hospitals" / "north" / "withdraw-1.txt").write_text(GONE[0])
-    assert "DATA_DIFFERS" in tclearn("audit", run, "--level", "L5").stdout
+    assert "WITHDRAWALS_DIFFER" in tclearn("audit", run, "--level", "L5").stdout
     shutil.rmtree(run / "hospitals")
     assert tclearn("audit", run, "--level", "L5").returncode == 3
 

@@ -129,26 +129,33 @@ def test_another_scenario_in_the_directory_is_named_and_nothing_is_run(
     assert found["findings"][0]["code"] == "SCENARIO_DIFFERS"
 
 
-def test_a_run_of_other_versions_is_incomplete(
+def test_other_versions_replay_a_run_and_a_difference_is_then_not_reproduced(
     run: Path, replayed: Replayed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from tclearn.simulation.runs import inputs
 
     here = Provenance({"torch": "0"}, sha256(b"sources"))
     monkeypatch.setattr(inputs, "provenance", lambda: here)
+    assert replayed(run)[0] == 0
+    shutil.rmtree(run / "ledger" / "hospital-3")
+    trace = run / "trace.jsonl"
+    trace.write_text(trace.read_text("utf-8").replace("hospital-1", "hospital-9", 1), "utf-8")
+    summary = json.loads((run / "run.json").read_text("utf-8"))
+    digest = {"trace_digest": sha256(trace.read_bytes()).hex()}
+    (run / "run.json").write_text(json.dumps(summary | digest), "utf-8")
     status, found = replayed(run)
-    assert (status, found["verdict"], found["replayed"]) == (3, "incomplete", False)
-    assert "ENVIRONMENT_DIFFERS" in found["unchecked"][0]
+    assert (status, found["verdict"], found["differences"]) == (3, "incomplete", [])
+    assert ["ENVIRONMENT_DIFFERS" in each for each in found["unchecked"]] == [True, True]
 
 
-def test_a_run_of_another_processor_is_not_comparable_and_not_invalid(small: Path) -> None:
+def test_a_run_of_another_processor_is_not_reproduced_and_not_invalid(small: Path) -> None:
     """As on a machine without AVX: other kernels round otherwise, and nobody has lied."""
     kernels = {"ATEN_CPU_CAPABILITY": "default", "MKL_CBWR": "COMPATIBLE"}
     words = ("audit", small, "--level", "L5", "--json")
     done = in_a_process(*words, cwd=small, variables=kernels)  # they are chosen as it loads
     found = one_object(done.stdout)
     assert (done.returncode, found["verdict"], found["findings"]) == (3, "INCOMPLETE", [])
-    (sentence,) = [each for each in found["not_ruled_out"] if "not comparable" in each]
+    sentence = next(each for each in found["not_ruled_out"] if "Not reproduced" in each)
     for name in ("processor", "MKL_CBWR", "arithmetic"):
         assert f"{name} " in sentence
 

@@ -155,7 +155,10 @@ MATRIX: Sequence[Row] = (
                 "L2 NO_QUORUM 3",
             ),
             "anchor": la("REWRITTEN", 3),
-            "replicas": la("FORK", 1),
+            "replicas": (
+                *la("REPLICA_DIFFERS", 1),
+                *(line for height in (1, 2, 3) for line in la("EQUIVOCATION", height, "h2")),
+            ),
         },
     ),
     Row(

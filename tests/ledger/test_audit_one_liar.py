@@ -310,14 +310,15 @@ def test_a_record_with_another_name_in_it_clears_nobody(dealt_with: Scene) -> No
 
 
 @pytest.mark.parametrize("level", [Level.L2, Level.L3])
-def test_where_the_file_of_a_record_is_gone_its_quorum_is_believed(
+def test_where_the_file_of_a_record_is_gone_its_hospital_is_excluded_and_not_convicted(
     dealt_with: Scene, level: Level
 ) -> None:
     exhibit = dealt_with.blocks[1].seal.exhibit
     assert exhibit is not None
     put_blob(dealt_with.run, b"other", exhibit)
-    (told,) = audit_run(dealt_with.run, AuditOptions(level=level)).recorded
-    assert (told.node, told.proof, told.judged_by) == (H4, EvidenceSource.WORD, H1)
+    report = audit_run(dealt_with.run, AuditOptions(level=level))
+    assert [(each.node, each.replica) for each in report.excluded] == [(H4, H1)]
+    assert named(report) == set()
 
 
 # Files of evidence

@@ -7,12 +7,15 @@ record is never edited. A corrected wrong result goes into `CHANGED` and into CH
 import json
 import shlex
 import shutil
+import subprocess
+import sys
 import tarfile
 import tomllib
 import warnings
 from contextlib import chdir
 from fnmatch import fnmatchcase
 from functools import cache
+from pathlib import Path
 
 import pytest
 
@@ -29,7 +32,7 @@ from tclearn.studies.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, write_inputs
 from tests.support.places import CAMPAIGN, ROOT
-from tests.support.program import called, tclearn
+from tests.support.program import called, environment, tclearn
 from tests.vectors import make
 
 RELEASES = sorted(each.parent.name for each in HERE.glob("*/public.txt"))
@@ -38,11 +41,20 @@ COMMANDS = tomllib.loads(probe.COMMANDS.read_text("utf-8"))
 RECOMPUTING = {
     "replay *": 3,
     "sees *": 3,
-    "audit * --level L[45]": 3,
     "study * --resume": 2,
 }
-"""Commands that compute a result again, which only the sources that wrote it can do; the status
+"""Commands that simulate again, which only the sources that wrote a result must repeat; the status
 with which other sources say so."""
+KERNELS = {"a3abdcc": "COMPATIBLE", "2fae1ed4": "AVX2"}
+"""The value of `MKL_CBWR` that gives the bits of the machine on which a release was recorded."""
+AUDIT_ALL = """
+import json, sys
+from tests.support.program import called
+for run in sys.argv[1:]:
+    for level in "L3", "L4", "L5":
+        out = called("audit", run, "--level", level, "--allow-code", "--json")[1]
+        print(json.dumps(json.loads(out)))
+"""
 CHANGED = {
     # A page audits its run.
     ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
@@ -81,6 +93,10 @@ def refusal_of(line):
     return next((status for form, status in RECOMPUTING.items() if fnmatchcase(line, form)), None)
 
 
+def is_recomputing(line):
+    return refusal_of(line) or fnmatchcase(line, "audit * --level L[45]")
+
+
 def call(words):
     status, out, err = called(*words)
     if status == 2:
@@ -115,7 +131,7 @@ def written_today(tmp_path_factory):
     folder = tmp_path_factory.mktemp("today") / "work"
     write_inputs(folder, ROOT)
     session = probe.Session(app, call)
-    lines = [*COMMANDS["write"], *filter(refusal_of, COMMANDS["read"]), *COMMANDS["other"]]
+    lines = [*COMMANDS["write"], *filter(is_recomputing, COMMANDS["read"]), *COMMANDS["other"]]
     with chdir(folder):
         statuses = {line: session.run(line)["status"] for line in lines}
         return folder, statuses, {*session.declared(), *probe.stored_names(), *session.names}
@@ -124,12 +140,44 @@ def written_today(tmp_path_factory):
 def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     then, differing = recorded(stored.name, "read"), {}
     for line, found in read_today(stored)[0].items():
-        if found["status"] == refusal_of(line):
+        # The next test has the levels L4 and L5, with the kernels of the record.
+        if found["status"] == refusal_of(line) or fnmatchcase(line, "audit * --level L[45]"):
             continue
         for key, value in then[line].items():
             if found.get(key) != value:
                 differing[line, key] = f"{value} then, {found.get(key)} now"
     assert not differing, "\n".join(map(str, differing.items()))
+
+
+def test_every_verdict_and_update_of_a_release_is_reproduced(stored):
+    """A change that fails here is undone, or raises `SEMANTICS` and keeps the old branch."""
+    if stored.name == "3c210e3":  # format 1
+        done = tclearn("audit", stored / "runs/fedavg", "--level", "L4")
+        assert (done.returncode, "only its own release" in done.stdout) == (3, True)
+        return
+    kernels, processor = KERNELS.get(stored.name, "AVX2"), Path("/proc/cpuinfo")
+    needed = " avx2 " if kernels == "COMPATIBLE" else "GenuineIntel"
+    if not processor.exists() or needed not in processor.read_text("utf-8"):
+        pytest.skip("this processor cannot run the kernels of the record")
+    runs = sorted(each.parent for each in stored.glob("runs/*/run.json"))
+    done = subprocess.run(  # MKL chooses its kernels as it loads
+        [sys.executable, "-c", AUDIT_ALL, *runs],
+        cwd=ROOT,
+        env=environment(MKL_CBWR=kernels),
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    reports = [json.loads(line) for line in done.stdout.splitlines()]
+    assert len(reports) == 3 * len(runs) >= 21
+    for number, run in enumerate(runs):
+        lower, *higher = reports[3 * number : 3 * number + 3]
+        for report in higher:
+            assert report["verdict"] == ("INVALID" if run.name == "fork" else "VALID"), report
+            assert report["findings"] == lower["findings"]
+            assert not [each for each in report["not_ruled_out"] if "Not reproduced" in each]
+            assert report["replayed"]["verdicts"] > 0
+        assert higher[1]["replayed"]["trainings"] > 0
 
 
 def test_commands_that_a_release_did_not_have_open_its_runs(stored):

@@ -8,7 +8,14 @@ from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.target import identify_target
 
-from .audit_report import ReportPaths, coverage, describe_checks, group_findings, list_convictions
+from .audit_report import (
+    ReportPaths,
+    coverage,
+    describe_checks,
+    group_findings,
+    list_convictions,
+    list_exclusions,
+)
 from .page_parts import PageSection, Part
 
 
@@ -27,13 +34,15 @@ def audit_section(run: Path, report: AuditReport) -> PageSection:
 
 def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     head, *rows = coverage(report)
-    charges = tuple(
-        (charge, Span(check, code=True)) for charge, check in list_convictions(report, place)
-    )
-    if charges:
-        yield Table(
-            ("hospital and rule", "evidence"), charges, key="convicted", title="Proven faulty"
+    for key, title, rows_of in (
+        ("convicted", "Proven faulty", list_convictions),
+        ("excluded", "Excluded by a quorum, without proof", list_exclusions),
+    ):
+        charges = tuple(
+            (charge, Span(check, code=True)) for charge, check in rows_of(report, place)
         )
+        if charges:
+            yield Table(("hospital and rule", "evidence"), charges, key=key, title=title)
     findings = tuple((each,) for each in group_findings(report, place))
     if findings:
         yield Table(("",), findings, key="findings", title="Findings")

@@ -27,6 +27,7 @@ from tclearn.ledger.audit.attribution import (
 from tclearn.ledger.audit.finding import Coverage, EvidenceSource
 from tclearn.ledger.audit.target import AuditTarget
 from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.osutil.files import check_new, check_page, write_new, write_page
 from tclearn.simulation.runs.norm_proofs import rule_words
@@ -49,7 +50,7 @@ _LEVELS: Mapping[Level, str] = {
     Level.L2: "signatures and certificates",
     Level.L3: "the files of models, proofs and evidence",
     Level.L4: "every validation, repeated",
-    Level.L5: "a replay of the whole run",
+    Level.L5: "every training, repeated",
 }
 _VOUCHERS: Mapping[str, Callable[[Coverage], int | None]] = {
     "signed": lambda covered: covered.checkpoint,
@@ -79,18 +80,15 @@ class ReportPaths:
 
     def check(self, charge: ProvenFault) -> str:
         """The command that shows a hospital's fault."""
-        if charge.proof is EvidenceSource.WORD:
-            height, replica = str(charge.heights[0]), str(charge.judged_by)
-            shown = ["tclearn", "ledger", "show", str(self.subject.root), height]
-            return command_line([*shown, "--replica", replica])
         genesis = ["--genesis", str(segment_path(self._replica(charge.judged_by), 0))]
         if charge.recorded is not None:
             file = str(self.subject.root / charge.recorded)
             return command_line(["tclearn", "evidence", file, *genesis])
-        if charge.evidence is None:
-            return command_line(["tclearn", "audit", str(self.path), "--level", "L4"])
         if self.evidence is None:
-            return command_line(["tclearn", "audit", str(self.path), "--evidence", "evidence"])
+            level = ["--level", "L4"] if charge.conviction.misconduct is Misconduct.VERDICT else []
+            return command_line(
+                ["tclearn", "audit", str(self.path), *level, "--evidence", "evidence"]
+            )
         file = str(self.evidence / f"{charge.evidence}.cbor")
         return command_line(["tclearn", "evidence", file, *genesis])
 
@@ -155,11 +153,18 @@ def list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[
         heights = " to ".join(map(str, each.heights))
         where = f"height {heights}" if len(each.heights) < 2 else f"heights {heights}"
         charge = f"{each.node}: {each.code}, {where}"
-        if each.proof in (EvidenceSource.RECORD, EvidenceSource.WORD):
+        if each.proof is EvidenceSource.RECORD:
             charge = f"{each.node}: {each.code}, as the chain records at {where}"
-        if each.proof is EvidenceSource.WORD:
-            charge += "; the evidence file is missing or damaged"
         yield charge, place.check(each)
+
+
+def list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, str]]:
+    """One sentence for each hospital that only a quorum's word excludes, with a command."""
+    for each in report.excluded:
+        block = ["tclearn", "ledger", "show", str(place.subject.root), str(each.height)]
+        charge = f"{each.node}: {each.code}, as the chain records at height {each.height}"
+        command = command_line([*block, "--replica", each.replica])
+        yield f"{charge}; the evidence file is missing or damaged", command
 
 
 def group_findings(report: AuditReport, place: ReportPaths) -> Iterator[str]:
@@ -189,6 +194,11 @@ def _sections(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, Se
     for sentence, command in list_convictions(report, place):
         faulty += [sentence, Span(command, code=True)]
     yield "Proven faulty", faulty or ["The audited files prove no hospital faulty."]
+    excluded: list[Part] = []
+    for sentence, command in list_exclusions(report, place):
+        excluded += [sentence, Span(command, code=True)]
+    if excluded:
+        yield "Excluded by a quorum, without proof", excluded
     levels = "; ".join(words for level, words in _LEVELS.items() if level <= report.level)
     head, *rows = coverage(report)
     parts: list[Part] = [*describe_checks(report), *ignored_files(report), Table(head, rows)]

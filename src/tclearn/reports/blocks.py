@@ -66,8 +66,8 @@ def _blocks(directory: Path) -> Iterator[StoredBlock]:
 
 
 def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:
-    """The hospitals that are proven faulty on the chain or quarantined, with reasons."""
-    convicted: dict[str, str] = {}
+    """The hospitals that evidence blocks exclude, and the quarantined ones, with reasons."""
+    excluded: dict[str, str] = {}
     quarantined: dict[str, str] = {}
     for read in () if replica is None else replica.blocks:
         core = read.block.core
@@ -75,14 +75,14 @@ def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[s
         match core.type, core.body:
             case RecordType.EVIDENCE, EvidenceNotice() as notice:
                 for node in notice.culprits:
-                    convicted.setdefault(node, f"{notice.misconduct}, {where}")
+                    excluded.setdefault(node, f"{notice.misconduct}, {where}")
             case RecordType.MEMBERSHIP, MembershipNotice(action=Action.QUARANTINE) as notice:
                 quarantined.setdefault(notice.node, where)
             case RecordType.MEMBERSHIP, MembershipNotice(action=Action.RETURN) as notice:
                 quarantined.pop(notice.node, None)
             case _:
                 pass  # excludes nobody
-    return convicted, quarantined
+    return excluded, quarantined
 
 
 def blocks_table(replica: ReplicaBlocks) -> Table:

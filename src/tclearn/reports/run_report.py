@@ -13,10 +13,12 @@ from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.errors import LedgerError
+from tclearn.ledger.format.genesis import Genesis
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.scenario_check import IncomparableError, check_scenario
 from tclearn.simulation.runs.summary import FAILED, RUNNING
 from tclearn.simulation.runs.summary_text import measurement_rows as measurements
 from tclearn.simulation.runs.summary_text import secrecy_limit
@@ -57,6 +59,7 @@ def run_page(
     scenario = run.scenario
     progress("reading the ledger")
     replica = read_replica(run.path)
+    _check_scenario(run, replica)
     progress("reading the trace")
     played = _animation(run, replica, asked)
     progress("auditing the ledgers")
@@ -113,6 +116,18 @@ def run_page(
         ),
         tuple(_repeat(run)),
     )
+
+
+def _check_scenario(run: RunResult, replica: ReplicaBlocks | None) -> None:
+    """A page draws faults and trust from the stored scenario, so it must be the committed one."""
+    genesis = None if replica is None else replica.blocks[0].block.core.body  # None is never VALID
+    try:
+        if isinstance(genesis, Genesis):
+            check_scenario(run.scenario, genesis)
+    except IncomparableError as error:
+        raise ReportError(
+            f"{run.path}: {error}; restore it, or use tclearn audit --report"
+        ) from None
 
 
 def _setup(run: RunResult) -> PageSection:

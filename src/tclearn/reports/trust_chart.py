@@ -23,6 +23,7 @@ EDGES_MAX: Final = 12_000
 
 _KINDS: Final[Mapping[str, tuple[str, Role, Symbol]]] = {
     "convicted": ("proven faulty", "rejected", "cross"),
+    "excluded": ("excluded by a quorum", "undecided", "square"),
     "quarantined": ("quarantined", "undecided", "square"),
     "lies": ("Byzantine", "rejected", "diamond"),
     "poisons": ("poisons its updates", "local", "diamond"),
@@ -42,15 +43,16 @@ def trust_chart(
 
     Args:
         expanded: The scenario with every split expanded into faults.
-        replica: The source of convictions and quarantines; None if no replica can be read.
+        replica: The source of exclusions and quarantines; None if no replica can be read.
         charged: The hospitals that the audit proves faulty.
     """
     hospitals = scenario.founders
     quorum_sets = declared_quorum_sets(scenario.protocol, hospitals)
-    convicted, quarantined = find_excluded(replica)
+    excluded, quarantined = find_excluded(replica)
     crashed = {fault.hospital for fault in expanded.faults if isinstance(fault, Crash)}
     sets = {
-        "convicted": convicted.keys(),
+        "convicted": {each.node for each in charged},
+        "excluded": excluded.keys(),
         "quarantined": quarantined.keys(),
         "lies": lying_hospitals(expanded.faults),
         "poisons": {fault.hospital for fault in expanded.faults if isinstance(fault, Poison)},
@@ -70,7 +72,7 @@ def trust_chart(
         words, role, symbol = _KINDS[kind]
         notes = [f"trusts {_words(quorum_sets[hospital])}"]
         notes += [f"{_KINDS[name][0]}" for name, nodes in sets.items() if hospital in nodes]
-        notes += [f"proven faulty: {convicted[hospital]}"] if hospital in convicted else []
+        notes += [f"excluded for {excluded[hospital]}"] if hospital in excluded else []
         notes += [f"quarantined: {quarantined[hospital]}"] if hospital in quarantined else []
         notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
         points.append(GraphNode(hospital, x, y, words, role, symbol, "\n".join(notes)))

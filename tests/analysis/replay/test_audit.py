@@ -28,7 +28,7 @@ from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import AcceptanceThreshold, evaluate
-from tclearn.ledger.audit import audit_run
+from tclearn.ledger.audit import AuditOptions, Finding, Level, audit_run
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import (
@@ -42,14 +42,15 @@ from tclearn.ledger.format.block import (
 )
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.genesis import Genesis, run_digest
+from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, sealed_statement
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
+from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining
 from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
-from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD, stated_scores
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs import inputs as replay_inputs
@@ -149,6 +150,11 @@ def assert_sound(report: ReplayReport) -> None:
     assert report.unchecked == ()
 
 
+def false_verdicts(run: Path) -> list[Finding]:
+    """The convictions of level L4. A verdict changed in one replica is also an equivocation."""
+    return [each for each in audit_run(run, AuditOptions(Level.L4)).findings if each.level == "L4"]
+
+
 def assert_hidden_below(run: Path) -> None:
     """The levels L0 to L3 find nothing in any replica by itself."""
     for replica in replica_directories(run):
@@ -209,7 +215,7 @@ class Operator:
             if bars is not None and isinstance(body, ModelCandidate):
                 judge = self.inputs.judges[each.node]
                 said = judge.validate(file, claim_of(body), bars[each.node])
-                scores = tuple(sorted(said.scores.items()))
+                scores = tuple(sorted(stated_scores(said).items()))
                 verdict = replace(
                     verdict, accept=said.accept, reason=said.reason.value, scores=scores
                 )
@@ -259,6 +265,7 @@ def test_an_untouched_run_with_a_poisoner_passes_both_levels(small: Path) -> Non
     assert report.counters.blocks == 4 * (END + 1)
     assert report.counters.verdicts > 4 * END
     assert report.counters.verdicts_skipped == 0
+    assert (report.counters.trainings, report.counters.trainings_skipped) == (3, 1)
 
 
 def test_the_replicas_of_one_chain_share_their_validations(small: Path) -> None:
@@ -322,19 +329,79 @@ def test_a_verdict_turned_around_and_signed_again_is_found(run: Path, operator: 
     assert finding.file == f"ledger/{H2}/00000000.seg"
     assert finding.expected.startswith("hospital-3: reject, global-score, global ")
     assert finding.found.startswith("accept, ok, global ")
+    assert finding.culprits == ()
+    (proven,) = false_verdicts(run)
+    assert (proven.code, proven.culprits) == ("FALSE_VERDICT", (H3,))
+
+
+def shifted(name: str, by: int) -> Callable[[VerdictSeal], VerdictSeal]:
+    def edit(seal: VerdictSeal) -> VerdictSeal:
+        scores = tuple((each, score + by * (each == name)) for each, score in seal.scores)
+        return replace(seal, scores=scores)
+
+    return edit
 
 
 @pytest.mark.parametrize("name", ["global", "local"])
-def test_a_score_edited_and_signed_again_is_found(run: Path, operator: Operator, name: str) -> None:
-    def edited(seal: VerdictSeal) -> VerdictSeal:
-        scores = tuple((each, score + (each == name)) for each, score in seal.scores)
-        return replace(seal, scores=scores)
-
+def test_a_false_score_differs_and_convicts_nobody(
+    run: Path, operator: Operator, name: str
+) -> None:
     blocks = blocks_of(run, H1)
-    blocks[2] = operator.reword(blocks[2], H1, edited)
+    blocks[2] = operator.reword(blocks[2], H1, shifted(name, 200_000))
     write(run, H1, blocks)
     assert_hidden_below(run)
-    assert found_in(audit_by_replay(run, "L4")) == [("VERDICT_DIFFERS", H1, 2)]
+    report = audit_by_replay(run, "L4")
+    assert found_in(report) == [("VERDICT_DIFFERS", H1, 2)]
+    assert (report.findings[0].culprits, false_verdicts(run)) == ((), [])
+
+
+def assert_not_reproduced(report: ReplayReport, what: str, cause: str) -> None:
+    assert report.findings == ()
+    (sentence,) = report.unchecked
+    assert sentence.startswith(f"Not reproduced: {what}")
+    assert cause in sentence
+
+
+def test_a_score_within_rounding_is_not_reproduced(run: Path, operator: Operator) -> None:
+    blocks = blocks_of(run, H1)
+    one_row = 1_000_000 // len(operator.inputs.judges[H1].local_set)
+    blocks[2] = operator.reword(blocks[2], H1, shifted("local", one_row))
+    write(run, H1, blocks)
+    what = "verdicts on models of hospital-1, at height 2."
+    assert_not_reproduced(audit_by_replay(run, "L4"), what, "rounding")
+
+
+@pytest.mark.parametrize("liars", [(H1, H2, H3), (H1, H2, H3, H4)])
+def test_one_reproduced_hospital_is_the_control(
+    run: Path, operator: Operator, liars: tuple[NodeId, ...]
+) -> None:
+    for node in liars:
+        blocks = blocks_of(run, node)
+        blocks[2] = operator.reword(blocks[2], node, shifted("local", 200_000))
+        write(run, node, blocks)
+    report = audit_by_replay(run, "L4")
+    if H4 in liars:
+        assert_not_reproduced(report, "verdicts on models of hospital-1, ", "no other hospital's")
+    else:
+        assert found_in(report) == [("VERDICT_DIFFERS", node, 2) for node in liars]
+
+
+def test_a_score_put_into_another_s_mouth_names_nobody(run: Path) -> None:
+    blocks = blocks_of(run, H1)
+    forged = tuple(map(shifted("local", 200_000), blocks[2].seal.verdicts))
+    blocks[2] = Block(blocks[2].core, replace(blocks[2].seal, verdicts=forged))
+    write(run, H1, blocks)
+    assert_not_reproduced(audit_by_replay(run, "L4"), "some verdicts", "does not verify")
+
+
+def test_a_reason_that_the_scenario_does_not_allow_is_not_skipped(
+    run: Path, operator: Operator
+) -> None:
+    blocks = blocks_of(run, H1)
+    excuse = {"reason": "not-combined", "scores": ()}
+    blocks[POISONED] = operator.reword(blocks[POISONED], H1, lambda seal: replace(seal, **excuse))
+    write(run, H1, blocks)
+    assert found_in(audit_by_replay(run, "L4")) == [("VERDICT_DIFFERS", H1, POISONED)]
 
 
 def test_a_verdict_on_the_end_is_judged_again(run: Path, operator: Operator) -> None:
@@ -384,19 +451,17 @@ def test_a_verdict_on_no_candidate_is_a_rejection_at_the_deadline(
     assert found_in(audit_by_replay(run, "L4")) == [("VERDICT_DIFFERS", name, height)]
 
 
-def test_a_false_claim_that_nobody_refused_is_found_with_the_verdicts_on_it(
-    run: Path, operator: Operator
-) -> None:
+def test_a_false_claim_that_nobody_refused_is_found(run: Path, operator: Operator) -> None:
     candidate = poisoned_candidate(run)
-    claimed = replace(candidate, global_score=candidate.global_score + 1)
+    claimed = replace(candidate, global_score=candidate.global_score + 50_000)
     operator.replace_candidate(run, claimed, b"", judged=False)
     assert_hidden_below(run)
     report = audit_by_replay(run, "L4")
     of_first = [each for each in report.findings if each.node == H1]
     assert of_first[0].code == "CLAIM_DIFFERS"
     assert of_first[0].expected == f"a score on G of {candidate.global_score} ppm"
-    assert of_first[0].found == f"{claimed.global_score} ppm"
-    assert {each.code for each in of_first[1:]} == {"VERDICT_DIFFERS"}
+    assert of_first[0].found == f"{claimed.global_score} ppm, claimed by {H4}"
+    assert "Not reproduced: verdicts on models" in report.unchecked[0]  # all four: no control
     assert {each.node for each in report.findings} == {H1, H2, H3, H4}
 
 
@@ -511,26 +576,50 @@ def test_an_edited_scenario_is_found_and_not_replayed(run: Path) -> None:
     assert report.counters.verdicts == report.counters.blocks == 0
 
 
-def test_other_versions_make_a_run_incomparable_and_not_invalid(
-    run: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    here = replace(provenance(), environment={**environment(), "torch": "0.1"})
-    monkeypatch.setattr(replay_inputs, "provenance", lambda: here)
-    report = audit_by_replay(run, "L5")
-    assert report.findings == ()
-    (sentence,) = report.unchecked
-    assert "not comparable: ENVIRONMENT_DIFFERS" in sentence
-    assert f"(torch {environment()['torch']} there and 0.1 here)" in sentence
+OTHER_LIBRARIES = replace(provenance(), environment={**environment(), "torch": "0.1"})
+OTHER_SOURCES = Provenance({**environment(), "tclearn": "9.0"}, sha256(b"other sources"))
 
 
-def test_other_sources_make_a_run_incomparable_and_not_invalid(
-    run: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("here", [OTHER_LIBRARIES, OTHER_SOURCES])
+def test_equal_results_are_valid_under_any_version(
+    small: Path, monkeypatch: pytest.MonkeyPatch, here: Provenance
 ) -> None:
-    here = Provenance(environment(), sha256(b"other sources"))
     monkeypatch.setattr(replay_inputs, "provenance", lambda: here)
-    report = audit_by_replay(run, "L5")
-    assert report.findings == ()
-    assert "other sources of tclearn" in report.unchecked[0]
+    report = audit_by_replay(small, "L5")
+    assert_sound(report)
+    assert (report.counters.trainings, report.counters.blocks) == (3, 0)
+    assert any("simulation was not repeated" in each for each in report.limits)
+
+
+def test_a_false_score_differs_under_other_sources_and_not_under_other_libraries(
+    run: Path, operator: Operator, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    blocks = blocks_of(run, H1)
+    blocks[2] = operator.reword(blocks[2], H1, shifted("local", 200_000))
+    write(run, H1, blocks)
+    findings = audit_by_replay(run, "L5").findings
+    monkeypatch.setattr(replay_inputs, "provenance", lambda: OTHER_SOURCES)
+    assert audit_by_replay(run, "L5").findings == findings != ()
+    monkeypatch.setattr(replay_inputs, "provenance", lambda: OTHER_LIBRARIES)
+    cause = f"ENVIRONMENT_DIFFERS (torch {environment()['torch']} there and 0.1 here)"
+    assert_not_reproduced(audit_by_replay(run, "L5"), "verdicts on models of hospital-1", cause)
+
+
+def test_a_model_that_is_not_the_mean_of_its_updates_is_found_by_any_version(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scenario = load("fedavg", ["rounds=2", "hospitals=4", "signature=Ed25519"])
+    with monkeypatch.context() as patch:
+        honest, calls = clear.average_updates, count()
+        patch.setattr(
+            clear,
+            "average_updates",
+            lambda plan, base, updates: honest(plan, base, updates[next(calls) :]),
+        )
+        run = recorded(scenario, tmp_path / "run")
+    monkeypatch.setattr(replay_inputs, "provenance", lambda: OTHER_SOURCES)
+    assert_sound(audit_by_replay(run, "L4"))
+    assert found_in(audit_by_replay(run, "L5")) == [("MEAN_DIFFERS", None, 2)]
 
 
 def test_a_run_without_its_scenario_cannot_be_checked(run: Path) -> None:
@@ -586,26 +675,25 @@ CHANGES: list[tuple[Callable[[Genesis], Genesis], str, str]] = [
         "MODEL_DIFFERS",
         "a first model of tensors ",
     ),
-    (
-        lambda genesis: replace(genesis, scenario=ZERO, run=run_digest(ZERO, 1)),
-        "SCENARIO_DIFFERS",
-        "the scenario of digest ",
-    ),
 ]
 
 
 @pytest.mark.parametrize(("change", "code", "expected"), CHANGES)
-def test_a_genesis_that_names_other_inputs_is_found_in_the_replica_that_holds_it(
+def test_inputs_that_do_not_open_a_genesis_are_named_with_the_replica_that_holds_it(
     run: Path, change: Callable[[Genesis], Genesis], code: str, expected: str
 ) -> None:
     with_genesis(run, H2, change)
     report = audit_by_replay(run, "L4")
-    assert found_in(report)[0] == (code, H2, 0)
-    assert report.findings[0].expected.startswith(expected)
-    assert report.unchecked == (
-        f"{H2}: not revalidated or replayed: the inputs differ from those of the genesis",
-    )
+    (sentence,) = report.unchecked
+    assert sentence.startswith(f"{H2}: an input does not open its commitment: {code}")
+    assert f"expected {expected}" in sentence
+    assert report.findings == ()
     assert report.counters.verdicts > 0  # of the other replicas
+
+
+def test_a_genesis_that_names_another_scenario_is_found_in_its_replica(run: Path) -> None:
+    with_genesis(run, H2, lambda genesis: replace(genesis, scenario=ZERO))
+    assert found_in(audit_by_replay(run, "L4")) == [("SCENARIO_DIFFERS", H2, 0)]
 
 
 def test_what_a_genesis_says_beside_its_inputs_is_compared_by_the_replay(run: Path) -> None:
@@ -654,9 +742,9 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
     said: list[tuple[str, int, int]] = []
     audit_by_replay(small, "L5", lambda *words: said.append(words))
     last = {task: (done, total) for task, done, total in said}
-    assert list(last) == ["revalidating", "replaying"]
+    assert list(last) == ["revalidating", "retraining", "replaying"]
     size = sum(path.stat().st_size for path in small.glob("ledger/*/*.seg"))
-    assert list(last.values()) == [(size, size), (END, END)]
+    assert list(last.values()) == [(size, size), (size, size), (END, END)]
 
 
 def test_importing_the_package_loads_neither_torch_nor_simpy() -> None:
@@ -694,5 +782,5 @@ def test_who_learns_from_withdrawn_records_is_named_by_a_replay(
         run = recorded(scenario, tmp_path / "run")
     assert audit_run(run).findings == ()  # the ledger alone cannot tell
     report = audit_by_replay(run, "L5")
-    assert {each.code for each in report.findings} == {"REPLAY_DIFFERS"}
-    assert all(H2 in each.expected and H3 not in each.expected for each in report.findings)
+    assert {each.code for each in report.findings} == {"UPDATE_DIFFERS"}
+    assert all(H2 in each.found and not each.culprits for each in report.findings)

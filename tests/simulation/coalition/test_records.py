@@ -169,7 +169,7 @@ def test_a_hospital_that_ignores_consent_passes_l3_and_is_named_at_l5(tmp_path, 
     assert any("may have trained on other records" in each for each in report.not_ruled_out)
     (finding,) = audit_with_data(path).findings
     assert (finding.code, finding.culprits) == ("UPDATE_DIFFERS", ())
-    assert "hospital-2: update does not follow from the committed records (1 round" in finding.found
+    assert "hospital-2: update does not follow from the committed records" in finding.found
 
 
 @pytest.mark.parametrize(

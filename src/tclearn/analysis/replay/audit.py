@@ -1,28 +1,36 @@
-"""Levels L4 and L5 of a run: rebuild its inputs, judge again, replay.
+"""Levels L4 and L5 of a run: rebuild its inputs, judge again, train again.
 
 torch and simpy take seconds to load: the modules that need them are imported when they are called.
 """
 
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tclearn.config.errors import ScenarioError, SimulationError
 from tclearn.crypto.digest import Digest
+from tclearn.fl.errors import FlError
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.consent import NEED_DATA
-from tclearn.ledger.audit.finding import worst
+from tclearn.ledger.audit.finding import Finding, worst
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.storage.segments import segment_path
-from tclearn.simulation.engine.directory import SCENARIO_FILE
+from tclearn.simulation.runs.scenario_check import IncomparableError
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
 from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 
 if TYPE_CHECKING:
     from tclearn.simulation.runs.inputs import RunInputs
+
+_NOT_SIMULATED = (
+    "The simulation was not repeated, because {}. Timing, notices and aggregation rules other than "
+    "the mean were not compared."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +51,7 @@ def audit_by_replay(
     data: Path | None = None,
     anchored: Digest | None = None,
 ) -> ReplayReport:
-    """Judge every candidate of a run again and, at level L5, run it again.
+    """Judge every candidate of a run again and, at level L5, train every update again.
 
     Nothing is written into the run. The checks of the lower levels are not repeated: an audit
     at these levels is `ledger.audit.audit_run` and this.
@@ -67,15 +75,42 @@ def audit_by_replay(
         inputs = rebuild_group_inputs(run, group, tally, data, alone=len(groups) == 1)
         if inputs is None:
             continue
-        from .rerun import rerun
-        from .retrain import retrain
-        from .revalidate import revalidate
-
-        revalidate(run, group.replicas, inputs, tally, progress, scope)
-        if level == "L5":
-            retrain(run, group.replicas, inputs, tally, progress)
-            rerun(run, group.replicas, inputs, tally, progress)
+        try:
+            _recompute(run, group.replicas, inputs, level, scope, tally, progress)
+        except (ScenarioError, SimulationError, FlError) as error:  # own code, or unopened inputs
+            tally.leave(f"the recomputation stopped: {error}")
     return tally.report()
+
+
+def _recompute(
+    run: Path,
+    replicas: list[Path],
+    inputs: "RunInputs",
+    level: ReplayLevel,
+    scope: ConvictionScope,
+    tally: ReplayReportBuilder,
+    progress: Progress,
+) -> None:
+    """Follow the ledger; then simulate, if that can tell more."""
+    from .differences import Comparisons
+    from .recomputation import Recomputation
+    from .rerun import rerun
+    from .retrain import retrain
+    from .revalidate import revalidate
+
+    work = Recomputation(run, inputs, tally, Comparisons(inputs))
+    revalidate(work, replicas, scope, progress)
+    if level == "L5":
+        retrain(work, replicas, scope, progress)
+    work.conclude()
+    if level == "L4":
+        return
+    if inputs.other_sources or inputs.other_environment:
+        tally.limit(_NOT_SIMULATED.format("other sources or libraries made the run"))
+    elif inputs.unopened or not work.comparisons.all_reproduced:
+        tally.limit(_NOT_SIMULATED.format("not everything before it was reproduced"))
+    else:
+        rerun(run, replicas, inputs, tally, progress)
 
 
 def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:
@@ -107,32 +142,25 @@ def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
 def rebuild_group_inputs(
     run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
 ) -> "RunInputs | None":
-    """Rebuild the inputs that a genesis names; on failure None, with the reason in `tally`."""
-    from tclearn.simulation.runs.inputs import SCENARIO_DIFFERS, IncomparableError, rebuild
+    """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
+    from tclearn.simulation.runs.inputs import rebuild
 
-    replicas, first = group.replicas, group.replicas[0]
-    names = "the run" if alone else ", ".join(each.name for each in replicas)
+    names = "the run" if alone else ", ".join(each.name for each in group.replicas)
+    replica = None if alone else group.replicas[0].name
+
+    def report(changed: Mapping[str, Violation]) -> None:
+        for file, each in changed.items():
+            tally.add(Finding(each.code, "L4", replica, 0, file, None, each.expected, each.found))
+
     try:
         inputs = rebuild(run, group.genesis, data)
     except IncomparableError as error:
+        report(error.changed)
         tally.leave(f"{names}: not revalidated or replayed: {error}")
         return None
-    if isinstance(inputs, tuple):
-        for violation in inputs:
-            of_scenario = violation.code == SCENARIO_DIFFERS
-            segment = str(segment_path(first, 0).relative_to(run))
-            tally.find(
-                "L4",
-                violation,
-                node=None if alone else first.name,
-                height=0,
-                file=SCENARIO_FILE if of_scenario else segment,
-                offset=None if of_scenario else 0,
-            )
-        tally.leave(
-            f"{names}: not revalidated or replayed: the inputs differ from those of the genesis"
-        )
-        return None
+    report(inputs.changed)
+    for reason in inputs.unopened:
+        tally.leave(f"{names}: an input does not open its commitment: {reason}")
     return inputs
 
 
@@ -143,7 +171,7 @@ def add_replay_findings(
     progress: Progress,
     data: Path | None,
 ) -> AuditReport:
-    """Repeat the validations or the whole run, and merge the findings into the report."""
+    """Repeat the validations and trainings, and merge the findings into the report."""
     level: ReplayLevel = "L5" if options.level >= Level.L5 else "L4"
     anchored = None if options.anchor is None else options.anchor.chain_id
     replayed = audit_by_replay(run, level, progress, data, anchored)
@@ -155,12 +183,13 @@ def add_replay_findings(
     retrained = replayed.counters.trainings and not replayed.unchecked
     open_points = (each for each in report.not_ruled_out if not retrained or each not in NEED_DATA)
     counts = asdict(replayed.counters)
-    if not replayed.counters.trainings:
-        del counts["trainings"]
+    for name in ("trainings", "trainings_skipped"):
+        if not counts[name]:
+            del counts[name]
     return replace(
         report,
         judgement=worst(judgements),
         findings=(*report.findings, *replayed.findings),
         replayed=counts,
-        not_ruled_out=(*open_points, *replayed.unchecked),
+        not_ruled_out=(*open_points, *replayed.limits, *replayed.unchecked),
     )

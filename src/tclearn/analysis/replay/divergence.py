@@ -4,10 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from tclearn.crypto.encoding import Value
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Core, core_value
-from tclearn.ledger.format.body import Body
-from tclearn.ledger.format.candidate import ModelCandidate
 
 SHOWN_MAX = 80
 """The most characters of a value that are shown."""
@@ -31,19 +28,6 @@ class Divergence:
 def first_divergence(first: Core, second: Core) -> Divergence | None:
     """The first field that differs, in the order in which a core is written; None if none does."""
     return _compare(core_value(first), core_value(second), ())
-
-
-def authors_of_differing_updates(first: Body, second: Body) -> tuple[NodeId, ...]:
-    """The authors whose updates differ between two models with the same base and authors."""
-    match first, second:
-        case ModelCandidate(), ModelCandidate() if first.base == second.base:
-            pairs = zip(first.updates, second.updates, strict=False)
-            rows = [(one, other) for one, other in pairs if one != other]
-            if all(one.author == other.author for one, other in rows):
-                return tuple(one.author for one, _ in rows)
-        case _:
-            pass
-    return ()
 
 
 def _compare(first: Value, second: Value, path: tuple[str, ...]) -> Divergence | None:

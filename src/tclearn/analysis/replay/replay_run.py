@@ -1,7 +1,9 @@
 """``tclearn replay``: repeats a run from its inputs, and compares all that it recorded.
 
 Level L5 of an audit compares core hashes; this also compares the trace line by line. An unfinished
-run, or a run up to a given slot, is compared with the beginning of the replay.
+run, or a run up to a given slot, is compared with the beginning of the replay. Equal results
+are the same under any version. Other sources or libraries may simulate otherwise, so under them a
+difference is only not reproduced.
 """
 
 from collections.abc import Mapping, Sequence
@@ -66,6 +68,8 @@ class Replay:
     """Where blocks, or the inputs, differ."""
     unchecked: tuple[str, ...]
     """The parts that could not be compared, with reasons."""
+    comparable: bool = True
+    """Whether the replay had to be equal: it had the sources, libraries and inputs of the run."""
 
     @property
     def differences(self) -> tuple[str, ...]:
@@ -74,7 +78,7 @@ class Replay:
         trace = self.trace
         if trace is None:
             return findings
-        if trace.parting is not None:
+        if trace.parting is not None and self.comparable:
             expected, recorded = trace.parting.replayed, trace.parting.recorded
             line = f"line {trace.parting.line} of {TRACE_FILE}"
             return (
@@ -129,6 +133,7 @@ def _replay(
     progress: Progress,
     timeline: "Timeline | None",
 ) -> Replay:
+    from .differences import simulation_causes
     from .rerun import compare_replicas, replay_in_scratch
 
     stated = read_summary_or_unknown(run)
@@ -155,6 +160,9 @@ def _replay(
         compare_replicas(run, replicas, replay_directory, inputs, tally, whole=whole)
         trace = _check_trace(run, replay_directory.trace, tally, whole=whole)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
+    causes = simulation_causes(inputs)
+    if causes and trace is not None and trace.parting is not None:
+        tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes)
     if status not in frozenset(Ending):
         tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
     names = {replica_name(each): end for each, end in ends.items()}
@@ -164,7 +172,7 @@ def _replay(
     }
     digest, report = outcome.trace_digest.hex(), tally.report()
     compared = (trace, stated.trace_digest, digest, pairs, report.findings, report.unchecked)
-    return Replay(status, True, whole, *compared)
+    return Replay(status, True, whole, *compared, comparable=not causes)
 
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:

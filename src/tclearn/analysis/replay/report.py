@@ -1,16 +1,17 @@
 """The result of an audit by replay: findings, skipped checks with reasons, and counters."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Literal
 
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
 from tclearn.ledger.errors import Violation
+from tclearn.simulation.runs.walk import ChainStep
 
 ReplayLevel = Literal["L4", "L5"]
-"""L4 judges the candidates again; L5 does that and replays the run."""
+"""L4 judges the candidates again; L5 also trains the updates again."""
 Progress = Callable[[str, int, int], None]
 """Receives the current task, the work done, and the total."""
 
@@ -26,9 +27,11 @@ class ReplayCounters:
     validations: int = 0
     """Validations run for them; replicas of one chain share theirs."""
     blocks: int = 0
-    """Recorded blocks compared with those of the replay, over all replicas."""
+    """Recorded blocks compared with those of a simulation, over all replicas."""
     trainings: int = 0
-    """Updates that were trained again from the committed records."""
+    """Updates that were trained again from their stored parent."""
+    trainings_skipped: int = 0
+    """Updates that the scenario declares to be attacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,10 +39,30 @@ class ReplayReport:
     """The result of an audit by replay."""
 
     findings: tuple[Finding, ...]
-    """The findings in order; at most `FINDING_COUNT_MAX` per replica."""
+    """The findings in order; at most `FINDING_COUNT_MAX` per replica. None has a conviction."""
     unchecked: tuple[str, ...]
-    """The checks that could not be made, with reasons. They show neither fault nor soundness."""
+    """What could not be checked or was not reproduced. It shows neither fault nor soundness."""
     counters: ReplayCounters
+    limits: tuple[str, ...] = ()
+    """What this level does not check in such a run; it leaves the audit complete."""
+    reproduced: bool = True
+    """False if a value differed that is no finding."""
+
+
+def finding_at(
+    level: ReplayLevel, violation: Violation, run: Path, step: ChainStep, replica: str | None
+) -> Finding:
+    """A finding about a block; `replica` is None if all replicas with that block share it."""
+    return Finding(
+        code=violation.code,
+        level=level,
+        node=replica,
+        height=step.after.height,
+        file=str(step.file.relative_to(run)),
+        offset=step.offset,
+        expected=violation.expected,
+        found=violation.found,
+    )
 
 
 @dataclass(slots=True)
@@ -49,41 +72,38 @@ class ReplayReportBuilder:
     counters: ReplayCounters = field(default_factory=ReplayCounters)
     _findings: list[Finding] = field(default_factory=list)
     _unchecked: dict[str, None] = field(default_factory=dict)
+    _limits: dict[str, None] = field(default_factory=dict)
     _finding_counts: dict[str | None, int] = field(default_factory=dict)
+    _reproduced: bool = True
 
-    def find(
-        self,
-        level: ReplayLevel,
-        violation: Violation,
-        *,
-        node: str | None,
-        height: int | None,
-        file: str,
-        offset: int | None = None,
-        culprits: tuple[NodeId, ...] = (),
-    ) -> None:
-        """Keep a finding; of one replica, only the first ones.
-
-        Args:
-            level: The level that saw it.
-            violation: The violation.
-            node: The replica, by the name of its folder; None for what replicas share.
-            height: Height of the block, where there is one.
-            file: The file, relative to the run.
-            offset: Where in it, in bytes.
-            culprits: The signers of the false statement.
-        """
-        self._finding_counts[node] = self._finding_counts.get(node, 0) + 1
-        if self._finding_counts[node] <= FINDING_COUNT_MAX:
-            code, expected, actual = violation.code, violation.expected, violation.found
-            place = (code, level, node, height, file, offset)
-            finding = Finding(*place, expected, actual, culprits)
+    def add(self, finding: Finding) -> None:
+        """Keep a finding; of one replica, only the first ones."""
+        count = self._finding_counts[finding.node] = self._finding_counts.get(finding.node, 0) + 1
+        if count <= FINDING_COUNT_MAX:
             self._findings.append(finding)
 
     def leave(self, sentence: str) -> None:
         """Record a check that could not be made; repetitions are dropped."""
         self._unchecked[sentence] = None
 
+    def not_reproduced(self, what: str, causes: Sequence[str]) -> None:
+        """Record a difference that may be this auditor's own."""
+        self._reproduced = False
+        self.leave(
+            f"Not reproduced: {what}. Possible causes: {'; '.join(causes)}. This blames nobody and "
+            "clears nobody: a false statement would look the same."
+        )
+
+    def limit(self, sentence: str) -> None:
+        """Record something that the level does not check."""
+        self._limits[sentence] = None
+
     def report(self) -> ReplayReport:
         """The report so far."""
-        return ReplayReport(tuple(self._findings), tuple(self._unchecked), self.counters)
+        return ReplayReport(
+            findings=tuple(self._findings),
+            unchecked=tuple(self._unchecked),
+            counters=self.counters,
+            limits=tuple(self._limits),
+            reproduced=self._reproduced,
+        )

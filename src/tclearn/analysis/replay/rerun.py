@@ -1,7 +1,8 @@
-"""Level L5: the run is run again from its inputs, and the replicas are compared block by block.
+"""Simulates a run again from its inputs, and compares the replicas block by block.
 
 Core hashes are compared and nothing else: seals hold randomised signatures. Of a run that was
-interrupted, what it recorded is compared with the beginning of the replay.
+interrupted, what it recorded is compared with the beginning of the replay. A difference names no
+hospital, and is a finding only if nothing here differs from the installation that made the run.
 """
 
 from collections.abc import Iterator, Sequence
@@ -10,8 +11,9 @@ from itertools import zip_longest
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import LEDGER_FOLDER
-from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.errors import StoreError
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.coalition.run import Follower, Stopped, simulate
@@ -21,7 +23,8 @@ from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.summary import read_summary_or_unknown
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
-from .divergence import Divergence, authors_of_differing_updates, first_divergence
+from .differences import simulation_causes
+from .divergence import Divergence, first_divergence
 from .report import Progress, ReplayReportBuilder
 
 
@@ -95,6 +98,13 @@ def compare_replicas(
     for name in sorted(names):
         if not (run / LEDGER_FOLDER / name).is_dir():
             comparison.missing(name)
+    differences, causes = comparison.differences, simulation_causes(inputs)
+    if differences and causes:
+        heights = [each.height for each in differences if each.height is not None]
+        since = f" from height {min(heights)} on" if heights else ""
+        tally.not_reproduced(f"the blocks of the simulation{since}", causes)
+    for finding in () if causes else differences:
+        tally.add(finding)
 
 
 class _Comparison:
@@ -107,6 +117,7 @@ class _Comparison:
         self._tally = tally
         self._finished = finished
         self._whole = whole
+        self.differences: list[Finding] = []
 
     def compare(self, recorded: Path, replayed: Path) -> None:
         """Compare two replicas up to the first block in which they differ."""
@@ -138,24 +149,29 @@ class _Comparison:
         else:
             self._tally.leave(f"{name}: an instance of the scenario without a replica")
 
-    def find(self, name: str, expected: str, actual: str, step: ChainStep | None = None) -> None:
+    def find(
+        self,
+        name: str,
+        expected: str,
+        actual: str,
+        step: ChainStep | None = None,
+        height: int | None = None,
+    ) -> None:
         """Report a difference between a replica and its replay."""
         folder = f"{LEDGER_FOLDER}/{name}"
-        self._tally.find(
-            "L5",
-            Violation("REPLAY_DIFFERS", expected, actual),
+        finding = Finding(
+            code="REPLAY_DIFFERS",
+            level="L5",
             node=name,
-            height=None if step is None else step.after.height,
+            height=height if step is None else step.after.height,
             file=folder if step is None else str(step.file.relative_to(self._run)),
             offset=None if step is None else step.offset,
+            expected=expected,
+            found=actual,
         )
+        self.differences.append(finding)
 
     def _report_difference(self, name: str, ours: ChainStep, theirs: ChainStep) -> None:
-        authors = authors_of_differing_updates(ours.block.core.body, theirs.block.core.body)
-        if authors:
-            expected = f"the update that training on the data of {', '.join(authors)} yields"
-            self.find(name, expected, "another, signed by its author", theirs)
-            return
         whole = Divergence("core hash", ours.core_hash.hex(), theirs.core_hash.hex())
         divergence = first_divergence(ours.block.core, theirs.block.core) or whole
         self.find(name, f"{divergence.field} {divergence.first}", divergence.second, theirs)
@@ -163,13 +179,7 @@ class _Comparison:
     def _report_early_end(self, name: str, height: int) -> None:
         """A replica that is shorter than its replay is a fault only if the run has finished."""
         if self._finished:
-            self._tally.find(
-                "L5",
-                Violation("REPLAY_DIFFERS", f"a block at height {height}", "none"),
-                node=name,
-                height=height,
-                file=f"{LEDGER_FOLDER}/{name}",
-            )
+            self.find(name, f"a block at height {height}", "none", height=height)
         else:
             self._tally.leave(
                 f"{name}: the replay continues from height {height}; the run reports that it did "

@@ -1,165 +1,232 @@
-"""Level L5: repeats each training from the committed records alone, without the scenario's faults.
+"""Level L5: repeats each signed update from its stored parent, as an honest hospital trains it.
 
-A difference is a finding of this auditor. No signature proves it to others without the data, so it
-is no conviction. It does not distinguish withdrawn patients from poisoning or from other records.
+This follows the ledger and needs no simulation, so any later version can do it. An update that
+differs does not show why: withdrawn patients, poisoning and other records look alike.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from tclearn.consensus.statements import Proposal
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.update import update_digest
-from tclearn.formatting.humanize import plural
-from tclearn.ledger.audit.reference import choose_reference
-from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
+from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.errors import BlobError, StoreError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
-from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, read_record_list
-from tclearn.simulation.adversaries import expand_faults
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE
+from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import make_batch_training, make_trainer
+from tclearn.simulation.coalition.learning.candidates import average_updates
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
+from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD
 from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.salts import Records
-from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
 from tclearn.simulation.coalition.wire.verifier import Verifier
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.walk import ChainStep, walk
+from tclearn.simulation.runs.walk import ChainStep
 
-from .report import Progress, ReplayReportBuilder
+from .differences import Kind
+from .recomputation import Recomputation, read_in_lockstep
+from .report import Progress, finding_at
+from .signers import Signers
 
-_FINDINGS: Final = {
-    "UPDATE_DIFFERS": (
-        "updates that follow from the committed records",
-        "update does not follow from the committed records",
-    ),
-    "RECORDS_DIFFER": (
-        "commitments to the records that had arrived and had consent",
-        "commitment is to other records",
-    ),
-}
-"""By code, what was expected and what was found."""
+_NO_PROOF: Final = "(this auditor's finding, which no signature proves)"
 
 
 def retrain(
-    run: Path,
-    replicas: Sequence[Path],
-    inputs: RunInputs,
-    tally: ReplayReportBuilder,
-    progress: Progress,
+    work: Recomputation, replicas: Sequence[Path], scope: ConvictionScope, progress: Progress
 ) -> None:
-    """Check every update of the longest certified replica, if the run keeps its data in blocks."""
-    if (
-        inputs.coalition.data is None
-        or (replica := choose_reference(run).directory) not in replicas
-    ):
-        return
-    trainer = _Trainer(inputs, inputs.coalition.data, run)
-    first: dict[tuple[str, NodeId], ChainStep] = {}
-    counts: dict[tuple[str, NodeId], int] = {}
-    for step, state, entry in _updates(replica, progress):
-        try:
-            code = trainer.fault_in(entry, state)
-        except (BlobError, WeightsError, Violation):
-            tally.leave("some trainings were not repeated: a model or a proof cannot be read")
-            continue
-        tally.counters.trainings += 1
-        if code is not None:
-            first.setdefault((code, entry.author), step)
-            counts[code, entry.author] = counts.get((code, entry.author), 0) + 1
-    for (code, author), step in first.items():
-        expected, what = _FINDINGS[code]
-        rounds = plural(counts[code, author], "round")
-        actual = f"{author}: {what} ({rounds}; this auditor's finding, which no signature proves)"
-        tally.find(
-            "L5",
-            Violation(code, expected, actual),
-            node=None,
-            height=step.after.height,
-            file=str(step.file.relative_to(run)),
-            offset=step.offset,
-        )
-
-
-def _updates(
-    replica: Path, progress: Progress
-) -> Iterator[tuple[ChainStep, ChainState, UpdateEntry]]:
-    """Yield each update that its author signed, with its block and the chain before that."""
-    done, total = 0, ledger_size([replica])
-    for step in walk(replica):
-        if not isinstance(step, ChainStep) or step.before is None:
-            continue
-        done += step.size_bytes
-        progress("retraining", done, total)
-        body, state = step.block.core.body, step.before
-        if state.collection is None and isinstance(body, ModelCandidate | CollectionCandidate):
-            for entry, seal in zip(body.updates, step.block.seal.attestations, strict=False):
+    """Check the updates in all blocks of some replicas, each block once."""
+    retraining = _Retraining(work)
+    for steps in read_in_lockstep(replicas, scope, "retraining", progress):
+        checked: set[Digest] = set()
+        for _, step, signers in steps:
+            if isinstance(step, ChainStep) and step.core_hash not in checked:
                 try:
-                    Verifier(state.launch_id).check_update(state, body.base, entry, seal.signature)
-                except SignatureError:
-                    return  # a finding of level L2
-                yield step, state, entry
+                    if retraining.check_block(step, signers):
+                        checked.add(step.core_hash)
+                except (BlobError, WeightsError, Violation):
+                    reason = "a model or a proof cannot be read"
+                    work.tally.leave(f"some trainings were not repeated: {reason}")
+    if work.tally.counters.trainings_skipped:
+        work.tally.limit("Updates that the scenario declares to be attacks were not repeated.")
 
 
-class _Trainer:
+class _Retraining:
     """The hospitals of a run, all honest."""
 
-    def __init__(self, inputs: RunInputs, data: CommittedData, run: Path) -> None:
-        scenario, coalition = (
-            expand_faults(inputs.scenario),
-            replace(inputs.coalition, poisonings={}),
-        )
-        batch, honest = (
-            make_batch_training(scenario, coalition),
-            scenario.model_copy(update={"faults": ()}),
-        )
-        self._trainers = {
-            each: make_trainer(honest, coalition, each, batch) for each in scenario.instances
-        }
-        self._validators = {name: Validator(each.data) for name, each in self._trainers.items()}
-        self._seed, self._data, self._blobs = scenario.seed, data, BlobStore(run / BLOBS_FOLDER)
+    def __init__(self, work: Recomputation) -> None:
+        scenario, coalition = expand_faults(work.inputs.scenario), work.inputs.coalition
+        honest = scenario.model_copy(update={"faults": ()}), replace(coalition, poisonings={})
+        self._batch = make_batch_training(scenario, honest[1])
+        self._trainers = [make_trainer(*honest, each, self._batch) for each in scenario.instances]
+        self._work, self._coalition, self._blobs = work, coalition, work.blobs
+        self._lying = lying_hospitals(scenario.faults)
         self._opened: dict[tuple[NodeId, int], Records] = {}
-        for node in data.secrets:  # of random salts, only those of the newest root are left
+        for node in () if coalition.data is None else coalition.data.secrets:
             with suppress(StoreError):  # level L3 reports it
-                listed = read_record_list(run / HOSPITALS_FOLDER / node / RECORDS_FILE)
+                listed = read_record_list(work.run / HOSPITALS_FOLDER / node / RECORDS_FILE)
                 self._opened[node, listed.round_number] = listed.records
 
-    def fault_in(self, entry: UpdateEntry, state: ChainState) -> str | None:
-        """The code of what is wrong with an update in the round after a chain, if anything is."""
-        if entry.data != self._data.statement(entry.author, state):
-            return "RECORDS_DIFFER"
-        opened = self._opened.get((entry.author, state.round_count + 1))
-        if opened is not None and opened != self._data.records(entry.author, state):
-            return "RECORDS_DIFFER"
-        instances = (
-            name for name, each in self._trainers.items() if each.data.node == entry.author
-        )
-        follows = any(self._follows(each, entry, state) for each in instances)
-        return None if follows else "UPDATE_DIFFERS"
+    def check_block(self, step: ChainStep, signers: Signers) -> bool:
+        """Check the updates of a block; False if this replica does not show whose they are."""
+        body, state = step.block.core.body, step.before
+        if state is None or state.collection is not None:
+            return True
+        if not isinstance(body, ModelCandidate | CollectionCandidate):
+            return True
+        if not _are_signed(body, step, state):
+            self._work.tally.leave("updates without valid signatures were not trained again")
+            return False
+        self._load_round(state)
+        updates = [self._check_update(each, step, state, signers) for each in body.updates]
+        reproduced = [each for each in updates if each is not None]
+        if isinstance(body, ModelCandidate) and len(reproduced) == len(updates):
+            self._check_mean(body, reproduced, step, state, signers)
+        return all(signers.is_on_chain(each.author) for each in body.updates)
 
-    def _follows(self, instance: str, entry: UpdateEntry, state: ChainState) -> bool:
-        trainer, validator = self._trainers[instance], self._validators[instance]
-        slot = state.height + 1
-        base = self._blobs.get(state.model.file)
-        trainer.data.load_round(self._data, state)
-        validator.recalibrate(self._data, state, lambda model: self._blobs.get(model.file))
-        rules = trainer.data.plan.round_rules(base, state.search.stage, state.bound_step)
+    def _load_round(self, state: ChainState) -> None:
+        """Give every hospital the records that a chain allows it; they train in one batch."""
+        self._batch.round_numbers.opened(state.height + 1, state.round_count + 1)
+        for local in (each.data for each in self._trainers):
+            if self._coalition.data is not None:
+                local.load_round(self._coalition.data, state)
+            elif (count := state.consented.get(local.node)) not in (None, local.train_count):
+                local.restrict(count or 0)
+
+    def _check_update(
+        self, entry: UpdateEntry, step: ChainStep, state: ChainState, signers: Signers
+    ) -> TrainedUpdate | None:
+        """Compare an update with honest training; return it if it is reproduced."""
+        work, author, data = self._work, entry.author, self._coalition.data
+        answers = signers.is_on_chain(author)
+        if data is not None:
+            self._check_records(data, entry, step, state, answers=answers)
+        trained = (
+            self._reproduce(each, entry, state)
+            for each in self._trainers
+            if each.data.node == author  # twins are two instances of one hospital
+        )
+        update = next((each for each in trained if each is not None), None)
+        if update is None and data is None and self._is_declared_attack(author, state):
+            work.tally.counters.trainings_skipped += 1
+            return None
+        work.tally.counters.trainings += 1
+        if update is None:
+            expected = "updates that follow from the committed records"
+            actual = f"{author}: update does not follow from the committed records {_NO_PROOF}"
+            violation = Violation("UPDATE_DIFFERS", expected, actual)
+            finding = finding_at("L5", violation, work.run, step, None)
+            work.add_difference(Kind.UPDATES, author, finding, answers=answers)
+        else:
+            work.comparisons.add_equal(Kind.UPDATES, author)
+        return update
+
+    def _is_declared_attack(self, node: NodeId, state: ChainState) -> bool:
+        poisonings = self._coalition.poisonings.get(node, ())
+        return node in self._lying or any(each.active(state.round_count + 1) for each in poisonings)
+
+    def _reproduce(
+        self, trainer: Trainer, entry: UpdateEntry, state: ChainState
+    ) -> TrainedUpdate | None:
+        """The update of an instance in the round after a chain, if it is that of the entry."""
+        plan, slot, base = trainer.data.plan, state.height + 1, self._blobs.get(state.model.file)
+        rules = plan.round_rules(base, state.search.stage, state.bound_step)
         norm = rules.norm
         hidden = state.genesis.masks or (norm is not None and norm.encrypted)
         drawn = hidden and (not state.is_new or bool(state.search.groups))
-        update = trainer.train(slot, base, rules, validator.threshold, drawn=drawn)
+        update = trainer.train(slot, base, rules, FIRST_THRESHOLD, drawn=drawn)
         integers = update.integers
         if norm is None or integers is None or entry.proof is None:
-            return update_digest(update) == entry.update
-        secret = proof_randomness(self._seed, (instance, slot))[0]
+            return update if update_digest(update) == entry.update else None
+        secret = proof_randomness(plan.secret, (trainer.data.instance, slot))[0]
         recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
-        return commit(derive_proof_params(norm.rule), integers, secret).commitment == recorded
+        ours = commit(derive_proof_params(norm.rule), integers, secret).commitment
+        return update if ours == recorded else None
+
+    def _check_records(
+        self,
+        data: CommittedData,
+        entry: UpdateEntry,
+        step: ChainStep,
+        state: ChainState,
+        *,
+        answers: bool,
+    ) -> None:
+        """Compare the commitment of an update with the records that had arrived and had consent.
+
+        Random salts are destroyed, so a root is compared with the hospital's own files. Anybody
+        who has its folder can change them, and a difference is therefore about the file.
+        """
+        work, author = self._work, entry.author
+        ours, theirs = data.statement(author, state), entry.data
+        opened = self._opened.get((author, state.round_count + 1))
+        file = None
+        if data.secrets and theirs is not None and replace(ours, root=theirs.root) == theirs:
+            if ours.root != theirs.root:
+                file = SALTS_FILE
+            elif opened is not None and opened != data.records(author, state):
+                file = RECORDS_FILE
+        if ours == theirs and file is None:
+            work.comparisons.add_equal(Kind.RECORDS, author)
+            return
+        expected = "commitments to the records that had arrived and had consent"
+        actual = f"{author}: commitment is to other records {_NO_PROOF}"
+        finding = finding_at(
+            "L5", Violation("RECORDS_DIFFER", expected, actual), work.run, step, None
+        )
+        if file is not None:
+            path = f"{HOSPITALS_FOLDER}/{author}/{file}"
+            finding = replace(finding, file=path, offset=None, found="others in this file")
+        work.add_difference(Kind.RECORDS, author, finding, answers=answers)
+
+    def _check_mean(
+        self,
+        candidate: ModelCandidate,
+        updates: Sequence[TrainedUpdate],
+        step: ChainStep,
+        state: ChainState,
+        signers: Signers,
+    ) -> None:
+        """Compare a model with the mean of its updates, which no validator has checked.
+
+        Level L4 checks a proven sum. Other rules also depend on updates that the ledger omits.
+        """
+        work, plan, leader = self._work, self._coalition.plan, step.block.core.proposer
+        if plan.norm is not None or plan.combination is not None or leader is None:
+            return
+        pairs = zip(updates, candidate.updates, strict=True)
+        weighted = [replace(each, sample_count=entry.sample_count) for each, entry in pairs]
+        mean = average_updates(plan, self._blobs.get(state.model.file), weighted)
+        if mean.claim.tensor_digest == candidate.model.tensors:
+            work.comparisons.add_equal(Kind.MEANS, leader)
+        elif leader not in self._lying:
+            actual = f"another, proposed by {leader} {_NO_PROOF}"
+            violation = Violation("MEAN_DIFFERS", "the model that its updates yield", actual)
+            finding = finding_at("L5", violation, work.run, step, None)
+            answers = signers.answers(leader, Proposal)
+            work.add_difference(Kind.MEANS, leader, finding, answers=answers)
+
+
+def _are_signed(
+    body: ModelCandidate | CollectionCandidate, step: ChainStep, state: ChainState
+) -> bool:
+    """Whether each author has signed its update; level L2 reports it if not."""
+    verifier = Verifier(state.launch_id)
+    try:
+        for entry, seal in zip(body.updates, step.block.seal.attestations, strict=True):
+            verifier.check_update(state, body.base, entry, seal.signature)
+    except (SignatureError, ValueError):
+        return False
+    return True

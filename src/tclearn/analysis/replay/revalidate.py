@@ -1,9 +1,9 @@
 """Level L4: the validation behind every recorded verdict is run again, and the two are compared.
 
 A verdict is a function of the candidate's file, G, the hospital's L and its bar, and the bar is a
-function of the chain. All hospitals judge honestly, poisoners and twins included, so that a verdict
-that differs was not given by this program, or not on this candidate. Signatures, and whether the
-verdicts suffice, are the work of the levels below.
+function of the chain. All hospitals are recomputed as honest, poisoners and twins included.
+`differences` decides what a difference means. Signatures, and whether the verdicts suffice, are the
+work of the levels below.
 """
 
 from collections.abc import Sequence
@@ -14,7 +14,6 @@ from tclearn.consensus.statements import (
     NO_CANDIDATE,
     REASON_DEADLINE,
     Proposal,
-    Statement,
     Verdict,
 )
 from tclearn.crypto.errors import ProofError
@@ -22,7 +21,6 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.validate import Reason, Validation
 from tclearn.ledger.audit.chains import ConvictionScope
-from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.body import candidate_digest
@@ -30,9 +28,9 @@ from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.format.seal import VerdictSeal
+from tclearn.ledger.format.verdict_scores import THRESHOLDS
 from tclearn.ledger.reputation import REFUSED
 from tclearn.ledger.state import ChainState
-from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.hospital.validation import (
     COMBINED_REASON,
     DIRECTION_REASON,
@@ -40,12 +38,12 @@ from tclearn.simulation.coalition.hospital.validation import (
     PENDING_REASON,
     SUM_REASON,
 )
-from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.judge import stated_scores
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
 
-from .report import Progress, ReplayReportBuilder
+from .differences import Kind, rounding_ppm
+from .recomputation import Recomputation, read_in_lockstep
+from .report import Progress, finding_at
 from .signers import Signers
 from .validation_cache import ThresholdsByHospital, ValidationCache
 
@@ -69,138 +67,122 @@ _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 
 
 def revalidate(
-    run: Path,
-    replicas: Sequence[Path],
-    inputs: RunInputs,
-    tally: ReplayReportBuilder,
-    progress: Progress,
-    scope: ConvictionScope,
+    work: Recomputation, replicas: Sequence[Path], scope: ConvictionScope, progress: Progress
 ) -> None:
     """Judge the candidates of some replicas again, height by height.
 
     Memory holds, for each replica, one block and a bar per hospital.
-
-    Args:
-        run: The run.
-        replicas: The ledger directories of replicas with the genesis of ``inputs``.
-        inputs: The inputs of the run.
-        tally: Collects the findings and counters.
-        progress: Receives the bytes of ledger that were read, and their total.
-        scope: The hospitals that the chain may convict.
     """
-    blobs = BlobStore(run / BLOBS_FOLDER)
-    cache = ValidationCache(inputs.judges, inputs.coalition.plan, blobs)
-    total = ledger_size(replicas)
-    signers: dict[str, Signers] = {}
-    signers |= {each.name: Signers(scope, signers) for each in replicas}
-    reading = [
-        _Replica(run, each, cache, blobs, tally, signers[each.name], inputs.coalition.data)
-        for each in replicas
-    ]
-    done = 0
-    while reading:
+    cache = ValidationCache(work.inputs.judges, work.inputs.coalition.plan, work.blobs)
+    following = {each.name: _Replica(work, each.name, cache) for each in replicas}
+    for steps in read_in_lockstep(replicas, scope, "revalidating", progress):
         cache.forget()
-        sizes = [each.advance() for each in reading]
-        reading = [each for each, size in zip(reading, sizes, strict=True) if size]
-        done += sum(sizes)
-        progress("revalidating", done, total)
-    tally.counters.validations += cache.validation_count
+        for name, step, signers in steps:
+            if name in following and not following[name].advance(step, signers):
+                del following[name]
+    work.tally.counters.validations += cache.validation_count
 
 
 class _Replica:
     """One replica on its way from block to block, with the bars that its chain sets."""
 
-    def __init__(
-        self,
-        run: Path,
-        directory: Path,
-        cache: ValidationCache,
-        blobs: BlobStore,
-        tally: ReplayReportBuilder,
-        signers: Signers,
-        data: CommittedData | None,
-    ) -> None:
-        self._run = run
-        self._name = directory.name
-        self._steps = walk(directory)
+    def __init__(self, work: Recomputation, name: str, cache: ValidationCache) -> None:
+        self._work = work
+        self._name = name
         self._cache = cache
-        self._blobs = blobs
-        self._tally = tally
-        self._signers = signers
-        self._data = data
         self._bars: ThresholdsByHospital = cache.first_bars()
+        self._rounded: set[NodeId] = set()
+        """The hospitals whose scores have differed by rounding, as their thresholds then may."""
 
-    def advance(self) -> int:
-        """Judge the next block; the bytes it has, 0 where there is nothing more to judge."""
-        match next(self._steps, None):
-            case None:
-                return 0
-            case BrokenBlock(height=height, violation=violation):
-                return self._stop(height, f"the block is invalid ({violation.code})")
-            case ChainStep() as step:
-                self._signers.follow(step)
-                if not self._follow_data(step):
-                    return 0
-                self._judge(step)
-                return step.size_bytes if self._raise_bars(step) else 0
-
-    def _follow_data(self, step: ChainStep) -> bool:
-        """Where G and L change, set the thresholds for a block; whether they are known."""
-        if self._data is not None and step.before is not None:
+    def advance(self, step: ChainStep | BrokenBlock, signers: Signers) -> bool:
+        """Judge the next block; whether later ones can be judged."""
+        if isinstance(step, BrokenBlock):
+            return self._stop(step.height, f"the block is invalid ({step.violation.code})")
+        data = self._work.inputs.coalition.data
+        if data is not None and step.before is not None:
             try:
-                self._bars = self._cache.follow(self._data, step.before)
+                self._bars = self._cache.follow(data, step.before)
             except (BlobError, WeightsError):
-                self._stop(step.after.height, "an accepted model cannot be read")
-                return False
-        return True
-
-    def _stop(self, height: int, reason: str) -> int:
-        self._tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")
-        return 0
-
-    def _judge(self, step: ChainStep) -> None:
+                return self._stop(step.after.height, "an accepted model cannot be read")
         body = step.block.core.body
-        if isinstance(body, ModelCandidate) and not self._check_claim(step, body):
-            return
-        for seal in step.block.seal.verdicts:
-            expected = None if step.before is None else self._expected(step, step.before, seal)
-            if expected is None:
-                self._tally.counters.verdicts_skipped += 1
-                continue
-            self._tally.counters.verdicts += 1
-            scores = tuple(each for each in seal.scores if not each[0].startswith(REFUSED))
-            recorded = Assessment(seal.accept, seal.reason, scores)
-            if recorded != expected:
-                correct = f"{seal.node}: {expected}"
-                self._report_finding(
-                    step, "VERDICT_DIFFERS", correct, str(recorded), (seal.node, Verdict)
-                )
+        if not isinstance(body, ModelCandidate) or self._check_claim(step, body, signers):
+            for seal in step.block.seal.verdicts:
+                self._check_verdict(step, seal, signers)
+        return self._raise_bars(step)
 
-    def _check_claim(self, step: ChainStep, candidate: ModelCandidate) -> bool:
+    def _stop(self, height: int, reason: str) -> bool:
+        self._work.tally.leave(f"{self._name}: not revalidated from height {height} on: {reason}")
+        return False
+
+    def _check_verdict(self, step: ChainStep, seal: VerdictSeal, signers: Signers) -> None:
+        work, node = self._work, seal.node
+        expected = None if step.before is None else self._expected(step, step.before, seal)
+        if expected is None:
+            work.skipped[node] += 1
+            return
+        work.tally.counters.verdicts += 1
+        scores = tuple(each for each in seal.scores if not each[0].startswith(REFUSED))
+        recorded = Assessment(seal.accept, seal.reason, scores)
+        on_model = isinstance(step.block.core.body, ModelCandidate) and expected is not _ABSENT
+        kind = Kind.VERDICTS if on_model else Kind.OTHER_VERDICTS
+        if recorded == expected:
+            work.comparisons.add_equal(kind, node)
+            return
+        rounding = on_model and self._is_rounding(node, expected, recorded)
+        if rounding:
+            self._rounded.add(node)
+        violation = Violation("VERDICT_DIFFERS", f"{node}: {expected}", str(recorded))
+        finding = finding_at("L4", violation, work.run, step, self._name)
+        answers = signers.answers(node, Verdict)
+        work.add_difference(kind, node, finding, answers=answers, rounding=rounding)
+
+    def _is_rounding(self, node: NodeId, expected: Assessment, recorded: Assessment) -> bool:
+        """Whether rounding of scores explains a verdict, even one that has another outcome."""
+        ours, theirs, judge = dict(expected.scores), dict(recorded.scores), self._cache.judge(node)
+        gaps = [
+            (abs(ours[name] - theirs[name]), rounding_ppm(judge.plan.thresholds.score, samples))
+            for score, samples in (("global", judge.plan.global_set), ("local", judge.local_set))
+            for name in (score, THRESHOLDS[score])
+            if name in ours and name in theirs
+        ]
+        has_moved = node in self._rounded or any(gap for gap, _ in gaps)
+        return has_moved and all(gap <= tolerated for gap, tolerated in gaps)
+
+    def _check_claim(self, step: ChainStep, candidate: ModelCandidate, signers: Signers) -> bool:
         """Compare the recorded score on G; whether the candidate can be judged at all.
 
         A claim that was refused for being false is a record of what happened, and no fault of it.
         """
+        work, core = self._work, step.block.core
         try:
             score = self._cache.global_score(candidate)
         except BlobError as error:
-            self._tally.counters.verdicts_skipped += len(step.block.seal.verdicts)
-            path = self._blobs.path(candidate.model.file)
+            work.skipped.update(seal.node for seal in step.block.seal.verdicts)
+            path = work.blobs.path(candidate.model.file)
+            expected = f"the model in {path.relative_to(work.run)}"
             actual = str(error) if path.exists() else "nothing"
-            self._report_finding(
-                step, "CANDIDATE_UNREADABLE", f"the model in {self._relative(path)}", actual
-            )
+            violation = Violation("CANDIDATE_UNREADABLE", expected, actual)
+            work.tally.add(finding_at("L4", violation, work.run, step, self._name))
             return False
-        refused = step.block.core.type is RecordType.REJECTED and any(
+        refused = core.type is RecordType.REJECTED and any(
             seal.reason == Reason.GLOBAL_CLAIM for seal in step.block.seal.verdicts
         )
-        if score is not None and score != candidate.global_score and not refused:
-            stated = f"{candidate.global_score} ppm"
-            leader = step.block.core.proposer
-            signed = None if leader is None else (leader, Proposal)
-            self._report_finding(
-                step, "CLAIM_DIFFERS", f"a score on G of {score} ppm", stated, signed
-            )
+        leader, claimed = core.proposer, candidate.global_score
+        if score is None or leader is None or refused:
+            return True
+        if score == claimed:
+            work.comparisons.add_equal(Kind.CLAIMS, leader)
+            return True
+        plan = self._cache.plan
+        actual = f"{claimed} ppm, claimed by {leader}"
+        violation = Violation("CLAIM_DIFFERS", f"a score on G of {score} ppm", actual)
+        work.add_difference(
+            Kind.CLAIMS,
+            leader,
+            finding_at("L4", violation, work.run, step, self._name),
+            answers=signers.answers(leader, Proposal),
+            rounding=abs(score - claimed) <= rounding_ppm(plan.thresholds.score, plan.global_set),
+        )
         return True
 
     def _is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool | None:
@@ -222,7 +204,7 @@ class _Replica:
                 bar = self._bars.get(seal.node)
                 if bar is None or seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
-                if seal.reason == COMBINED_REASON:
+                if seal.reason == COMBINED_REASON and self._cache.plan.combination is not None:
                     return None  # single updates are not kept; a replay has them again
                 is_sum = self._is_sum(before, body)
                 if not is_sum:
@@ -232,7 +214,8 @@ class _Replica:
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
-                if seal.reason in (PENDING_REASON, RECALL_PENDING):
+                recalls = self._work.inputs.scenario.recall is not None
+                if seal.reason == PENDING_REASON or (recalls and seal.reason == RECALL_PENDING):
                     return None  # the ledger does not show which evidence a hospital held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)
@@ -255,31 +238,8 @@ class _Replica:
                 self._bars = self._cache.raised(self._bars, core.body)
         except (BlobError, WeightsError):
             reason = f"the current model from height {core.height} on cannot be read"
-            self._stop(core.height + 1, reason)
-            return False
+            return self._stop(core.height + 1, reason)
         return True
-
-    def _report_finding(
-        self,
-        step: ChainStep,
-        code: str,
-        expected: str,
-        actual: str,
-        signed: tuple[NodeId, type[Statement]] | None = None,
-    ) -> None:
-        """Report a difference, and convict the hospital if it has signed the verdict."""
-        self._tally.find(
-            "L4",
-            Violation(code, expected, actual),
-            node=self._name,
-            height=step.after.height,
-            file=self._relative(step.file),
-            offset=step.offset,
-            culprits=(signed[0],) if signed is not None and self._signers.answers(*signed) else (),
-        )
-
-    def _relative(self, path: Path) -> str:
-        return str(path.relative_to(self._run))
 
 
 def _assessment(validation: Validation, before: ChainState) -> Assessment:

@@ -1,7 +1,8 @@
-"""Decides which signers of a seal can be convicted of their verdicts.
+"""Decides which statements of a seal are their signers' own, and on which chain.
 
-A verdict depends on the chain before it. A hospital is therefore accountable only if a quorum has
-signed that chain, and its own replica does not diverge from it.
+A verdict or an update depends on the chain before it. A difference is therefore the signer's only
+if its signature verifies, a quorum has signed that chain, and its own replica does not diverge from
+it. Otherwise one member could put words into the mouth of another.
 """
 
 from collections.abc import Mapping
@@ -23,7 +24,7 @@ class Signers:
         """Start before the genesis.
 
         Args:
-            scope: The hospitals that the chain may convict.
+            scope: The hospitals that the chain may name.
             others: The `Signers` of each replica, by the name of its folder.
         """
         self._scope = scope
@@ -42,18 +43,23 @@ class Signers:
         self._hashes.append(step.core_hash)
 
     def answers(self, node: NodeId, kind: type[Statement]) -> bool:
-        """Whether a hospital can be convicted of its statement of a kind in the last seal."""
+        """Whether a hospital answers for its statement of a kind in the last seal."""
         keys, step = self._keys, self._step
-        if keys is None or step is None or not keys.speaks:
+        if keys is None or step is None or not self.is_on_chain(node):
             return False
         deciding = keys.deciding(step.after.height)
-        statements = sealed_statements(step.block, step.core_hash, deciding)
+        return any(
+            find_signature_error(signature_check("BAD_SIGNATURE", each, deciding)) is None
+            for each in sealed_statements(step.block, step.core_hash, deciding)
+            if each.node == node and isinstance(each.statement, kind)
+        )
+
+    def is_on_chain(self, node: NodeId) -> bool:
+        """Whether the chain up to the last block is the one that a hospital was on."""
+        keys = self._keys
         return (
-            any(
-                find_signature_error(signature_check("BAD_SIGNATURE", each, deciding)) is None
-                for each in statements
-                if each.node == node and isinstance(each.statement, kind)
-            )
+            keys is not None
+            and keys.speaks
             and not self._has_diverged(node)
             and self._scope.convicts(keys.chain_id, node)
         )

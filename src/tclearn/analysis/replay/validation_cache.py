@@ -42,6 +42,15 @@ class ValidationCache:
         self.validation_count = 0
         """Validations that were computed."""
 
+    @property
+    def plan(self) -> TrainingPlan:
+        """The plan, with the G of the current round."""
+        return self._plan
+
+    def judge(self, node: NodeId) -> Judge:
+        """A hospital's validation, with the L of the current round."""
+        return self._judges[node]
+
     def first_bars(self) -> ThresholdsByHospital:
         """The bars before any model was accepted."""
         return dict.fromkeys(self._judges, FIRST_THRESHOLD)
@@ -60,7 +69,12 @@ class ValidationCache:
         """
         if self._followed is None or self._followed[0] != state.head:
             plan = replace(self._plan, global_set=data.global_set(state))
-            judges = {node: Judge(plan, data.share(node, state).local) for node in self._judges}
+            judges = {  # each keeps its instances of the user's checks
+                node: Judge(
+                    replace(plan, own_checks=each.plan.own_checks), data.share(node, state).local
+                )
+                for node, each in self._judges.items()
+            }
             file = self._blobs.get(state.model.file)
             best = data.best_score(plan, state, lambda model: self._blobs.get(model.file))
             bars = {

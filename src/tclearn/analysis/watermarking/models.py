@@ -35,7 +35,7 @@ from .register import (
     read_registrations,
     register,
 )
-from .serving import as_onnx, fit_run_preprocessing
+from .serving import as_onnx, fit_run_preprocessing, frozen_caveat
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +52,8 @@ class Export:
     """The number of its fingerprint in the register, if it has one."""
     preprocessing: Mapping[str, Any] | None
     """Columns, classes and scaling; None if the data of the run were not found."""
+    frozen_caveat: str | None = None
+    """Why the model's frozen weights were not compared with their commitment, if they were not."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,6 +81,7 @@ def export_model(
     check_new(path)
     if onnx and path.suffix == ".onnx":
         raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
+    caveat = frozen_caveat(scenario, run, source)
     node = scenario.hospitals[0]
     signer = _signing_key(run, scenario, source, node)
     file, entry = source.file, None
@@ -103,6 +106,7 @@ def export_model(
         sha256=sha256(file).hex(),
         registration=None if entry is None else entry.number,
         preprocessing=described,
+        frozen_caveat=caveat,
     )
 
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from tclearn.config.data import fit_scenario_preprocessing, split_cohort
 from tclearn.config.models import CnnModel, ModuleModel
+from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import FittedPreprocessing
@@ -13,6 +14,7 @@ from tclearn.fl.onnx import to_onnx
 from tclearn.fl.pipeline import PreprocessingModel
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.coalition.learning.architecture import build_architecture
+from tclearn.simulation.runs.models import RecordedModel, check_frozen
 from tclearn.simulation.runs.recorded import locate_run_data
 
 from .errors import MarkError
@@ -22,6 +24,23 @@ def fit_run_preprocessing(scenario: Scenario, run: Path) -> FittedPreprocessing 
     """Return the preprocessing of a run; None if its data were not found."""
     with_files = locate_run_data(scenario, run, None)
     return None if with_files is None else fit_scenario_preprocessing(with_files)
+
+
+def frozen_caveat(scenario: Scenario, run: Path, source: RecordedModel) -> str | None:
+    """Check the frozen weights of a run's model; return why that is not possible, if it is not.
+
+    Raises:
+        ReportError: They are not the committed ones.
+    """
+    if source.chain.genesis.frozen is None:
+        return None
+    if isinstance(scenario.model, ModuleModel) and not code_is_allowed():
+        return "not in this file, and not checked without --allow-code"
+    if locate_run_data(scenario, run, None) is None:
+        return "not in this file, and not checked without the data of the run"
+    pin()
+    check_frozen(_spec(scenario, run, source.file), source.chain)
+    return None
 
 
 def as_onnx(

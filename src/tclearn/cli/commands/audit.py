@@ -33,7 +33,7 @@ def audit(
         str,
         typer.Option(
             help="L0 structure, L1 chain, L2 signatures, L3 models, L4 repeats validation,"
-            " L5 replays the run."
+            " L5 repeats training."
         ),
     ] = "L3",
     anchor: Annotated[Path | None, typer.Option(help="An anchor kept outside the run.")] = None,

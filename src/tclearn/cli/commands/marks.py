@@ -63,6 +63,8 @@ def export_model(
     if onnx:
         takes = "raw measurements" if export.preprocessing else "preprocessed features only"
         facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
+    if export.frozen_caveat is not None:
+        facts.append(("frozen weights", export.frozen_caveat))
     facts += input_facts(export.preprocessing)
     facts.append(("card", f"{card_path(path)}: signed by {export.signer}"))
     if export.registration is not None:

@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import plural, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good, unsure
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
-from tclearn.ledger.audit.attribution import list_proven_faults
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
@@ -22,6 +22,7 @@ from ..audit_report import (
     group_findings,
     ignored_files,
     list_convictions,
+    list_exclusions,
 )
 
 
@@ -38,7 +39,7 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
     return {
         "verdict": report.judgement.value,
         "level": report.level.value,
-        "findings": [asdict(finding) for finding in report.findings],
+        "findings": [finding.as_json() for finding in report.findings],
         "replicas": [
             {
                 "node": replica.node,
@@ -53,15 +54,21 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         ],
         "missing": list(report.missing),
         "culprits": [
-            asdict(each) | {"check": place.check(each)}
+            _fault_json(each, place)
             for each in list_proven_faults(report.findings, report.recorded)
         ],
+        "excluded": [asdict(each) for each in report.excluded],
         "checked": asdict(report.counters),
         "consent": None if report.consent is None else asdict(report.consent),
         "replayed": report.replayed,
         "not_ruled_out": list(report.not_ruled_out),
         "passed_over": list(report.passed_over),
     }
+
+
+def _fault_json(fault: ProvenFault, place: ReportPaths) -> dict[str, Any]:
+    names = ("node", "code", "heights", "evidence", "recorded", "proof", "judged_by")
+    return {name: getattr(fault, name) for name in names} | {"check": place.check(fault)}
 
 
 def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
@@ -72,10 +79,14 @@ def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     for sentence in group_findings(report, place):
         yield bad("finding"), f" {sentence}"
     yield from ignored_files(report)
-    if charged := tuple(list_convictions(report, place)):
-        yield from ("", "proven faulty:")
-    for sentence, command in charged:
-        yield from (f"  - {sentence}", f"    {command}")
+    for title, rows_of in (
+        ("proven faulty:", list_convictions),
+        ("excluded by a quorum, without proof:", list_exclusions),
+    ):
+        if charged := tuple(rows_of(report, place)):
+            yield from ("", title)
+        for sentence, command in charged:
+            yield from (f"  - {sentence}", f"    {command}")
     if report.not_ruled_out:
         yield from ("", "not ruled out by this audit:")
     for sentence in report.not_ruled_out:

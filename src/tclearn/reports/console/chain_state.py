@@ -17,6 +17,9 @@ _ROUNDED = (
     "those of the newest block; --json lists all."
 )
 
+_STATUS_WORDS = {"convicted": "excluded by a quorum"}
+"""This command verifies no evidence; ``--json`` keeps its released value."""
+
 
 def members_output(state: ChainState) -> Output:
     """Show the members that decide the next slot, and the former members."""
@@ -32,7 +35,12 @@ def members_output(state: ChainState) -> Output:
     ever = {node for each in state.memberships for node in each.nodes}
     former = sorted(ever - state.members.nodes.keys(), key=natural_sort_key)
     rows = [
-        (each["hospital"], each["status"], str(each["since"]), short_digest(each["key_sha256"]))
+        (
+            each["hospital"],
+            _STATUS_WORDS.get(each["status"], each["status"]),
+            str(each["since"]),
+            short_digest(each["key_sha256"]),
+        )
         for each in members
     ]
     table = Table(("hospital", "status", "member since height", "voting key"), rows)

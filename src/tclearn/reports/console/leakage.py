@@ -16,10 +16,10 @@ def observers_output(
     data = {
         "run": str(run),
         "matrix": None if matrix is None else asdict(matrix),
-        "differences": [asdict(each) for each in report.findings],
+        "differences": [each.as_json() for each in report.findings],
         "unchecked": list(report.unchecked),
     }
-    status = 3 if matrix is None else 1 if report.findings else 0
+    status = 3 if matrix is None else 1 if report.findings else 0 if report.reproduced else 3
     parts = list(_parts(matrix, report))
     if patients and matrix is not None:
         parts += ["", *_reconstructions(matrix)]

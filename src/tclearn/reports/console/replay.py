@@ -68,7 +68,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
         },
         "replicas": {name: asdict(pair) for name, pair in replay.replicas.items()},
         "differences": list(replay.differences),
-        "findings": [asdict(each) for each in replay.findings],
+        "findings": [each.as_json() for each in replay.findings],
         "unchecked": list(replay.unchecked),
         "told": None
         if timeline is None

@@ -3,16 +3,15 @@
 from collections.abc import Iterator
 
 from tclearn.crypto.digest import Digest
-from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.model import ModelFile
 
 
 def find_differences(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]:
-    """Yield the differences in withdrawal lists, data, first model and frozen tensors."""
-    # Salts can depend on the withdrawals, so a changed list also changes the roots of the data.
-    yield from [*_compare_lists(rebuilt, recorded)] or _compare_data(rebuilt, recorded)
+    """Yield the differences in data, first model and frozen tensors."""
+    yield from _compare_data(rebuilt, recorded)
     if rebuilt.model != recorded.model:
         yield Violation(
             "MODEL_DIFFERS", _describe_model(rebuilt.model), _describe_model(recorded.model)
@@ -22,16 +21,14 @@ def find_differences(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]
         yield Violation("FROZEN_DIFFERS", expected, actual)
 
 
-def _compare_lists(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]:
+def find_changed_lists(rebuilt: Genesis, recorded: Genesis) -> list[NodeId]:
+    """The hospitals whose withdrawal lists, or whose secrets, are not the committed ones."""
     ours, theirs = rebuilt.data.blocks, recorded.data.blocks
     # The digests of the lists are keyed with secrets that can depend on the data.
     if ours is None or theirs is None or ours.sets != theirs.sets:
-        return
+        return []
     lists, committed = ours.withdrawals or {}, theirs.withdrawals or {}
-    for node in sorted(lists, key=natural_sort_key):
-        if lists[node] != committed.get(node):
-            expected = f"the withdrawal lists of {node} that the genesis commits to"
-            yield Violation("WITHDRAWALS_DIFFER", expected, "other lists, or other secrets")
+    return sorted((e for e in lists if lists[e] != committed.get(e)), key=natural_sort_key)
 
 
 def _compare_data(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]:

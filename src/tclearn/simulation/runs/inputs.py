@@ -1,17 +1,17 @@
 """The inputs of a run, rebuilt from its directory and compared with what its genesis commits to.
 
-Versions are compared first. Another version of this program may parse a scenario differently, and
-other libraries may give other scores, so a difference is a fault only if the versions are equal.
+Any version rebuilds them. A changed file of the run's folder is a fault of that file. Whatever else
+does not open its commitment is only noted, because the cause may lie with this installation.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Final
 
-from tclearn.config.errors import ScenarioError
-from tclearn.config.load import committed_scenario_digest
+from tclearn.config.errors import MisfitError, ScenarioError
 from tclearn.config.network_files import check_files
-from tclearn.config.provenance import Provenance, provenance
+from tclearn.config.provenance import provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import CryptoError
 from tclearn.crypto.keys.identity import NodeId
@@ -19,23 +19,19 @@ from tclearn.fl.errors import FlError
 from tclearn.ledger import chain
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, core_hash, written_by
-from tclearn.ledger.format.versions import CURRENT
-from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
-from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
+from tclearn.ledger.format.genesis import Genesis
 
 from ..coalition.bootstrap import Coalition, bootstrap
 from ..coalition.learning.judge import Judge
+from ..coalition.learning.planning import for_one_hospital
 from ..engine.directory import SCENARIO_FILE
-from .commitments import find_differences
+from .commitments import find_changed_lists, find_differences
+from .private_inputs import PrivateInputs
 from .recorded import locate_run_data, read_run_scenario
+from .scenario_check import FIRST_FORMAT, IncomparableError, check_scenario
 from .secret_file import read_secret
 
-SCENARIO_DIFFERS = "SCENARIO_DIFFERS"
-"""The code of a scenario file that is not the one of the genesis."""
-
-
-class IncomparableError(Exception):
-    """The run cannot be replayed here, through no fault of its ledgers; the message says why."""
+_UNCOMMITTED: Final = "before format 6, random salts bind neither withdrawals nor later blocks of L"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,57 +41,75 @@ class RunInputs:
     scenario: Scenario
     coalition: Coalition
     """The coalition, rebuilt from the scenario."""
+    changed: Mapping[str, Violation] = field(default_factory=dict)
+    """The files of the run's folder that are not those which the genesis commits to."""
+    unopened: tuple[str, ...] = ()
+    """The inputs that are missing or do not open their commitments, in words."""
+    uncommitted: tuple[str, ...] = ()
+    """The inputs to which a ledger of this format has no commitment, in words."""
+    other_environment: tuple[str, ...] = ()
+    """The libraries and kernels that are not those of the run, in words."""
+    other_sources: bool = False
+    """Whether other sources of tclearn made the run."""
 
     @property
     def judges(self) -> dict[NodeId, Judge]:
         """How each hospital judges candidates: poisoners and twins judge like all others."""
         shares = zip(self.scenario.hospitals, self.coalition.cohort.shares, strict=True)
-        return {node: Judge(self.coalition.plan, share.local) for node, share in shares}
+        plan = self.coalition.plan
+        return {
+            node: Judge(for_one_hospital(self.scenario, plan), each.local) for node, each in shares
+        }
 
 
-def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs | tuple[Violation, ...]:
+def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
     """Read the scenario of a run and rebuild its coalition; `data` is a moved data file.
 
-    Returns:
-        The inputs, or what the genesis names otherwise: ``SCENARIO_DIFFERS``, ``DATA_DIFFERS``,
-        ``WITHDRAWALS_DIFFER``, ``MODEL_DIFFERS``, ``FROZEN_DIFFERS``.
-
     Raises:
-        IncomparableError: When a file is missing or unusable, or the versions here are not those
-            of the genesis.
+        IncomparableError: The scenario or the data are missing, unusable or changed.
         ScenarioError: `data` is not the data set of the run.
     """
+    state = chain.start(block, core_hash(block.core))
+    genesis, here = state.genesis, provenance()
+    if genesis.format.number < FIRST_FORMAT:
+        raise IncomparableError(f"only its own release recomputes format {genesis.format.number}")
     scenario = _read_scenario(run)
-    genesis = chain.start(block, core_hash(block.core)).genesis
-    _check_comparable(block, provenance())
-    try:
-        stated = committed_scenario_digest(scenario, genesis.format.number)
-        if stated != genesis.scenario:
-            expected = f"the scenario of digest {genesis.scenario.hex()} that the genesis names"
-            actual = f"one of {stated.hex()}, with the files that it names"
-            return (Violation(SCENARIO_DIFFERS, expected, actual),)
-    except ScenarioError as error:
-        raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
-    if scenario.data.semantics != genesis.semantics:
-        expected = f"data.semantics {genesis.semantics}, as in the genesis"
-        return (Violation(SCENARIO_DIFFERS, expected, str(scenario.data.semantics)),)
-    scenario = _with_files(run, scenario, data)
-    try:
-        salts, secret = _salt_secrets(run, scenario), read_secret(run, scenario, genesis)
-        coalition = bootstrap(scenario, secrets=salts, recorded=genesis, random_secret=secret)
-    except (ScenarioError, FlError, CryptoError, StoreError) as error:
-        raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
-    return tuple(find_differences(coalition.founded, genesis)) or RunInputs(scenario, coalition)
+    check_scenario(scenario, genesis)
+    private = PrivateInputs(run, _with_files(run, scenario, data))
+    coalition = _bootstrap(run, private, genesis)
+    changed = private.blame_lists(find_changed_lists(coalition.founded, genesis))
+    unopened = [*private.problems, *(f"{file} has changed" for file in changed)]
+    differences: dict[str, str] = {}
+    for each in find_differences(coalition.founded, genesis):
+        if each.code != "DATA_DIFFERS":
+            differences[each.code] = str(each)
+        elif not unopened:  # the roots of the data depend on the private files
+            differences.setdefault(each.code, f"{each}{private.suspects}")
+    unopened += differences.values()
+    is_bound = private.secrets is None or genesis.format.keys_records
+    return RunInputs(
+        scenario=private.scenario,
+        coalition=coalition,
+        changed=changed,
+        unopened=tuple(unopened),
+        uncommitted=() if is_bound else (f"{_UNCOMMITTED}{private.suspects}",),
+        other_environment=_compare_environments(state.environment, here.environment),
+        other_sources=not written_by(block, here.sources),
+    )
 
 
-def _salt_secrets(run: Path, scenario: Scenario) -> Mapping[NodeId, SaltSecrets] | None:
-    if not scenario.data.random_salts:
-        return None
-    folder = run / HOSPITALS_FOLDER
-    try:
-        return {node: read_salt_secrets(folder / node / SALTS_FILE) for node in scenario.hospitals}
-    except StoreError as error:
-        raise IncomparableError(f"random salts need each hospital's own folder: {error}") from None
+def _bootstrap(run: Path, private: PrivateInputs, genesis: Genesis) -> Coalition:
+    """Found the coalition, without the withdrawal lists that do not fit its data."""
+    while True:
+        try:
+            secret = read_secret(run, private.scenario, genesis)
+            return bootstrap(
+                private.scenario, secrets=private.secrets, recorded=genesis, random_secret=secret
+            )
+        except (ScenarioError, FlError, CryptoError, StoreError) as error:
+            path = error.args[0] if isinstance(error, MisfitError) else ()
+            if not (path[:1] == ("withdraw",) and private.drop_lists(path, str(error))):
+                raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
 
 
 def _read_scenario(run: Path) -> Scenario:
@@ -108,28 +122,13 @@ def _read_scenario(run: Path) -> Scenario:
         raise IncomparableError(f"the scenario cannot be read: {first}") from None
 
 
-def _check_comparable(block: Block, here: Provenance) -> None:
-    """Check that this installation has the versions and sources that made the run.
-
-    Raises:
-        IncomparableError: Other versions, kernels or sources may give other scores and models.
-    """
-    state = chain.start(block, core_hash(block.core))
-    genesis, ours, theirs = state.genesis, here.environment, state.environment
-    differing = [
+def _compare_environments(theirs: Mapping[str, str], ours: Mapping[str, str]) -> tuple[str, ...]:
+    """The version of tclearn does not count: every later one keeps the released semantics."""
+    return tuple(
         f"{name} {theirs.get(name, 'missing')} there and {ours.get(name, 'missing')} here"
-        for name in sorted(theirs.keys() | ours.keys())
+        for name in sorted((theirs.keys() | ours.keys()) - {"tclearn"})
         if theirs.get(name) != ours.get(name)
-    ]
-    if genesis.format is not CURRENT:
-        differing = [f"ledger format {genesis.format.number} there and {CURRENT.number} here"]
-    if not differing and not written_by(block, here.sources):
-        differing = ["other sources of tclearn"]
-    if differing:
-        raise IncomparableError(
-            f"not comparable: ENVIRONMENT_DIFFERS ({', '.join(differing)}); scores and models can"
-            " be recomputed only with the versions that wrote the run"
-        )
+    )
 
 
 def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:

@@ -20,6 +20,7 @@ from .recorded import locate_run_data
 from .walk import BrokenBlock, walk
 
 if TYPE_CHECKING:
+    from tclearn.fl.model import ModelSpec
     from tclearn.fl.pipeline import PreprocessingModel
 
 
@@ -73,6 +74,22 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
     return RecordedModel(without_moments(file), accepted, state)
 
 
+def check_frozen(spec: "ModelSpec", chain: ChainState) -> None:
+    """Check that a module has the frozen tensors with which the coalition trained.
+
+    Raises:
+        ReportError: It has others, so the recorded weights would give other results.
+    """
+    from tclearn.fl.frozen import frozen_digest
+
+    committed = chain.genesis.frozen
+    if committed is not None and frozen_digest(spec) != committed:
+        raise ReportError(
+            "the model's code now builds other frozen weights than those that the genesis commits "
+            "to; restore the file or package that it loads them from"
+        )
+
+
 def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "PreprocessingModel":
     """Return the model that was last accepted, with the preparation of its features.
 
@@ -92,11 +109,13 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
         raise ReportError(
             f"{run}: the data define the model's inputs, and they were not found: {files}"
         )
-    file = recorded_model(run, height).file
+    recorded = recorded_model(run, height)
+    file = recorded.file
     if isinstance(scenario.model, LogisticModel | MlpModel):
         spec = read_model_spec(file)
     else:
         spec = build_architecture(scenario.model, split_cohort(with_files))
+        check_frozen(spec, recorded.chain)
     return PreprocessingModel(
         fit_scenario_preprocessing(with_files), as_module(spec, from_bytes(spec, file))
     ).eval()

@@ -12,7 +12,8 @@ from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segmen
 from ..adversaries import expand_faults
 from ..engine.directory import replica_name
 from ..engine.findings import Ending
-from .inputs import IncomparableError, RunInputs, rebuild
+from .inputs import RunInputs, rebuild
+from .scenario_check import IncomparableError
 from .summary import read_summary
 
 
@@ -30,9 +31,16 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
     try:
         inputs = rebuild(run, genesis, data)
     except IncomparableError as error:
-        raise StoreError(f"{run} cannot be resumed: {error}") from None
-    if not isinstance(inputs, RunInputs):
-        raise StoreError(f"{run} cannot be resumed: {inputs[0]}")
+        reason = next(iter(error.changed.values()), error)
+        raise StoreError(f"{run} cannot be resumed: {reason}") from None
+    if inputs.other_environment or inputs.other_sources:  # it continues a simulation
+        differing = ", ".join(inputs.other_environment) or "other sources of tclearn"
+        raise StoreError(
+            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); only the "
+            "versions that began a run can continue it"
+        )
+    if inputs.unopened:
+        raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
     if inputs.scenario.ledger.barrier_every is None:
         raise StoreError(
             f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "

@@ -1,0 +1,24 @@
+"""Evidence that the audit has put together from seals, before it is verified."""
+
+from dataclasses import dataclass
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..evidence.files import Evidence
+from .finding import Finding
+from .replica import ReplicaAudit
+
+
+@dataclass(frozen=True, slots=True)
+class Accusation:
+    """It is reported only if its evidence yields a conviction."""
+
+    node: NodeId
+    """The accused hospital."""
+    evidence: Evidence
+    name: str
+    """The name of the evidence file, without its suffix."""
+    finding: Finding
+    """Where the statements are, and what is wrong with them."""
+    judge: ReplicaAudit
+    """A certified replica, whose chain assigns keys to hospitals."""

@@ -1,0 +1,64 @@
+"""Level L4: finds verdicts that contradict their own scores. This needs neither data nor models."""
+
+from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.envelope import Signed
+from tclearn.crypto.keys.identity import NodeId
+
+from ..evidence.files import FalseVerdict
+from ..evidence.verdicts import find_contradiction
+from ..format.block import Block
+from ..format.seal import VerdictSeal, sealed_verdict
+from ..seal_verification import signature_check
+from ..signatures import Verify
+from .accusation import Accusation
+from .finding import Finding
+from .replica import FINDING_COUNT_MAX, ReplicaAudit
+
+
+class FalseVerdicts:
+    """Reads the verdicts in the seals of all replicas."""
+
+    def __init__(self, verify: Verify) -> None:
+        self._verify = verify
+        self._by_signer: dict[tuple[Digest, NodeId], dict[int, Accusation]] = {}
+
+    @property
+    def by_culprit(self) -> dict[tuple[Digest, NodeId], list[Accusation]]:
+        """By launch and hospital, one for each slot, and at most `FINDING_COUNT_MAX`."""
+        return {signer: list(by_slot.values()) for signer, by_slot in self._by_signer.items()}
+
+    def hear(self, replica: ReplicaAudit, block: Block) -> None:
+        """Add a replica's next block."""
+        slot = block.core.slot
+        for seal in block.seal.verdicts:
+            why = find_contradiction(seal, block.core)
+            if why is None:
+                continue
+            by_slot = self._by_signer.setdefault((replica.keys.launch_id, seal.node), {})
+            is_new = slot not in by_slot and len(by_slot) < FINDING_COUNT_MAX
+            if is_new and self._is_signed(replica, seal, slot):
+                by_slot[slot] = _accuse(replica, block, seal.node, why)
+
+    def _is_signed(self, replica: ReplicaAudit, seal: VerdictSeal, slot: int) -> bool:
+        """A forged verdict must not take the place of a signed one."""
+        context = replica.keys.deciding(slot)
+        if seal.node not in context.members.nodes or not replica.keys.speaks:
+            return False
+        signed: Signed[Statement] = Signed(sealed_verdict(seal, slot), seal.node, seal.signature)
+        return self._verify(signature_check("BAD_SIGNATURE", signed, context)) is None
+
+
+def _accuse(replica: ReplicaAudit, block: Block, node: NodeId, why: str) -> Accusation:
+    slot = block.core.slot
+    finding = Finding(
+        code="FALSE_VERDICT",
+        level="L4",
+        node=replica.name,
+        height=slot,
+        file=replica.file,
+        offset=None,
+        expected=f"a verdict of {node} that follows from its scores",
+        found=f"one that {why}",
+    )
+    return Accusation(node, FalseVerdict(block, node), f"verdict-{slot}-{node}", finding, replica)

@@ -1,0 +1,48 @@
+"""Finds contradictions between a verdict and the numbers that were signed with it.
+
+The rules compare integers of one statement. They hold for a correct hospital whatever its model
+computes, and say nothing about whether the numbers are true. Source: docs/ledger-format.md,
+evidence.
+"""
+
+from typing import Final
+
+from ..format.block import Core
+from ..format.body import candidate_digest
+from ..format.candidate import ModelCandidate
+from ..format.seal import VerdictSeal
+from ..format.verdict_scores import THRESHOLDS
+
+_SETS: Final = {"global": "G", "local": "L"}
+"""The validation sets, by the name of their score."""
+_FIRST_FORMAT: Final = 4
+"""The rules are not known to hold for the verdicts of earlier formats."""
+
+
+def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
+    """Say how a verdict in the seal of a core contradicts itself; None if it does not."""
+    if core.format.number < _FIRST_FORMAT:
+        return None
+    scores, states_thresholds = dict(verdict.scores), core.format.verdicts_state_thresholds
+    for name, samples in _SETS.items():
+        score, least = scores.get(name), scores.get(THRESHOLDS[name])
+        if verdict.accept:
+            # Since format 6 an L may have no score, such as a survival set without events.
+            is_required = name == "global" or not states_thresholds
+            if score is None and is_required and _is_on_model(verdict, core):
+                return f"accepts a model without a score on {samples}"
+            if score is not None and least is not None and score < least:
+                return f"accepts a score on {samples} of {score}, below its threshold of {least}"
+        elif verdict.reason == f"{name}-score":
+            if score is None or (least is None and states_thresholds):
+                return f"rejects for a score on {samples} without stating it and its threshold"
+            if least is None and core.slot == 1:
+                least = 0  # no model has been accepted that could set a threshold
+            if least is not None and score >= least:
+                return f"rejects a score on {samples} of {score}, which reaches {least}"
+    return None
+
+
+def _is_on_model(verdict: VerdictSeal, core: Core) -> bool:
+    body = core.body
+    return isinstance(body, ModelCandidate) and verdict.candidate == candidate_digest(body)

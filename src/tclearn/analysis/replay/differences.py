@@ -1,0 +1,150 @@
+"""Decides what a difference between a signed and a recomputed value means. It never convicts.
+
+A difference *names* its signer, as this auditor's finding, only if all of these hold:
+
+1. The inputs open their commitments, and libraries and kernels are those of the run.
+2. Only built-in code on the CPU computed the value.
+3. Control: all statements of that kind by some other hospital are reproduced exactly.
+4. The difference exceeds rounding.
+
+Any other difference is *not reproduced*, which blames and clears nobody. One other hospital is the
+control, because unanimity would let two liars cover each other, and a majority would protect a
+colluding one. Source: docs/auditing.md.
+"""
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final
+
+import numpy as np
+
+from tclearn.config.load import iter_files
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.fl.data import Samples
+from tclearn.formatting.humanize import abbreviate_names
+from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
+from tclearn.simulation.runs.inputs import RunInputs
+
+from .report import ReplayReportBuilder
+
+_SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})
+"""The scores that change only a little if the outputs of a model do."""
+_ROUNDING_PPM: Final = 100
+"""The rounding of such a score, in millionths."""
+_MILLION: Final = 1_000_000
+_NAMES_MAX: Final = 10
+_OWN_CODE: Final = (
+    "the run has own code or a GPU, and commits neither to what that code imports or reads nor to "
+    "its randomness"
+)
+_NO_CONTROL: Final = "kernels of this machine, since no other hospital's were all reproduced"
+_ROUNDING: Final = "rounding"
+
+
+class Kind(StrEnum):
+    """Statements that are computed alike, so that one hospital's are a control for another's."""
+
+    VERDICTS = "verdicts on models"
+    OTHER_VERDICTS = "verdicts on other candidates"
+    CLAIMS = "claimed scores on G"
+    RECORDS = "commitments to records"
+    UPDATES = "updates"
+    MEANS = "means of updates"
+
+
+def is_built_in_on_cpu(scenario: Scenario) -> bool:
+    """Whether only built-in code on the CPU computes the values of a run.
+
+    Any own file counts, because allowed code can change whatever the process computes.
+    """
+    has_own_code = any(is_plugin(file.name) for _, file in iter_files(scenario))
+    return scenario.training.device == "cpu" and not has_own_code
+
+
+def rounding_ppm(score: str, samples: Samples) -> int:
+    """The largest change of a score on a set that rounding explains, in millionths."""
+    if score in _SMOOTH_SCORES:
+        return _ROUNDING_PPM
+    counts = np.unique(samples.labels, return_counts=True)[1]
+    rarest = int(counts.min(initial=len(samples)))
+    # One row changes its outcome; in a score of ranks or overlaps, one of the rarest stratum.
+    rows = {"accuracy": len(samples), "balanced-accuracy": len(counts) * rarest}.get(score, rarest)
+    return -(-_MILLION // max(rows, 1))
+
+
+def innocent_causes(inputs: RunInputs) -> list[str]:
+    """The known reasons why this auditor may compute other values than honest hospitals did."""
+    causes = [*inputs.unopened, *inputs.uncommitted]
+    if inputs.other_environment:
+        causes.append(f"ENVIRONMENT_DIFFERS ({', '.join(inputs.other_environment)})")
+    return causes if is_built_in_on_cpu(inputs.scenario) else [*causes, _OWN_CODE]
+
+
+def simulation_causes(inputs: RunInputs) -> list[str]:
+    """The same for a simulation, whose timing and attacks may change with any version."""
+    return [*innocent_causes(inputs), *["other sources of tclearn"] * inputs.other_sources]
+
+
+@dataclass(slots=True)
+class _Differing:
+    """The statements of one kind by one hospital that were not reproduced exactly."""
+
+    heights: set[int] = field(default_factory=set)
+    findings: list[Finding] = field(default_factory=list)
+    """The first of those that exceed rounding."""
+    rounded_heights: set[int] = field(default_factory=set)
+    """The heights of the others."""
+
+
+class Comparisons:
+    """Collects the comparisons of one chain, and concludes when all are known."""
+
+    def __init__(self, inputs: RunInputs) -> None:
+        self._causes = innocent_causes(inputs)
+        self._sources = ["other sources of tclearn"] * inputs.other_sources
+        self._reproduced: set[tuple[Kind, NodeId]] = set()
+        self._differing: dict[Kind, dict[NodeId, _Differing]] = {}
+
+    @property
+    def all_reproduced(self) -> bool:
+        """Whether no statement has differed."""
+        return not self._differing
+
+    def add_equal(self, kind: Kind, signer: NodeId) -> None:
+        """Note a statement that was reproduced exactly."""
+        self._reproduced.add((kind, signer))
+
+    def add_difference(
+        self, kind: Kind, signer: NodeId, finding: Finding, *, rounding: bool = False
+    ) -> None:
+        """Note a statement that was not; `finding` is reported if it may name the signer."""
+        differing = self._differing.setdefault(kind, {}).setdefault(signer, _Differing())
+        (differing.rounded_heights if rounding else differing.heights).add(finding.height or 0)
+        if not rounding and len(differing.findings) < FINDING_COUNT_MAX:
+            differing.findings.append(finding)
+
+    def conclude(self, tally: ReplayReportBuilder) -> None:
+        """Report each difference as a finding or as not reproduced."""
+        for kind, by_signer in self._differing.items():
+            controls = {node for of, node in self._reproduced if of is kind} - by_signer.keys()
+            causes = self._causes or ([] if controls else [_NO_CONTROL])
+            unexplained: dict[NodeId, set[int]] = {}
+            for signer, differing in by_signer.items():
+                for finding in () if causes else differing.findings:
+                    tally.add(finding)
+                if heights := differing.rounded_heights | (differing.heights if causes else set()):
+                    unexplained[signer] = heights
+            if unexplained:
+                rounding = [_ROUNDING] * any(each.rounded_heights for each in by_signer.values())
+                what = _describe(kind, unexplained)
+                tally.not_reproduced(what, [*causes, *rounding, *self._sources])
+
+
+def _describe(kind: Kind, heights_by_signer: dict[NodeId, set[int]]) -> str:
+    signers = abbreviate_names(sorted(heights_by_signer, key=natural_sort_key), _NAMES_MAX)
+    heights = sorted({height for each in heights_by_signer.values() for height in each})
+    where = "height" if len(heights) == 1 else "heights"
+    return f"{kind} of {signers}, at {where} {abbreviate_names([*map(str, heights)], _NAMES_MAX)}"

@@ -1,0 +1,74 @@
+"""Reads the replicas of one chain height by height, and recomputes what their blocks state."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
+
+from .differences import Comparisons, Kind
+from .report import Progress, ReplayReportBuilder
+from .signers import Signers
+
+
+@dataclass(frozen=True, slots=True)
+class Recomputation:
+    """What the checks of one chain share."""
+
+    run: Path
+    inputs: RunInputs
+    tally: ReplayReportBuilder
+    comparisons: Comparisons
+    skipped: Counter[NodeId] = field(default_factory=Counter)
+    """By signer, the verdicts that the ledger does not determine."""
+
+    @property
+    def blobs(self) -> BlobStore:
+        """The models and proofs of the run."""
+        return BlobStore(self.run / BLOBS_FOLDER)
+
+    def add_difference(
+        self, kind: Kind, signer: NodeId, finding: Finding, *, answers: bool, rounding: bool = False
+    ) -> None:
+        """Note a difference. It is the signer's only if it `answers` for the statement."""
+        if answers:
+            self.comparisons.add_difference(kind, signer, finding, rounding=rounding)
+        else:
+            cause = "a signature that does not verify, or a chain that their signers were not on"
+            self.tally.not_reproduced(f"some {kind} in {finding.file}", [cause])
+
+    def conclude(self) -> None:
+        """Report the differences, and whose verdicts were skipped."""
+        self.comparisons.conclude(self.tally)
+        self.tally.counters.verdicts_skipped += self.skipped.total()
+        if self.skipped:
+            signers = sorted(self.skipped, key=natural_sort_key)
+            counts = ", ".join(f"{self.skipped[each]} of {each}" for each in signers)
+            self.tally.limit(
+                f"Verdicts that the ledger does not determine were not recomputed: {counts}, "
+                "counted in all replicas."
+            )
+
+
+def read_in_lockstep(
+    replicas: Sequence[Path], scope: ConvictionScope, task: str, progress: Progress
+) -> Iterator[list[tuple[str, ChainStep | BrokenBlock, Signers]]]:
+    """Yield, for each height, the name, block and signers of each replica that reaches it."""
+    signers: dict[str, Signers] = {}
+    signers |= {each.name: Signers(scope, signers) for each in replicas}
+    walks = {each.name: walk(each) for each in replicas}
+    done, total = 0, ledger_size(replicas)
+    while steps := {name: step for name, each in walks.items() if (step := next(each, None))}:
+        for name, step in steps.items():
+            if isinstance(step, ChainStep):
+                signers[name].follow(step)
+                done += step.size_bytes
+        yield [(name, step, signers[name]) for name, step in steps.items()]
+        progress(task, done, total)
