@@ -119,7 +119,7 @@ def infer_columns(
     )
     for column in table.names:
         roles = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories, *table.index)
-        if column in roles or column in table.categories:
+        if column in roles:
             continue
         spec, reason = _infer_feature(complete, column, spec, sign)
         if reason:
@@ -286,6 +286,8 @@ def _infer_feature(
     sample = read_names(table.cells(name)[:_SAMPLE_ROWS], spec.gaps(name))
     if reason := non_feature_reason(name, sample.texts, int((sample.codes >= 0).sum())):
         return replace(spec, drop=(*spec.drop, name)), reason
+    if name in table.categories:
+        return spec, ""
     if _are_codes(sample.texts):
         candidates: Iterable[TableSpec] = [replace(spec, categories=(*spec.categories, name))]
     else:

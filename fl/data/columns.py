@@ -226,11 +226,11 @@ def _refuse_merged(table: Table, name: str, values: Measurements) -> None:
     That happens where one value lies so far from the others that they become one.
     """
     column = values[~np.isnan(values)]
-    count = len(np.unique(column))
-    if count <= 1:
+    distinct = np.unique(column)
+    if (count := len(distinct)) <= 1:
         return
     with np.errstate(all="ignore"):  # the deviation of the smallest numbers is 0
-        scaled = ((column - column.mean()) / column.std()).astype(np.float32)
+        scaled = ((distinct - column.mean()) / column.std()).astype(np.float32)
     if (left := len(np.unique(scaled))) <= count / 2:
         raise DataError(
             f"{table.path}, column {name!r}: {count} values become {left} when they are "

@@ -179,7 +179,7 @@ def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, 
     for text in names.texts:
         if is_missing_marker(text):
             _refuse_unknown(table, name, text)
-        if _ROUNDED.fullmatch(text) and is_text(column):
+        if "+" in text and _ROUNDED.fullmatch(text) and is_text(column):
             row = int(np.flatnonzero(names.codes == names.texts.index(text))[0])
             raise DataError(
                 f"{table.at(row, name)}: {quote_cell(text)} was rounded by a "

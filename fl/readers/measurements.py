@@ -43,7 +43,9 @@ def read_measurements(
     column = table.cells(name)
     if not is_text(column):
         return _read_typed(table, name, rule)
-    missing = to_mask(compute.is_in(column, text_array(rule.gaps.texts)))
+    missing = np.zeros(len(column), np.bool_)
+    if rule.gaps.texts:
+        missing = to_mask(compute.is_in(column, text_array(rule.gaps.texts)))
     cells = column
     if missing.any():
         cells = compute.if_else(mask_array(missing), arrow.nulls(len(column), column.type), column)

@@ -136,7 +136,7 @@ def refused(folder, line):
         ("new other --key anna/key", "exists"),
         ("new other --key other/key", "handed over with the vault"),
         (f"add cloud/anna anna/a.csv {ADD}", "column 'name'"),
-        ("add cloud/anna anna/b.csv --key anna/key --category sex=f,m", "'M' is none of"),
+        ("add cloud/anna anna/b.csv --key anna/key --category sex=F,W", "'M' is none of"),
         ("volunteer cloud/anna --key anna/key --study s --columns name --out t", "cannot release"),
         ("remove cloud/anna", "--yes"),
         ("remove lab --yes", "not a vault"),
