@@ -304,7 +304,8 @@ def _infer_feature(
             continue
         present = int((~np.isnan(values)).sum())
         if len(names) > min(CATEGORIES_MAX, len(table) / 2):
-            reason = f"{len(names)} different texts"
+            kind = "codes, to judge by their leading zeros" if _are_codes(names) else "texts"
+            reason = f"{len(names)} different {kind}"
         elif present < min(VALUES_MIN, len(table) / 2):
             reason = f"{present} of {len(table)} rows have a value"
         else:

@@ -110,8 +110,9 @@ def test_a_patient_whose_rows_were_dropped_can_withdraw(tmp_path):
 
 
 def test_ids_in_several_files_get_a_remark():
-    warnings = scenario_warnings(load(CASES / "same-id-in-two-files" / "scenario.yaml"))
-    assert "patient_id: 40 ids occur in several files" in warnings[0]
+    for command in ("check", "split"):
+        _, out, _ = called("data", command, CASES / "same-id-in-two-files" / "scenario.yaml")
+        assert "- patient_id: 40 ids occur in several files" in out
 
 
 def test_codes_keep_their_zeros():

@@ -24,8 +24,9 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
         sets[f"{hospital}, L"] = summarise_set(dataset, local)
     table = align_grid(counts(dataset, "set", sets))
     data = {"seed": scenario.seed, "sets": {key: asdict(each) for key, each in sets.items()}}
+    on_reading = [f"- {remark}" for remark in dataset.remarks]
     return Output(
-        [describe_dataset(dataset), "", table, "", _remarks(scenario, dataset)],
+        [describe_dataset(dataset), "", table, "", _remarks(scenario, dataset), *on_reading],
         figures(dataset) | data,
     )
 
