@@ -97,7 +97,7 @@ def _run(name: str) -> None:
 
 
 def _omit_source_digest() -> AbstractContextManager[object]:
-    """Let chains name no sources: by their digest, all others and the sizes of proofs vary."""
+    """Let chains name no sources: before format 6, they changed all digests and proof sizes."""
     old = not find_spec("tclearn.config")
     package = "tclearn." + ("scenarios.scenario" if old else "config")
     return patch(f"{package}.provenance.sources", lambda: bytes(32))

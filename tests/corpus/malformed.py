@@ -233,11 +233,25 @@ SCHEMA: Sequence[Malformed] = (
     Malformed("protocol that is no text", "genesis", put("core/body/protocol", ["scp"])),
     Malformed("rule of bytes", "genesis", put("core/body/rule", b"majority")),
     Malformed("run of 31 bytes", "genesis", put("core/body/run", bytes(31))),
-    Malformed("environment of text", "genesis", put("core/body/environment", "torch 2")),
-    Malformed("environment of numbers", "genesis", put("core/body/environment", {"torch": 2})),
+    Malformed("environment of text", "genesis", put("seal/launch/environment", "torch 2")),
+    Malformed("environment of numbers", "genesis", put("seal/launch/environment", {"torch": 2})),
     Malformed(
-        "environment of too much", "genesis", put("core/body/environment", dict.fromkeys(MANY, ""))
+        "environment of too much",
+        "genesis",
+        put("seal/launch/environment", dict.fromkeys(MANY, "")),
     ),
+    Malformed("environment in the core", "genesis", put("core/body/environment", {})),
+    Malformed("mark of a draft", "genesis", put("core/body/unreleased", "a6157697b80ae6f6")),
+    Malformed(
+        "format 5 without an environment",
+        "genesis",
+        both(put("core/version", 5), drop("core/body/semantics"), drop("seal/launch")),
+    ),
+    Malformed("no launch", "genesis", drop("seal/launch")),
+    Malformed("null launch", "genesis", put("seal/launch", None)),
+    Malformed("short nonce", "genesis", put("seal/launch/nonce", bytes(31))),
+    Malformed("no semantics", "genesis", drop("core/body/semantics")),
+    Malformed("semantics of zero", "genesis", put("core/body/semantics", 0)),
     Malformed("data without G", "genesis", drop("core/body/data/global")),
     Malformed("data of text", "genesis", put("core/body/data", "none")),
     Malformed("hospitals unsorted", "genesis", put("core/body/data/hospitals", reverse)),
@@ -379,7 +393,7 @@ SCHEMA: Sequence[Malformed] = (
     Malformed("verdict that accepts with 1", "accepted", put("seal/verdicts/0/accept", 1)),
     Malformed("scores no map", "accepted", put("seal/verdicts/0/scores", [])),
     Malformed(
-        "17 scores", "accepted", put("seal/verdicts/0/scores", {f"s{n:02}": n for n in range(17)})
+        "19 scores", "accepted", put("seal/verdicts/0/scores", {f"s{n:02}": n for n in range(19)})
     ),
     Malformed(
         "score below zero in a verdict", "accepted", put("seal/verdicts/0/scores/global", -1)

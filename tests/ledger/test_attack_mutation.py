@@ -83,6 +83,10 @@ EQUIVALENT: Mapping[str, str] = {
     " in sources if each.node in suspects and"
     " self._verify(signature_check('BAD_SIGNATURE', each, context)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
+    "ledger/seal_verification:_check_verdicts: yield Violation('BAD_SCHEMA',"
+    " f'at most {most} scores', str(len(seal.scores)))": (
+        "only earlier formats have a lower limit than the codec: tests.ledger.test_versions"
+    ),
     "ledger/audit/chains:histories: yielded.append(history)": "spares judging by one history twice",
     "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"

@@ -244,7 +244,7 @@ def test_what_is_no_statement_is_refused(value: Value) -> None:
 @pytest.mark.parametrize(
     ("field", "value"),
     [
-        ("scores", {str(number): 1 for number in range(17)}),
+        ("scores", {str(number): 1 for number in range(19)}),
         ("scores", {"global": -1}),
         ("scores", {"global": True}),
         ("scores", []),

@@ -161,7 +161,7 @@ def test_what_a_correct_node_says_can_be_recorded(statement: Statement) -> None:
     [
         replace(VERDICT, scores=(("global", -1),)),
         replace(VERDICT, scores=(("global", 2**63),)),
-        replace(VERDICT, scores=tuple((f"s{number:02d}", 1) for number in range(17))),
+        replace(VERDICT, scores=tuple((f"s{number:02d}", 1) for number in range(19))),
         replace(VERDICT, scores=(("local", 2), ("global", 1))),
         replace(VERDICT, scores=(("global", 1), ("global", 2))),
         replace(VERDICT, reason="x" * 257),

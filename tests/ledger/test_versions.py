@@ -1,6 +1,7 @@
 """Ledgers of every format that a release wrote: random sound ones are read back and are valid."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -194,6 +195,16 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
 def test_formats_5_and_6_do_not_mix(number: int, changes: dict[str, Any], message: str) -> None:
     with pytest.raises(Violation, match=message):
         decode_block(_relabelled(Forge(format=FORMATS[number]), **changes))
+
+
+@pytest.mark.parametrize("number", [5, 6])
+def test_format_5_keeps_its_limit_of_16_scores(tmp_path: Path, number: int) -> None:
+    forge = Forge(format=FORMATS[number])
+    genesis, first, *_ = forge.blocks()
+    verdict = replace(first.seal.verdicts[0], scores=tuple((f"s{n:02}", n) for n in range(17)))
+    first = replace(first, seal=replace(first.seal, verdicts=(verdict, *first.seal.verdicts[1:])))
+    codes = {each.code for each in audit_run(forge.write(tmp_path, [genesis, first])).findings}
+    assert ("BAD_SCHEMA" in codes) is (number == 5)
 
 
 @pytest.mark.parametrize("mark", ["another", "a6157697b80ae6f6"])

@@ -71,11 +71,11 @@ _MASKS = (
         _OPENING + "no_mask_serves_twice",
     ),
     Defence(
-        "the masks of one run serve in another",
+        "the masks of one scenario serve in another",
         "src/tclearn/simulation/coalition/keys.py",
         "[secret, run, node]",
         "[secret, node]",
-        _EPOCHS + "no_two_runs_have_the_same_secrets",
+        _EPOCHS + "no_two_scenarios_have_the_same_secrets",
     ),
     Defence(
         "two members have the seed that two others have",
@@ -395,7 +395,7 @@ _JUDGEMENT = (
     Defence(
         "a lie about a mask under the name of an honest member",
         "ledger/evidence/opening.py",
-        "    _check_answer(answer, evidence.signature, value, evidence.collection, members)\n"
+        "    _check_answer(answer, evidence.signature, value, evidence.collection, context)\n"
         "    if answer.node",
         "    if answer.node",
         _FRAMING + "no_honest_member_is_convicted_by[a lie that another signed]",

@@ -1,6 +1,7 @@
 """A run that was stopped goes on and says in the end what it would have said without the stop."""
 
 import json
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -9,7 +10,8 @@ import pytest
 import tclearn
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import library, load
-from tclearn.ledger.audit import Judgement
+from tclearn.fl import validate
+from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import resume, run
@@ -42,6 +44,21 @@ def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> N
     assert said(resumed) == said(whole)
     assert read_summary(tmp_path / "cut") == resumed.facts
     assert resumed.facts.resumed_at == (2,)
+
+
+def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(tmp_path, monkeypatch):
+    """A copy of the discarded block and the new one would convict all who signed both."""
+    settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
+    cut = stopped_after(tmp_path / "cut", load("honest", settings), events=2400).path
+    kept = shutil.copytree(cut / "ledger" / "hospital-1", tmp_path / "kept" / "hospital-1")
+    with monkeypatch.context() as patch:  # as an upgrade might
+        patch.setattr(validate, "min_global_score", lambda *_: 1)
+        for _ in range(2):
+            with pytest.raises(StoreError, match="computes another block at height 5"):
+                resume(cut)
+    assert resume(cut).status == "finished"
+    assert audit_run(cut, AuditOptions(copies=(kept,))).findings == ()
+    assert not (cut / "barrier").exists()
 
 
 def test_a_run_is_resumed_after_a_power_failure_that_spoiled_its_last_writes(

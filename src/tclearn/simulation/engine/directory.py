@@ -17,12 +17,14 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import Evidence, encode_evidence
+from tclearn.ledger.format.block import Block
 from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
 from tclearn.ledger.storage.durability import flush_tree
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 from tclearn.osutil.directories import REMEDY, ResultDirectory
 
+from .discarded_blocks import Discarded, check_repeated
 from .resume_point import Barrier, forget_barriers, keep_barrier, remove_ledger, restore_barrier
 
 SCENARIO_FILE = "scenario.yaml"
@@ -70,6 +72,10 @@ class RunStore(Protocol):
         """Save the state needed to resume from here; no file may be open."""
         ...
 
+    def check_repeated(self, instance: str, block: Block) -> None:
+        """Refuse a block that contradicts one which resuming has discarded."""
+        ...
+
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
         """Keep a proof of misconduct; the first of a name stays."""
         ...
@@ -106,6 +112,9 @@ class MemoryRun:
     def keep_barrier(self, barrier: Barrier) -> None:
         """Save nothing: a run in memory cannot be resumed."""
 
+    def check_repeated(self, instance: str, block: Block) -> None:
+        """Accept any block: none was discarded."""
+
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
         """Keep a proof of misconduct; the first of a name stays."""
         self.evidence.setdefault(name, evidence)
@@ -123,6 +132,7 @@ class RunDirectory(ResultDirectory):
         self.metrics = path / METRICS_FOLDER
         self.evidence = path / EVIDENCE_FOLDER
         """Proofs of misconduct."""
+        self._discarded: Discarded = {}
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
@@ -174,7 +184,16 @@ class RunDirectory(ResultDirectory):
         Raises:
             StoreError: When there is none, or it cannot be done.
         """
-        return restore_barrier(self.path, self.path / LEDGER_FOLDER)
+        barrier, self._discarded = restore_barrier(self.path, self.path / LEDGER_FOLDER)
+        return barrier
+
+    def check_repeated(self, instance: str, block: Block) -> None:
+        """Refuse a block that contradicts one which `go_back` has discarded.
+
+        Raises:
+            StoreError: It does.
+        """
+        check_repeated(self._discarded, replica_name(instance), block)
 
     def forget(self, instance: str) -> None:
         """Remove the folder of an instance that never joined."""

@@ -2,6 +2,7 @@
 
     barrier.json             where the run stood, and the size of every segment then
     barrier/<height>/        what else stood beside the segments: guards, signed heads
+    barrier/discarded.json   after resuming, the digests of the blocks that were cut off
 
 Segments only grow, so resuming truncates them, and removes later checkpoints. Everything else is
 restored from its copy, whose size does not depend on the height. The JSON file is replaced last, so
@@ -30,9 +31,12 @@ from tclearn.ledger.storage.segments import (
 )
 from tclearn.ledger.storage.tail import signed_size
 
+from .discarded_blocks import Discarded, remember_blocks
+
 __all__ = ["Barrier", "forget_barriers", "keep_barrier", "remove_ledger", "restore_barrier"]
 
 BARRIER_FOLDER: Final = "barrier"
+_DISCARDED_FILE: Final = "discarded.json"
 
 
 def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
@@ -56,30 +60,38 @@ def keep_barrier(run: Path, ledgers: Path, barrier: Barrier) -> None:
         raise StoreError(f"cannot keep the barrier in {run}: {error.strerror}") from None
 
 
-def restore_barrier(run: Path, ledgers: Path) -> Barrier:
-    """Restore the ledgers to their state at the last barrier.
+def restore_barrier(run: Path, ledgers: Path) -> tuple[Barrier, Discarded]:
+    """Restore the ledgers to their state at the last barrier; return it, and what came after it.
 
     Raises:
         StoreError: When there is none, or something of it is missing.
     """
     try:
         barrier, sizes = read_barrier(run)
-        _restore(ledgers, run / BARRIER_FOLDER / str(barrier.height), sizes)
+        copy = run / BARRIER_FOLDER / str(barrier.height)
+        _check_complete(ledgers, copy, sizes)
+        discarded = remember_blocks(
+            copy.with_name(_DISCARDED_FILE), _ledgers(ledgers), barrier.height
+        )
+        _restore(ledgers, copy, sizes)
     except OSError as error:
         raise StoreError(f"{run} cannot be resumed: {error.filename}: {error.strerror}") from None
     except StoreError as error:
         raise StoreError(f"{run} cannot be resumed: {error}") from None
-    return barrier
+    return barrier, discarded
+
+
+def _check_complete(ledgers: Path, copy: Path, sizes: Mapping[str, int]) -> None:
+    present = set(_segments(ledgers))
+    for name, size in sizes.items():
+        if (path := ledgers / name) not in present or path.stat().st_size < size:
+            raise StoreError(f"{name} is incomplete")
+    if not copy.is_dir():
+        raise StoreError(f"{copy} is missing")
 
 
 def _restore(ledgers: Path, copy: Path, sizes: Mapping[str, int]) -> None:
     flushed = {ledgers / name: size for name, size in sizes.items()}
-    present = set(_segments(ledgers))
-    for path, size in flushed.items():
-        if path not in present or path.stat().st_size < size:
-            raise StoreError(f"{path.relative_to(ledgers)} is incomplete")
-    if not copy.is_dir():
-        raise StoreError(f"{copy} is missing")
     for directory in _ledgers(ledgers):
         newest = signed_size([copy / directory.name / CHECKPOINT_FILE])
         kept = {path for path in list_checkpoint_files(directory) if int(path.stem) <= newest}
@@ -96,6 +108,7 @@ def forget_barriers(run: Path) -> None:
     (run / BARRIER_FILE).unlink(missing_ok=True)
     folder = run / BARRIER_FOLDER
     with suppress(OSError):
+        (folder / _DISCARDED_FILE).unlink(missing_ok=True)
         for copy in folder.iterdir():
             _remove_copy(copy)
         folder.rmdir()

@@ -163,6 +163,7 @@ class Incarnation:
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Append a block to the replica; an accepted model sets the next threshold."""
         before, tried = self.replica.state, len(self.replica.tried)
+        self.shared.directory.check_repeated(self.config.instance, block)
         self.replica.append(block, files)
         for _, candidate in self.replica.tried[tried:]:
             self.validator.record_candidate(self.replica.file_of(candidate))
