@@ -87,7 +87,12 @@ EQUIVALENT: Mapping[str, str] = {
     " f'at most {most} scores', str(len(seal.scores)))": (
         "only earlier formats have a lower limit than the codec: tests.ledger.test_versions"
     ),
-    "ledger/audit/chains:histories: yielded.append(history)": "spares judging by one history twice",
+    "ledger/audit/chains:_histories: yielded.append(history)": "spares judging by a history twice",
+    'ledger/audit/coverage:report_withheld_checkpoints: yield f"The newest checkpoint of {owner}'
+    " covers {size} blocks, but {', '.join(sorted(sizes, key=natural_sort_key))} noted cosigning"
+    ' one of {max(sizes.values())}. Later checkpoints may have been removed."': (
+        "no case has the journal of a witness: tests.cli.test_ledger cuts a run that has them"
+    ),
     "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
     ),
