@@ -11,6 +11,7 @@ of u, and u' the clipped vector (u' = u where |u| <= clip, else clip * u/|u|):
 so that |g/s - u'| < sqrt(n)/s, and for unbiased rounding the expected square of it is at most
 n/(4 s^2). Unbiased rounding makes a vector longer, by about n/(8 B) at most; its scale leaves room
 for that, and for a deviation that happens once in 10^13 updates: then the vector is rounded again.
+Layers with bounds of their own share the scale, and each is clipped and rounded within its bound.
 
 Source: docs/norm-proof.md.
 """
@@ -25,13 +26,20 @@ import torch
 from numpy.typing import NDArray
 
 from .errors import SpecError, UpdateError
-from .update import scale_by_largest
+from .update import l2_norm, scale_by_largest
 
 BOUND_MAX: Final = 2**15
 """The largest integer norm that a norm proof supports."""
 
 ATTEMPTS_MAX: Final = 64
 """How often a vector is rounded before it is truncated instead."""
+
+TRUNCATED_MAX: Final = 2**17
+"""The most parameters that are truncated by default.
+
+Truncation shrinks a vector g by about 0.4 sqrt(n): at this length and B = 2^14, by 9 % if g has a
+tenth of the bound.
+"""
 
 _MARGIN: Final = 1e-12  # of the scale, for the rounding errors of norm and products
 _DEVIATIONS: Final = 8.0
@@ -44,6 +52,11 @@ class Rounding(StrEnum):
     """Toward zero: never longer, a little smaller."""
     UNBIASED = "unbiased"
     """Up or down at random, exact in expectation."""
+
+
+def default_rounding(length: int) -> Rounding:
+    """The rounding under which honest updates of this many parameters keep their length."""
+    return Rounding.TRUNCATE if length <= TRUNCATED_MAX else Rounding.UNBIASED
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +74,8 @@ class Quantizer:
     bound: int
     """B: the norm of the integers, at most."""
     rounding: Rounding = Rounding.TRUNCATE
+    layers: tuple[tuple[int, int], ...] = ()
+    """The length and the bound of each run of parameters, if they have bounds of their own."""
 
     def __post_init__(self) -> None:
         if self.length < 1:
@@ -69,16 +84,27 @@ class Quantizer:
             raise SpecError(f"clip is a positive number, not {self.clip}")
         if not 1 <= self.bound <= BOUND_MAX:
             raise SpecError(f"bound is 1 to {BOUND_MAX}, not {self.bound}")
-        if self._radius <= 0:
+        lengths, bounds = zip(*self.parts, strict=True)
+        if sum(lengths) != self.length or sum(each**2 for each in bounds) > self.bound**2:
             raise SpecError(
-                f"{self.length} parameters cannot be rounded without bias within a norm of "
-                f"{self.bound}: use a larger bound, or truncate"
+                f"layers share {self.length} parameters and a norm of {self.bound}, "
+                f"unlike {self.layers}"
             )
+        for length, bound in ((self.length, self.bound), *self.layers):
+            if self.rounding is Rounding.UNBIASED and self.radius(length, bound) <= 0:
+                raise SpecError(
+                    f"{length} parameters cannot be rounded without bias within a norm of "
+                    f"{bound}: use a larger bound, or truncate"
+                )
         if not (math.isfinite(self.scale) and self.scale > 0):
             raise SpecError(f"a scale of {self.bound}/{self.clip} cannot be computed with")
 
     @property
-    def _radius(self) -> float:
+    def parts(self) -> tuple[tuple[int, int], ...]:
+        """The layers; without any, the whole vector is one."""
+        return self.layers or ((self.length, self.bound),)
+
+    def radius(self, length: int, bound: int) -> float:
         """The norm of a clipped vector after scaling: B, or what leaves room for rounding.
 
         Rounding adds e with |e_i| < 1 and mean 0: |g|^2 = r^2 + 2 <u s, e> + |e|^2. By Hoeffding
@@ -86,18 +112,24 @@ class Quantizer:
         with t = 8.
         """
         if self.rounding is Rounding.TRUNCATE:
-            return float(self.bound)
-        room = self.bound**2 - self.length / 4 - _DEVIATIONS * math.sqrt(self.length) / 2
+            return float(bound)
+        room = bound**2 - length / 4 - _DEVIATIONS * math.sqrt(length) / 2
         return math.sqrt(room + _DEVIATIONS**2 / 4) - _DEVIATIONS / 2 if room > 0 else 0.0
 
     @property
     def scale(self) -> float:
         """s: integers per unit of an update."""
-        return self._radius / self.clip * (1 - _MARGIN)
+        return self.radius(self.length, self.bound) / self.clip * (1 - _MARGIN)
+
+    @property
+    def clips(self) -> tuple[float, ...]:
+        """The norm to which each of the `parts` is scaled down."""
+        whole = self.radius(self.length, self.bound)
+        return tuple(self.clip * (self.radius(*part) / whole) for part in self.parts)
 
     @property
     def name(self) -> str:
-        """An exact description of the map, to which a proof is bound."""
+        """The description of the map to which a proof is bound; its parameters name the layers."""
         return f"{self.rounding}/n={self.length}/clip={self.clip.hex()}/bound={self.bound}"
 
 
@@ -128,7 +160,8 @@ def quantize(
     if quantizer.rounding is Rounding.UNBIASED:
         if rng is None:
             raise SpecError("unbiased rounding needs a random number generator")
-        values = _round_unbiased(quantizer, scaled, rng)
+        parts = zip(_split(quantizer, scaled), quantizer.parts, strict=True)
+        values = np.concatenate([_round_unbiased(part, bound, rng) for part, (_, bound) in parts])
     else:
         values = np.trunc(scaled).astype(np.int64)
     return QuantizedUpdate(values, quantizer.scale)
@@ -140,7 +173,7 @@ def dequantize(quantized: QuantizedUpdate) -> torch.Tensor:
 
 
 def clip_delta(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]:
-    """Return a delta as float64[n_params], scaled down to the clip norm where it is longer.
+    """Return a delta as float64[n_params], each part scaled down to its clip norm if longer.
 
     Raises:
         UpdateError: The delta has another length, or a value that is not finite.
@@ -150,24 +183,47 @@ def clip_delta(quantizer: Quantizer, delta: torch.Tensor) -> NDArray[np.float64]
             f"expected a delta of {quantizer.length} floats, found {delta.dtype} "
             f"{list(delta.shape)}"
         )
-    values = delta.detach().to(torch.float64).numpy()
-    largest = float(np.abs(values).max())
-    if not math.isfinite(largest):
-        raise UpdateError("expected finite numbers in a delta, found others")
-    if largest == 0:
-        return values.copy()
-    shape, norm = scale_by_largest(values, largest)
-    if largest * norm <= quantizer.clip:  # an infinite product is larger
-        return values.copy()
-    return shape * (quantizer.clip / norm)
+    values = delta.detach().to(torch.float64, copy=True).numpy()
+    for part, clip in zip(_split(quantizer, values), quantizer.clips, strict=True):
+        largest = float(np.abs(part).max())
+        if not math.isfinite(largest):
+            raise UpdateError("expected finite numbers in a delta, found others")
+        if largest > 0:
+            shape, norm = scale_by_largest(part, largest)
+            if largest * norm > clip:  # an infinite product is larger
+                part[:] = shape * (clip / norm)
+    return values
+
+
+def is_clipped(quantizer: Quantizer, delta: torch.Tensor) -> bool:
+    """Whether a delta float32[n_params], or one of its layers, is longer than its clip norm."""
+    parts = torch.split(delta, [length for length, _ in quantizer.parts])
+    return any(l2_norm(part) > clip for part, clip in zip(parts, quantizer.clips, strict=True))
+
+
+def rounding_error(quantizer: Quantizer, delta: torch.Tensor, values: NDArray[np.int64]) -> float:
+    """The distance of int64[n_params] from a clipped delta, as a share of that delta's norm.
+
+    Raises:
+        UpdateError: The delta has another length, or a value that is not finite.
+    """
+    scaled = clip_delta(quantizer, delta) * quantizer.scale
+    norm2 = float(np.square(scaled).sum())
+    scaled -= values
+    return math.sqrt(float(np.square(scaled).sum()) / norm2) if norm2 else 0.0
+
+
+def _split(quantizer: Quantizer, values: NDArray[np.float64]) -> list[NDArray[np.float64]]:
+    """Return views of the parts."""
+    return np.split(values, np.cumsum([length for length, _ in quantizer.parts])[:-1])
 
 
 def _round_unbiased(
-    quantizer: Quantizer, scaled: NDArray[np.float64], rng: np.random.Generator
+    scaled: NDArray[np.float64], bound: int, rng: np.random.Generator
 ) -> NDArray[np.int64]:
     """Round up with the probability of the fraction; again if the result is too long."""
     for _ in range(ATTEMPTS_MAX):
         values = np.floor(scaled + rng.random(len(scaled))).astype(np.int64)
-        if int(values @ values) <= quantizer.bound**2:
+        if int(values @ values) <= bound**2:
             return values
     return np.trunc(scaled).astype(np.int64)

@@ -101,7 +101,10 @@ def _subtract_centres(total: Ints, around: Centre, members: int) -> Ints:
 
 
 def _check_lengths(params: Params, total: Ints, members: int) -> None:
-    """Check that the norms are possible for a sum of this many terms."""
+    """Check that the norms are possible for a sum of this many terms.
+
+    Each bound follows from an equation of the proofs, by the triangle inequality.
+    """
     # Entries first: it keeps them below 2^27 for the norms and for the limbs.
     if largest(total) > members * BOUND_MAX:
         raise ProofError("sum of payloads: expected shorter entries")

@@ -12,6 +12,7 @@ from typing import Final
 from ..errors import ProofError
 from .commitment import Centre
 from .context import Context
+from .inequalities import HalfSpace
 from .matrices import public_matrices
 from .parameters import Params
 from .verifier import verify
@@ -33,6 +34,8 @@ class Claim:
     """The context that the proof must be bound to."""
     around: Centre | None = None
     """The centre, if the norm is that of a difference."""
+    within: Sequence[HalfSpace] = ()
+    """The half-spaces that the vector must be in."""
 
 
 def verify_all(claims: Sequence[Claim], *, workers: int = 1) -> tuple[ProofError | None, ...]:
@@ -53,7 +56,14 @@ def verify_all(claims: Sequence[Claim], *, workers: int = 1) -> tuple[ProofError
 
 def _try_verify(claim: Claim) -> ProofError | None:
     try:
-        verify(claim.params, claim.commitment, claim.proof, claim.context, around=claim.around)
+        verify(
+            claim.params,
+            claim.commitment,
+            claim.proof,
+            claim.context,
+            around=claim.around,
+            within=claim.within,
+        )
     except ProofError as error:
         return error
     return None

@@ -72,7 +72,12 @@ def commit(params: Params, values: Ints, randomness: bytes) -> Opening:
     payload = np.empty((params.blocks, params.payload, N), np.int64)
     payload[:, : params.width] = placed
     payload[:, params.width :] = short_randomness(params, Stream(key))
-    long = largest(placed) > BOUND_MAX  # around a centre
+    return commit_payload(params, payload)
+
+
+def commit_payload(params: Params, payload: Ints) -> Opening:
+    """Commit to values with the randomness beside them, int64[R, m + 16, 256]."""
+    long = largest(payload) > BOUND_MAX  # around a centre
     hats = split_vectors(payload) if long else vectors(payload)
     residues = commit_blocks(public_matrices(params), hats, payload, split=long)
     return Opening(params, encode_commitment(residues), residues, payload)
@@ -125,13 +130,11 @@ def commit_blocks(matrices: Matrices, hats: Hat, payload: Ints, *, split: bool =
 
 
 def short_randomness(params: Params, stream: Stream) -> Ints:
-    """Return the randomness of all blocks, int64[R, 16, 256], of norm B_r together at most."""
+    """Return the randomness of all blocks, int64[R, 16, 256], within the bound that is proven."""
     shape = (params.blocks, RANDOM, N)
-    # The slack of a proof adds randomness of one block more; each takes its share of B_r^2.
-    limit = params.randomness2 * params.blocks / (params.blocks + 1)
     while True:
         randomness = commitment_randomness(stream, shape)
-        if squared_norm(randomness) <= limit:
+        if squared_norm(randomness) <= params.block_randomness2:
             return randomness
 
 

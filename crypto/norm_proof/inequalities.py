@@ -1,7 +1,13 @@
 """Linear inequalities about a committed vector g: <v, g> + t >= 0, for public v and t.
 
-Four more integers b turn an inequality into the equation |b|^2 - <v, g> = t (Lagrange). It joins
-the norm equations of `relations`, and b joins their slack, so no sum of payloads reveals it.
+The margin <v, g> + t is written as two digits in base K, each a sum of four squares (Lagrange):
+
+    |b|^2 + |c|^2 = U                  the high digit is small, so K |b|^2 cannot wrap modulo q
+    K |b|^2 + |e|^2 - <v, g> = t
+
+Both join the norm equations of `relations`, and b, c and e join their slack, so no sum of payloads
+reveals them. Older editions have only |e|^2 - <v, g> = t, whose slack is as long as the root of the
+margin and limits v to a few bits.
 
 Source: docs/norm-proof.md, linear inequalities.
 """
@@ -9,6 +15,7 @@ Source: docs/norm-proof.md, linear inequalities.
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import Final
 
 import numpy as np
 
@@ -17,9 +24,12 @@ from ..errors import ProofError
 from .commitment import checked_values, layer_norms2, place
 from .hashing import hash_parts
 from .matrices import vectors
-from .parameters import BOUND_MAX, Params
-from .residues import Ints, fold, largest
-from .ring import Z_LIMB_BITS, Hat, N, inverse
+from .parameters import MARGIN_MAX, Params
+from .residues import Ints, fold, modulo, multiply, squared_norm
+from .ring import Z_LIMB_BITS, Hat, N, matrix_product
+
+NORMAL_NORM_MAX: Final = 2**22
+"""The longest v: its products with a response are exact in double precision."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,22 +54,22 @@ class HalfSpace:
         return int(self.normal @ values) + self.offset
 
 
-def decode_normal(params: Params, data: bytes) -> Ints:
-    """Read a normal from signed bytes, padded with zeros to int64[d]."""
-    return np.frombuffer(data.ljust(params.length, b"\0"), np.int8).astype(np.int64)
+def decode_normal(params: Params, data: bytes, entry_size: int = 1) -> Ints:
+    """Read a normal from signed little-endian integers, padded with zeros to int64[d]."""
+    padded = data.ljust(params.length * entry_size, b"\0")
+    return np.frombuffer(padded, f"<i{entry_size}").astype(np.int64)
 
 
 def half_space(params: Params, normal: Ints, offset: int) -> HalfSpace:
     """Prepare the inequality <normal, g> + offset >= 0, once for all proofs about it.
 
     Raises:
-        ProofError: The normal is not int64[d] with entries up to 2^15, or the offset is out of
-            range.
+        ProofError: The normal is not int64[d] of a norm up to 2^22, or the offset is out of range.
     """
-    if largest(checked_values(params, normal)) > BOUND_MAX:
-        raise ProofError(f"half-space: expected entries of at most {BOUND_MAX}")
-    if type(offset) is not int or not 0 <= offset <= BOUND_MAX**2:
-        raise ProofError(f"half-space: expected an offset of 0 to 2^30, found {offset!r}")
+    if squared_norm(checked_values(params, normal)) > NORMAL_NORM_MAX**2:
+        raise ProofError(f"half-space: expected a normal of a norm of at most {NORMAL_NORM_MAX}")
+    if type(offset) is not int or not 0 <= offset <= MARGIN_MAX:
+        raise ProofError(f"half-space: expected an offset of 0 to 2^40, found {offset!r}")
     by_layer = zip(layer_norms2(params, normal), params.layers, strict=True)
     # Cauchy-Schwarz; an inner product is an integer, so the root may be rounded down.
     reach = offset + sum(math.isqrt(norm2 * layer.bound**2) for norm2, layer in by_layer)
@@ -89,6 +99,31 @@ def check_half_spaces(params: Params, within: Sequence[HalfSpace]) -> None:
             raise ProofError(f"half-space: expected margins up to {margin}, found {space.reach}")
 
 
+def slack_norms2(params: Params, number: int, margin: int) -> tuple[int, int, int]:
+    """Return |b|^2, |c|^2 and |e|^2 for the margin of a vector in the half-space of this number."""
+    base, high_max = params.digits[number]
+    high, low = divmod(margin, base)
+    return high, high_max - high, low
+
+
+def right_sides(params: Params, within: Sequence[HalfSpace]) -> list[int]:
+    """Return what stands in the place of B^2 for each slack element of the inequalities."""
+    if not params.edition.splits_margins:
+        return [space.offset for space in within]
+    by_space = zip(params.digits, within, strict=True)
+    return [side for (_, high_max), space in by_space for side in (0, high_max, space.offset)]
+
+
+def weigh_high_digits(params: Params, mu: Ints) -> Ints:
+    """Return weights int64[3, L] in which that of each |b|^2 follows from both its equations."""
+    if not params.edition.splits_margins:
+        return mu
+    tied, first = mu.copy(), len(params.norm_widths)
+    bases = np.array([base for base, _ in params.digits], np.int64)
+    tied[:, first::3] = modulo(mu[:, first + 1 :: 3] + multiply(mu[:, first + 2 :: 3], bases))
+    return tied
+
+
 def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints:
     """Return sigma(v_i)^T x_j, int64[equations, R, count, 256]; zero for the norm equations.
 
@@ -97,8 +132,9 @@ def linear_terms(params: Params, within: Sequence[HalfSpace], hats: Hat) -> Ints
         hats: The vectors x_j, complex[128, columns, count].
     """
     terms = np.zeros((params.equations, params.blocks, hats.shape[2], N), np.int64)
-    for number, space in enumerate(within, len(params.layers)):
-        terms[number] = inverse((space.hats @ hats[:, : params.width]).transpose(1, 2, 0))
+    for number, space in enumerate(within, 1):
+        last = len(params.norm_widths) + number * params.margin_terms - 1
+        terms[last] = matrix_product(space.hats, hats[:, : params.width])
     return terms
 
 

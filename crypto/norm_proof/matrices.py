@@ -26,7 +26,7 @@ from .ring import (
     H,
     Hat,
     N,
-    inverse,
+    matrix_product,
     q_limbs,
     transform,
     z_limbs,
@@ -121,15 +121,14 @@ def apply(matrix: Hat, argument: Hat, *, split: bool) -> Ints:
         argument: complex[128, n, count], or [128, n, 2 * count] from `split_vectors`.
         split: Whether the argument is split into limbs.
     """
-    return join_limbs(np.matmul(matrix, argument), split=split)
+    return join_limbs(matrix_product(matrix, argument), split=split)
 
 
 def join_limbs(
-    limbs: Hat, *, split: bool, limb_count: int = Q_LIMBS, limb_bits: int = Q_LIMB_BITS
+    limbs: Ints, *, split: bool, limb_count: int = Q_LIMBS, limb_bits: int = Q_LIMB_BITS
 ) -> Ints:
-    """Return the residues int64[rows, count, 256] of complex[128, limb_count * rows, columns]."""
-    integers = inverse(limbs.transpose(1, 2, 0))
-    by_limb = integers.reshape(limb_count, -1, integers.shape[1], N)
+    """Return the residues int64[rows, count, 256] of int64[limb_count * rows, columns, 256]."""
+    by_limb = limbs.reshape(limb_count, -1, limbs.shape[1], N)
     residues = fold(by_limb, limb_bits)
     if not split:
         return residues

@@ -64,12 +64,14 @@ STRETCH_MIN: Final = 26
 TAIL: Final = 14
 """Standard deviations within which every entry of a response lies."""
 
-LENGTH_MAX: Final = 2**22
-"""The most values."""
+LENGTH_MAX: Final = 2**25
+"""The most values: module SIS gets easier as the response grows, see `estimate`."""
 LAYERS_MAX: Final = 64
 """The most layers with bounds of their own."""
 INEQUALITIES_MAX: Final = 16
 """The most linear inequalities."""
+MARGIN_MAX: Final = 2**40
+"""The largest left side of a linear inequality."""
 BOUND_MAX: Final = 2**15
 """The largest bound; the guards refuse most of those above 2^14.3."""
 _EXPANSION: Final = 41 * N  # times columns and barp: what an equation over the integers may reach
@@ -116,9 +118,9 @@ class Params:
                 raise ProofError(f"expected a bound of 0 to {BOUND_MAX}, found {layer.bound!r}")
         if self.length > LENGTH_MAX:
             raise ProofError(f"expected at most {LENGTH_MAX} values, found {self.length}")
-        fitting = all(_is_int(each) and 0 <= each <= BOUND_MAX**2 for each in self.margins)
+        fitting = all(_is_int(each) and 0 <= each <= MARGIN_MAX for each in self.margins)
         if len(self.margins) > INEQUALITIES_MAX or not fitting:
-            expected = f"at most {INEQUALITIES_MAX} margins of 0 to 2^30"
+            expected = f"at most {INEQUALITIES_MAX} margins of 0 to 2^40"
             raise ProofError(f"expected {expected}, found {self.margins!r}")
         self._exclude_wrapping()
 
@@ -127,7 +129,7 @@ class Params:
 
         Source: docs/norm-proof.md, parameters.
         """
-        if not self.shortness2 + sum(self.margins) < Q:
+        if not self.shortness2 + self._linear_reach < Q:
             raise ProofError(
                 f"expected barp^2 < q, found barp of 2^{math.log2(self.shortness2) / 2:.1f}: the "
                 "bound is too large for this modulus"
@@ -141,6 +143,11 @@ class Params:
             raise ProofError("expected responses below 2^28, found parameters that need more")
         if not self.witness2 * (8 * N) < _PRECISE_SUM_MAX**2:  # projections in single precision
             raise ProofError("expected sums of 2048 entries below 2^24, found more")
+
+    @property
+    def _linear_reach(self) -> int:
+        """What inequalities add to barp^2 in an equation: |<v, g>| + t, and K |b|^2."""
+        return sum(self.margins) * (2 if self.edition.splits_margins else 1)
 
     # Shapes.
 
@@ -156,8 +163,34 @@ class Params:
 
     @cached_property
     def equations(self) -> int:
-        """L: one equation for each layer, then one for each inequality."""
-        return len(self.layers) + len(self.margins)
+        """L: ring elements of slack, each with a weighted sum of squares of its own.
+
+        One for each layer, one for the randomness, then three for each inequality. Older editions
+        have none for the randomness, and one for an inequality.
+        """
+        return len(self.norm_widths) + len(self.margins) * self.margin_terms
+
+    @cached_property
+    def margin_terms(self) -> int:
+        """Ring elements of slack of one inequality; the last has its linear part."""
+        return 3 if self.edition.splits_margins else 1
+
+    @cached_property
+    def digits(self) -> tuple[tuple[int, int], ...]:
+        """(K, U) of each inequality: its margin has a high digit up to U, in base K."""
+        bases = (math.isqrt(margin) + 1 for margin in self.margins)
+        return tuple((base, each // base) for base, each in zip(bases, self.margins, strict=True))
+
+    @cached_property
+    def norm_widths(self) -> tuple[int, ...]:
+        """Ring elements, in every block, of each part of the payload whose norm is proven."""
+        return (*self.widths, RANDOM) if self.edition.bounds_randomness else self.widths
+
+    @cached_property
+    def norm_bounds2(self) -> tuple[int, ...]:
+        """The squared bound of each of these parts."""
+        layers = tuple(layer.bound**2 for layer in self.layers)
+        return (*layers, self.block_randomness2) if self.edition.bounds_randomness else layers
 
     @cached_property
     def widths(self) -> tuple[int, ...]:
@@ -207,9 +240,15 @@ class Params:
         return (Fraction(106, 100) * SIGMA_R) ** 2 * ((self.blocks + 1) * RANDOM * N)
 
     @cached_property
+    def block_randomness2(self) -> int:
+        """The share of B_r^2 of the R blocks; the commitment to the slack has the rest."""
+        return math.floor(self.randomness2 * self.blocks / (self.blocks + 1))
+
+    @cached_property
     def witness2(self) -> Fraction:
         """X^2: the greatest squared norm of the whole witness of an honest prover."""
-        return self.bounds2 + sum(self.margins) + self.randomness2
+        slack2 = sum(map(sum, self.digits)) if self.edition.splits_margins else sum(self.margins)
+        return self.bounds2 + slack2 + self.randomness2
 
     @cached_property
     def sigma_1_2(self) -> Fraction:
@@ -223,7 +262,7 @@ class Params:
         Large, so that few proofs start again; but the norm that the projections prove grows with
         it, and equations modulo q have to stay equations over the integers.
         """
-        room = min(Fraction(Q - sum(self.margins)), Fraction(Q, _EXPANSION * self.columns) ** 2)
+        room = min(Fraction(Q - self._linear_reach), Fraction(Q, _EXPANSION * self.columns) ** 2)
         tried = self.edition.gamma_3_range
         fitting = (gamma for gamma in reversed(tried) if self._shortness2(gamma) < room)
         return next(fitting, tried.start)
@@ -293,6 +332,9 @@ class Params:
                 **({"margins": list(self.margins)} if self.margins else {}),
                 "pairs": PAIRS,
                 "q": Q,
+                **(
+                    {"randomness": self.block_randomness2} if self.edition.bounds_randomness else {}
+                ),
                 "ranks": [KAPPA, LAMBDA, KAPPA_0, LAMBDA_0],
                 "ring": N,
             }
@@ -329,14 +371,18 @@ def layered_parameters(
     """
     if blocks is not None:
         return Params(tuple(layers), blocks, edition, tuple(margins))
-    candidates = [Params(tuple(layers), 1, edition, tuple(margins))]
-    for count in sorted(ETA_TENTHS)[1:]:
-        if count * N > candidates[0].length:
+    # More blocks need more room below q; fewer blocks are longer, and may wrap in a projection.
+    candidates: list[Params] = []
+    refusals = []
+    for count in sorted(ETA_TENTHS):
+        if candidates and count * N > candidates[0].length:
             break
         try:
             candidates.append(Params(tuple(layers), count, edition, tuple(margins)))
-        except ProofError:
-            break  # more blocks need more room below q
+        except ProofError as error:
+            refusals.append(error)
+    if not candidates:
+        raise refusals[0]
     return min(candidates, key=size_estimate)
 
 

@@ -18,7 +18,7 @@ from .hashing import expand_bytes
 from .matrices import join_limbs
 from .parameters import PROJECTIONS, Params
 from .residues import Ints, centre
-from .ring import H, Hat, N, balanced_limbs, transform
+from .ring import H, Hat, N, balanced_limbs, matrix_product, transform
 
 CHUNK: Final = 8
 """Ring elements that are expanded at a time: 2 MB of float32 stay in the cache."""
@@ -97,15 +97,17 @@ def forms(limbs: Rows, chunk: Chunk) -> Hat:
     return np.conjugate(hats).transpose(2, 0, 1)
 
 
-def all_forms(params: Params, chunks: Sequence[Chunk], rho: Ints) -> Hat:
-    """Return phi_k for all columns: complex[128, 12, columns]."""
+def all_forms(chunks: Sequence[Chunk], rho: Ints) -> Hat:
+    """Return phi_k for the columns of consecutive chunks: complex[128, 12, columns]."""
     limbs = rho_limbs(rho)
-    phi = np.empty((H, RHO_LIMBS * len(rho), params.columns), np.complex128)
+    phi = np.empty((H, len(limbs), sum(chunk.count for chunk in chunks)), np.complex128)
     for chunk in chunks:
-        phi[:, :, chunk.start : chunk.start + chunk.count] = forms(limbs, chunk)
+        start = chunk.start - chunks[0].start
+        phi[:, :, start : start + chunk.count] = forms(limbs, chunk)
     return phi
 
 
-def inner_products(products: Hat, *, split: bool) -> Ints:
-    """Return <phi_k, v>, residues int64[3, count, 256], of products by the limbs of phi_k."""
+def inner_products(phi: Hat, hats: Hat, *, split: bool) -> Ints:
+    """Return <phi_k, v>, residues int64[3, count, 256], for v complex[128, columns, count]."""
+    products = matrix_product(phi, hats)
     return join_limbs(products, split=split, limb_count=RHO_LIMBS, limb_bits=RHO_LIMB_BITS)

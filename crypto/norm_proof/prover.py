@@ -205,8 +205,8 @@ def combine(matrices: Matrices, witness: Witness, projected: Projected) -> Combi
     """Step 2: show h_k, then compute the garbage that does not depend on y."""
     params = matrices.params
     weights = draw_weights(params, projected.tau_2)
-    phi = all_forms(params, projected.chunks, weights.rho)
-    inner = inner_products(phi @ witness.hats, split=False)  # <phi_k, x_i>
+    phi = all_forms(projected.chunks, weights.rho)
+    inner = inner_products(phi, witness.hats, split=False)  # <phi_k, x_i>
     norms = squares(params, witness.hats, witness.hats)  # sigma(x_i)^T x_j by layers
     norms = norms - linear_terms(params, witness.within, witness.hats)
     diagonal = np.einsum("liin->lin", norms)
@@ -292,7 +292,7 @@ def open_masked(
 def mask_terms(matrices: Matrices, witness: Witness, combined: Combined, hats: Hat) -> Ints:
     """Return the garbage that depends on y: E_0i and E_00, residues int64[R + 1, 256]."""
     params, mixture = matrices.params, combined.mixture
-    inner = inner_products(combined.phi @ hats, split=True)[:, 0]  # <phi_k, y>
+    inner = inner_products(combined.phi, hats, split=True)[:, 0]  # <phi_k, y>
     linear = small_product(mixture.nu, inner)
     by_limb = squares(params, hats, witness.hats)
     crossed = fold((by_limb[:, 0], by_limb[:, 1]), Z_LIMB_BITS)  # sigma(y)^T x_i

@@ -5,7 +5,8 @@ Three times over (k = 1..3), with random rho_k, theta_k and mu_k, the following 
     sum_l mu_kl (sum_i |g_i|^2 + |a|^2 - B^2 on layer l)
         + sum_i theta_ki (<phi_k, x_i> + <rho_k, y3_i> - <rho_k, z3_i>)
 
-A linear inequality adds a term mu_kl (|b|^2 - <v, g> - t), see `inequalities`.
+The randomness of the commitments is bounded like one more layer. A linear inequality adds two
+equations, see `inequalities`.
 
 It is the constant coefficient of a ring element f_k, which is shown masked, as h_k. In the
 amortised opening z = y + sum_i c_i x_i the same expression becomes a polynomial in the c_i, whose
@@ -16,6 +17,7 @@ Source: docs/norm-proof.md.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from typing import Final
 
 import numpy as np
@@ -23,7 +25,7 @@ import numpy as np
 from ..digest import Digest
 from .challenges import single_challenges
 from .hashing import uniform_residues
-from .inequalities import HalfSpace
+from .inequalities import HalfSpace, right_sides, weigh_high_digits
 from .parameters import PROJECTIONS, REPETITIONS, Params
 from .residues import Ints, fold, modulo, multiply, sum_residues
 from .ring import (
@@ -32,6 +34,7 @@ from .ring import (
     N,
     inner_product,
     inverse,
+    matrix_product,
     sigma,
     small_inner_product,
     small_product,
@@ -51,7 +54,7 @@ class Weights:
     theta: Ints = field(repr=False)
     """theta_k: int64[3, R], of the blocks."""
     mu: Ints = field(repr=False)
-    """mu_k: int64[3, L], of the equations of layers and inequalities."""
+    """mu_k: int64[3, L], of the squares of the layers, the randomness and the inequalities."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -69,11 +72,8 @@ def draw_weights(params: Params, tau_2: Digest) -> Weights:
     blocks = params.blocks
     shape = (REPETITIONS, PROJECTIONS + blocks + params.equations)
     drawn = uniform_residues("rho", tau_2, shape, params.edition)
-    return Weights(
-        drawn[:, :PROJECTIONS],
-        drawn[:, PROJECTIONS : PROJECTIONS + blocks],
-        drawn[:, PROJECTIONS + blocks :],
-    )
+    rho, theta, mu = np.split(drawn, [PROJECTIONS, PROJECTIONS + blocks], axis=1)
+    return Weights(rho, theta, weigh_high_digits(params, mu))
 
 
 def draw_mixture(weights: Weights, tau_3: Digest, edition: Edition = LATEST) -> Mixture:
@@ -84,7 +84,7 @@ def draw_mixture(weights: Weights, tau_3: Digest, edition: Edition = LATEST) -> 
 
 
 def squares(params: Params, left: Hat, right: Hat) -> Ints:
-    """Return sigma(a)^T b over the values and the slack of each layer: int64[L, a, b, 256].
+    """Return sigma(a)^T b over the columns and the slack of each equation: int64[L, a, b, 256].
 
     Args:
         params: Say which columns are whose.
@@ -93,11 +93,11 @@ def squares(params: Params, left: Hat, right: Hat) -> Ints:
     """
     per_layer = []
     start = 0
-    for index, width in enumerate(params.widths + (0,) * len(params.margins)):
+    for index, width in zip_longest(range(params.equations), params.norm_widths, fillvalue=0):
         stop, slack = start + width, params.payload + index
-        total = np.matmul(left[:, start:stop].conj().transpose(0, 2, 1), right[:, start:stop])
-        total += left[:, slack].conj()[:, :, None] * right[:, slack][:, None, :]
-        per_layer.append(inverse(total.transpose(1, 2, 0)))
+        total = matrix_product(left[:, start:stop].conj().transpose(0, 2, 1), right[:, start:stop])
+        total += matrix_product(left[:, slack].conj()[:, :, None], right[:, slack][:, None, :])
+        per_layer.append(total)
         start = stop
     return np.stack(per_layer)
 
@@ -119,8 +119,7 @@ def constants(
     params: Params, weights: Weights, z_3: Ints, within: Sequence[HalfSpace] = ()
 ) -> Ints:
     """Return sum_l mu_kl B_l^2 + sum_i theta_ki <rho_k, z3_i>: residues int64[3]."""
-    offsets = [space.offset for space in within]  # t is to an inequality what B^2 is to a layer
-    bounds2 = np.array([layer.bound**2 for layer in params.layers] + offsets, np.int64)
+    bounds2 = np.array([*params.norm_bounds2, *right_sides(params, within)], np.int64)
     inner = sum_residues(multiply(weights.rho[:, None], modulo(z_3)[None]), 2)
     bound_terms = sum_residues(multiply(weights.mu, bounds2[None]), 1)
     return modulo(bound_terms + sum_residues(multiply(weights.theta, inner), 1))

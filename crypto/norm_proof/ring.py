@@ -43,6 +43,12 @@ ROUNDING_MAX: Final = 0.125
 INTEGER_MAX: Final = 2.0**51
 """The largest result of an inverse transform; from 2^53 on, every double is an integer."""
 
+SUMMED_MAX: Final = 1024
+"""Products of a response that are added up as transforms; longer sums are added up as integers.
+
+The rounding error grows with the terms, and must stay far below `ROUNDING_MAX` for every response.
+"""
+
 _TWIST: Final = np.exp(-2j * np.pi * np.arange(H) / (2 * N))
 
 
@@ -77,6 +83,15 @@ def inverse(a: Hat) -> Ints:
                 f"{size:.3g} that is {distance:.3g} from an integer"
             )
     return rounded.astype(np.int64)
+
+
+def matrix_product(left: Hat, right: Hat) -> Ints:
+    """Return the integers int64[a, b, 256] of complex[128, a, n] times complex[128, n, b]."""
+    total = np.zeros((left.shape[1], right.shape[2], N), np.int64)
+    for start in range(0, left.shape[2], SUMMED_MAX):
+        run = slice(start, start + SUMMED_MAX)
+        total += inverse(np.matmul(left[:, :, run], right[:, run]).transpose(1, 2, 0))
+    return total
 
 
 def q_limbs(a: Ints) -> Ints:

@@ -7,6 +7,8 @@ Source: docs/norm-proof.md.
 """
 
 from collections.abc import Sequence
+from itertools import islice
+from typing import Final
 
 import numpy as np
 
@@ -20,7 +22,7 @@ from .inequalities import HalfSpace, split_linear_terms
 from .matrices import Matrices, public_matrices, split_vectors
 from .opening import open_blocks, open_garbage
 from .parameters import KAPPA, KAPPA_0, PROJECTIONS, REPETITIONS, Params
-from .projection import forms, inner_products, projection_chunks, rho_limbs
+from .projection import all_forms, inner_products, projection_chunks
 from .relations import (
     Mixture,
     Weights,
@@ -43,8 +45,11 @@ from .residues import (
     squared_norm,
     sum_residues,
 )
-from .ring import Z_LIMBS, H, Hat, N, small_inner_product, small_product
+from .ring import Hat, N, small_inner_product, small_product
 from .wire import Proof, decode_commitment, decode_proof
+
+_CHUNKS_TOGETHER: Final = 16
+"""Chunks of R' whose forms are held at a time: 3 MB."""
 
 
 def verify(
@@ -181,12 +186,13 @@ def masked_opening(
 
 def masked_projections(params: Params, tau_1: Digest, weights: Weights, hats: Hat) -> Ints:
     """Return <phi_k, z>, residues int64[3, 256], expanding R' as it goes."""
-    limbs = rho_limbs(weights.rho)
-    total = np.zeros((H, len(limbs), Z_LIMBS), np.complex128)
-    for chunk in projection_chunks(params, tau_1):
-        columns = hats[:, chunk.start : chunk.start + chunk.count]
-        total += np.matmul(forms(limbs, chunk), columns)
-    return inner_products(total, split=True)[:, 0]
+    total = np.zeros((REPETITIONS, N), np.int64)
+    chunks = projection_chunks(params, tau_1)
+    while run := list(islice(chunks, _CHUNKS_TOGETHER)):
+        columns = hats[:, run[0].start : run[-1].start + run[-1].count]
+        inner = inner_products(all_forms(run, weights.rho), columns, split=True)
+        total = modulo(total + inner[:, 0])
+    return total
 
 
 def opened_square(

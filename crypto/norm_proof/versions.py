@@ -1,11 +1,11 @@
-"""Editions of the proof: relation and steps are the same, hashes and the width of masks differ.
+"""Editions of the proof: the steps are the same; equations, hashes and the width of masks differ.
 
 New proofs use the latest edition. Older editions can be verified, because ledgers are kept for
 years. Source: docs/norm-proof.md, protocol.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 
@@ -29,6 +29,10 @@ class Edition:
     """The first bytes of a commitment."""
     proof_magic: bytes
     """The first bytes of a proof."""
+    bounds_randomness: bool
+    """Whether an equation bounds the randomness of the commitment, as `check_sum` demands."""
+    splits_margins: bool
+    """Whether the margin of an inequality is written as two digits, which keeps its slack short."""
 
 
 LATEST: Final = Edition(
@@ -39,7 +43,9 @@ LATEST: Final = Edition(
     gamma_3_range=range(17, 33),
     gamma_s=48,
     commitment_magic=b"PQC\x02",
-    proof_magic=b"PQL\x03",
+    proof_magic=b"PQL\x04",
+    bounds_randomness=True,
+    splits_margins=True,
 )
 EDITIONS: Final[Mapping[int, Edition]] = {
     1: Edition(
@@ -51,7 +57,13 @@ EDITIONS: Final[Mapping[int, Edition]] = {
         gamma_s=24,
         commitment_magic=b"PQC\x01",
         proof_magic=b"PQL\x02",
+        bounds_randomness=False,
+        splits_margins=False,
     ),
-    2: LATEST,
+    2: replace(LATEST, proof_magic=b"PQL\x03", bounds_randomness=False, splits_margins=False),
+    3: LATEST,
 }
-"""The editions, by their numbers in ledgers."""
+"""The editions, by their numbers in ledgers.
+
+The second and third share hashes and matrices; `Params.tag` keeps their transcripts apart.
+"""

@@ -1,7 +1,7 @@
 """The canonical encodings of commitments and proofs. All other encodings are rejected.
 
     commitment = "PQC" 2 | t
-    proof      = "PQL" 3 | digest of the parameters | mh | tau_4 | tau_5
+    proof      = "PQL" 4 | digest of the parameters | mh | tau_4 | tau_5
                  | t_a | t_0 | t_B1 | h | t_B2 | z_3 | z | z_s
 
 Residues have 54 bits each, and are below q. The constant coefficients of h are zero and left out.

@@ -1,8 +1,8 @@
 """The witness of a proof: an opening, moved by the centre, with slack that makes the norm exact.
 
 Four integers per layer fill its squared norm up to B^2 (Lagrange), so that the statement is an
-equation. They have a commitment t_a of their own under another matrix: sums of commitments to
-values never open anything about slack.
+equation; four more do so for the randomness. They have a commitment t_a of their own under another
+matrix: sums of commitments to values never open anything about slack.
 
 Source: docs/norm-proof.md.
 """
@@ -14,7 +14,7 @@ import numpy as np
 
 from ..errors import ProofError
 from .commitment import Centre, Opening, collect, layer_norms2
-from .inequalities import HalfSpace
+from .inequalities import HalfSpace, slack_norms2
 from .matrices import Matrices, vectors
 from .opening import open_slack
 from .parameters import RANDOM, Params
@@ -59,12 +59,26 @@ def make_witness(
         if norm2 > layer.bound**2:
             raise ProofError(f"layer {number}: expected a norm of {layer.bound} at most, not more")
         slack.append(four_squares(stream, layer.bound**2 - norm2))
+    slack.append(randomness_slack(opening, stream))
     for number, space in enumerate(within):
         margin = space.margin(values)
         if margin < 0:
             raise ProofError(f"half-space {number}: expected a vector inside it")
-        slack.append(four_squares(stream, margin))
+        slack += [four_squares(stream, each) for each in slack_norms2(params, number, margin)]
     return fill(matrices, opening.payload, around, slack, stream, within)
+
+
+def randomness_slack(opening: Opening, stream: Stream) -> tuple[int, int, int, int]:
+    """Return four integers that fill the squared norm of the randomness up to its bound.
+
+    Raises:
+        ProofError: It is above the bound.
+    """
+    params = opening.params
+    spare = params.block_randomness2 - squared_norm(opening.payload[:, params.width :])
+    if spare < 0:
+        raise ProofError("expected a commitment with shorter randomness")
+    return four_squares(stream, spare)
 
 
 def fill(
@@ -81,7 +95,7 @@ def fill(
         matrices: The public ones.
         payload: int64[R, m + 16, 256].
         around: The centre.
-        slack: Four integers for each layer, then for each inequality.
+        slack: Four integers for each layer and the randomness, then twelve for each inequality.
         stream: The randomness of their commitment.
         within: The inequalities.
     """

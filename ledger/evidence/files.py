@@ -38,9 +38,8 @@ from ..format.record import PAYLOAD_SIZE_MAX
 from ..format.scalars import Codec, octets
 from ..format.statement import SIGNED, STATEMENT
 
-EVIDENCE_SIZE_MAX = 2 * PAYLOAD_SIZE_MAX + 4 * 1024 * 1024
-"""The most bytes of an evidence file: two of the largest blocks, or the longest update with its
-proof."""
+EVIDENCE_SIZE_MAX = 512 * 1024 * 1024
+"""The most bytes of an evidence file: more than the longest masked update with its proof file."""
 
 _SUBJECT_LABEL = "tclearn/evidence/v1"
 _PAYLOAD = octets(range(1, PAYLOAD_SIZE_MAX + 1))

@@ -1,6 +1,6 @@
 """Norm proofs on the ledger: their rule, files and checks.
 
-    rule        {length, bound, quantiser, members}     in the genesis; null without proofs
+    rule        {length, bound, quantiser, members, …}  in the genesis; null without proofs
     proof file  {commitment, proof, direction}          one for each update, named in its entry
     total file  int64 little endian                     one for each candidate: the sum of payloads
 
@@ -15,6 +15,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import pairwise
 from typing import TYPE_CHECKING, Annotated
 
 from tclearn.crypto.digest import Digest, sha256
@@ -31,11 +32,14 @@ if TYPE_CHECKING:
     from tclearn.crypto.norm_proof import Context, HalfSpace, Params
     from tclearn.crypto.norm_proof.residues import Ints
 
-PROOF_FILE_SIZE_MAX = 16 * 1024 * 1024
-"""Bytes in a proof file; one for three million parameters has a tenth of it."""
+PROOF_FILE_SIZE_MAX = 160 * 1024 * 1024
+"""Bytes in a proof file: the longest proof, with a direction of four bytes for each value."""
 
-EDITION = 2
+EDITION = 3
 """The edition of new proofs; see `crypto.norm_proof.versions`."""
+
+_DIRECTION_SCALE = 512
+"""The norm of a direction over sqrt(d): rounding moves it by 1/1024 of its norm at most."""
 
 _Part = Annotated[bytes, range(1, PROOF_FILE_SIZE_MAX + 1)]
 
@@ -59,6 +63,20 @@ class NormRule:
     or 1."""
     search: SearchRule | None = None
     """The rule of the search for a poisoner among masked updates."""
+    layers: tuple[tuple[Positive, Positive], ...] | None = None
+    """The end and the bound of each run of values, if they have bounds of their own. The last ends
+    at `length`, and they share the square of `bound`."""
+
+    @property
+    def rounds_directions(self) -> bool:
+        """Whether a direction is rounded to int32; up to format 5 it was truncated to int8."""
+        return self.edition >= 3
+
+    @property
+    def direction_norm(self) -> int:
+        """The norm to which a direction is scaled before it becomes integers."""
+        root = math.isqrt(self.length - 1) + 1
+        return _DIRECTION_SCALE * root if self.rounds_directions else DIRECTION_NORM_MAX
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,8 +88,8 @@ class ProofFile:
     proof: _Part
     """The proof that their norm is at most the bound."""
     direction: _Part | None = None
-    """int8[d], if the proof also shows that the update does not go against this vector. It is in
-    the file so that anyone can verify the proof without the data."""
+    """int32[d], little endian, if the proof also shows that the update does not go against this
+    vector. It is in the file so that anyone can verify the proof without the data."""
 
 
 def _check_rule(rule: NormRule) -> None:
@@ -251,13 +269,20 @@ def derive_proof_params(rule: NormRule) -> "Params":
     from tclearn.crypto.norm_proof import Layer, layered_parameters
     from tclearn.crypto.norm_proof import versions as edition
 
-    layers, margins = [Layer(rule.length, rule.bound)], []
+    parts = ((rule.length, rule.bound),) if rule.layers is None else rule.layers
+    layers = [Layer(end - start, bound) for (start, _), (end, bound) in pairwise([(0, 0), *parts])]
+    margins = []
+    if (
+        sum(layer.length for layer in layers) != rule.length
+        or sum(layer.bound**2 for layer in layers) > rule.bound**2
+    ):
+        raise ProofError(f"expected layers of {rule.length} values and a norm of {rule.bound}")
     if rule.adaptive is not None:
         layers.append(Layer(1, 1))
         margins.append(1)
     if rule.search is not None:
-        offset_max = rule.search.offset(rule.bound, DIRECTION_NORM_MAX)
-        margins.append(rule.bound * DIRECTION_NORM_MAX + offset_max)
+        norm_max = rule.direction_norm + _direction_error(rule)
+        margins.append(rule.bound * norm_max + rule.search.offset(rule.bound, rule.direction_norm))
     return layered_parameters(layers, edition=edition.EDITIONS[rule.edition], margins=margins)
 
 
@@ -270,14 +295,22 @@ def half_spaces(rule: NormRule, direction: bytes | None) -> tuple["HalfSpace", .
     """
     from tclearn.crypto.norm_proof import decode_normal, half_space
 
-    if direction is not None and (rule.search is None or len(direction) != rule.length):
-        raise ProofError(f"expected no direction of {len(direction)} values")
+    size = 4 if rule.rounds_directions else 1
+    if direction is not None and (rule.search is None or len(direction) != size * rule.length):
+        raise ProofError(f"expected no direction of {len(direction)} bytes")
     params, constraints = derive_proof_params(rule), []
     if rule.adaptive is not None:  # an integer of norm at most 1 that is not negative is 0 or 1
         last = decode_normal(params, bytes(rule.length) + b"\1")
         constraints.append(half_space(params, last, 0))
     if rule.search is not None:
-        normal = decode_normal(params, direction or b"")  # without a direction: 0 >= 0
-        offset = rule.search.offset(rule.bound, math.isqrt(int(normal @ normal)))
-        constraints.append(half_space(params, normal, offset))
+        normal = decode_normal(params, direction or b"", size)  # without a direction: t >= 0
+        norm = rule.direction_norm if rule.rounds_directions else math.isqrt(int(normal @ normal))
+        # An update may gain B |error| from the rounding of the direction, so that is taken off.
+        offset = rule.search.offset(rule.bound, norm) - rule.bound * _direction_error(rule)
+        constraints.append(half_space(params, normal, max(offset, 0)))
     return tuple(constraints)
+
+
+def _direction_error(rule: NormRule) -> int:
+    """The farthest that rounding moves a direction; up to format 5 it was not accounted for."""
+    return -(-rule.direction_norm // (2 * _DIRECTION_SCALE)) if rule.rounds_directions else 0

@@ -16,7 +16,7 @@ _MILLION: Final = 1_000_000
 STEPS_MAX: Final = 1000
 """The most steps from the ceiling of an adaptive bound to its floor."""
 DIRECTION_NORM_MAX: Final = 2048
-"""The largest norm of the integers of a direction."""
+"""The largest norm of the integers of a direction, up to format 5."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,5 +55,5 @@ class SearchRule:
     """How far an update may go against the direction, in millionths of the norm bound."""
 
     def offset(self, bound: int, direction_norm: int) -> int:
-        """T in the inequality <direction, update> + t >= 0, for updates within this bound."""
+        """The t of <direction, update> + t >= 0, for an exact direction of this norm."""
         return self.tolerance_ppm * bound * direction_norm // _MILLION

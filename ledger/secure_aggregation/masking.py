@@ -5,7 +5,7 @@ and proves the norm, bound to the pledge. The leader sees only masked vectors. S
 docs/secure-aggregation.md.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from tclearn.crypto.digest import Digest, sha256
@@ -23,7 +23,7 @@ from tclearn.crypto.masking import (
     read_words,
     word_bytes,
 )
-from tclearn.crypto.norm_proof import Opening, commit, prove
+from tclearn.crypto.norm_proof import Opening, Params, commit, prove
 from tclearn.crypto.norm_proof.residues import Ints
 
 from ..errors import Violation
@@ -46,6 +46,9 @@ from ..format.norm import (
 )
 from ..state import ChainState, epoch_of
 from .keys import EpochKeys
+
+Committer = Callable[[Params, Ints, bytes], Opening]
+"""`commit`, or what a cheat does in its place."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +79,7 @@ class UpdateContext:
     base: Digest
     """Tensor digest of the model that it was trained from."""
     direction: bytes | None = field(default=None, repr=False)
-    """The direction that the update must not oppose, int8[d]; None if the search requires none."""
+    """The direction that the update must not oppose, as in a proof file; None without one."""
 
 
 def mask_update(
@@ -87,6 +90,7 @@ def mask_update(
     place: UpdateContext,
     keys: EpochKeys,
     secrets: Sequence[bytes],
+    committer: Committer = commit,
 ) -> MaskedContribution:
     """Mask an update and prove its norm; for an overlong one, a cheater proves that of zeros.
 
@@ -96,13 +100,14 @@ def mask_update(
         sample_count: The number of training samples.
         keys: The author's keys.
         secrets: Randomness of the commitment and of the proof.
+        committer: Makes the commitment.
     """
     params, author, slot = derive_proof_params(rule), keys.node, place.slot
     pairs = keys.pair_seeds(slot)
     mask = derive_mask(
         params, author, keys.own_seed(slot), {str(each): seed for each, seed in pairs.items()}
     )
-    opening = commit(params, values, secrets[0])
+    opening = committer(params, values, secrets[0])
     payload = word_bytes(apply_mask(opening.payload, mask.payload))
     pledge = encode_pledge(_make_pledge(keys, slot, threshold, sha256(payload)))
     entry = UpdateEntry(author, sha256(pledge), sample_count)

@@ -26,8 +26,11 @@ from tests.support.norm_proof_forger import (
     secret,
     vector,
 )
+from tests.support.norm_proof_verdicts import both_accept_forgery
 
 BOUND = 4096
+BASE, HIGH_MAX = 4097, 4095
+"""K and U of a margin of 2^24."""
 
 
 def statement(margin, blocks=3):
@@ -38,13 +41,20 @@ def statement(margin, blocks=3):
     return params, values, half_space(params, normal, margin - int(normal @ values))
 
 
-def forged(margin, squares, **how):
+def squares(*norms2):
+    return [four_squares(Stream(b"slack"), each) for each in norms2]
+
+
+def forgery(margin, digits, **how):
+    """`digits` are b, c and e; by default those of a margin of zero."""
     params, values, space = statement(margin)
-    slack = [four_squares(Stream(b"slack"), BOUND**2 - int(values @ values)), squares]
-    made = forge(params, values, Cheat(slack=slack, **how), within=[space])
-    return made, lambda: check_proof(
-        public_matrices(params), made.commitment, made.proof, CONTEXT, within=[space]
-    )
+    slack = [*squares(BOUND**2 - int(values @ values)), *(digits or squares(0, HIGH_MAX, 0))]
+    return params, forge(params, values, Cheat(slack=slack, **how), within=[space]), [space]
+
+
+def check_forgery(margin, digits=None, **how):
+    params, made, within = forgery(margin, digits, **how)
+    check_proof(public_matrices(params), made.commitment, made.proof, CONTEXT, within=within)
 
 
 @pytest.mark.parametrize("blocks", [1, 3])
@@ -89,15 +99,52 @@ def test_the_prover_refuses_a_vector_just_outside():
     ],
 )
 def test_a_forger_succeeds_on_the_boundary_and_fails_just_outside(how, caught_by):
-    forged(0, [0, 0, 0, 0], **how)[1]()
+    check_forgery(0, **how)
     with pytest.raises(ProofError, match=caught_by):
-        forged(-1, [0, 0, 0, 0], **how)[1]()
+        check_forgery(-1, **how)
 
 
 def test_slack_that_wraps_modulo_q_is_caught_by_the_projections():
-    _, check = forged(-1, four_large_squares(Q - 1), large=True)
     with pytest.raises(ProofError, match="z_3: expected a shorter"):
-        check()
+        check_forgery(-1, [*squares(0, HIGH_MAX), four_large_squares(Q - 1)], large=True)
+
+
+@pytest.mark.parametrize("hide", [False, True])
+def test_a_high_digit_that_wraps_modulo_q_is_caught_by_its_own_equation(hide):
+    """K |b|^2 + |e|^2 = q - 1 with a b that is short enough for the projections."""
+    high, low = divmod(Q - 1, BASE)
+    digits = [four_large_squares(high), *squares(0, low)]
+    params, made, within = forgery(-1, digits, large=True, hide_constant=hide)
+    assert high < params.shortness2 / 100
+    assert any(made.constants)
+    assert not both_accept_forgery(params, made, within)
+
+
+@pytest.mark.parametrize(
+    ("margin", "norms2", "accepted"),
+    [
+        (3 * BASE + 5, (3, HIGH_MAX - 3, 5), True),
+        (3 * BASE + 5, (3, HIGH_MAX - 2, 5), False),
+        (3 * BASE + 5, (3, HIGH_MAX - 3, 6), False),
+        (3 * BASE + 5, (3, HIGH_MAX - 2, 4), False),  # the errors cancel under equal weights
+        (-1, (0, HIGH_MAX, 0), False),
+    ],
+)
+def test_both_verifiers_demand_both_equations_of_an_inequality(margin, norms2, accepted):
+    assert both_accept_forgery(*forgery(margin, squares(*norms2), hide_constant=True)) is accepted
+
+
+def test_the_longest_normal_is_proven_at_both_ends_and_barely_widens_the_masks():
+    bound, norm = 2**14, 2**22
+    params = layered_parameters([Layer(4096, bound)], blocks=12, margins=[2 * norm * bound])
+    assert params.witness2 < 1.003 * replace(params, margins=()).witness2
+    space = half_space(params, np.full(4096, norm // 64), norm * bound)
+    for sign in (1, -1):
+        opening = commit(params, np.full(4096, sign * bound // 64), secret())
+        proof = prove(opening, CONTEXT, secret(1), within=[space])
+        verify(params, opening.commitment, proof, CONTEXT, within=[space])
+    with pytest.raises(ProofError, match="a norm of at most"):
+        half_space(params, space.normal + 1, 0)
 
 
 def test_a_half_space_beyond_the_margin_of_the_parameters_is_refused():

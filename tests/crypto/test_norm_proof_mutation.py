@@ -81,6 +81,7 @@ def proofs() -> Iterator[Case]:
         "large entry": (vector(ONE), Cheat(slack=slack, masked=with_a_large_entry)),
         "above": (above, Cheat()),
         "above, hidden": (above, Cheat(hide_constant=True)),
+        "wide": (vector(ONE), Cheat(slack=slack, hiding=lambda each: 12 * each)),
         "wrapping": (wrapping, Cheat(slack=[four_large_squares(Q - 12345)], large=True)),
     }
     for name, (values, cheat) in cheats.items():

@@ -28,6 +28,7 @@ from tclearn.crypto.norm_proof.ring import (
     Hat,
     N,
     inverse,
+    matrix_product,
     product,
     q_limbs,
     sigma,
@@ -175,7 +176,7 @@ def test_rounding_errors_stay_small_when_an_adversary_chooses_the_response() -> 
     """Matrix and forms are random, but who makes z knows them: in phase with them, or at a root."""
     params = parameters(100_000)
     rho = uniform_residues("rho", b"test", (3, N))
-    phi = all_forms(params, list(projection_chunks(params, bytes(32))), rho)
+    phi = all_forms(list(projection_chunks(params, bytes(32))), rho)
     low_max = 2**12
     at_root = transform(np.eye(N))[:, 5]
     for matrix in (public_matrices(params).a, phi):
@@ -254,3 +255,11 @@ def test_hashes_are_injective_in_their_parts() -> None:
 
 def test_an_element_has_half_as_many_values() -> None:
     assert transform(np.zeros((3, N))).shape == (3, H)
+
+
+def test_the_longest_sum_of_the_worst_limbs_is_exact() -> None:
+    """Equal entries put all the size of a product, and of its rounding error, in one place."""
+    columns, left, right = 12_000, 2**16 - 1, 2**12 - 1
+    hats = [transform(np.full(N, each))[:, None] * np.ones(columns) for each in (left, right)]
+    product = matrix_product(hats[0].conj()[:, None], hats[1][:, :, None])[0, 0]
+    assert product.tolist() == [columns * left * right * (N - 2 * place) for place in range(N)]

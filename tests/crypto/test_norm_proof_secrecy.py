@@ -83,6 +83,8 @@ def test_an_extractor_recovers_the_witness_from_rewound_transcripts(params: Para
     assert np.array_equal(commitments, opening.residues)
     slack = extracted[-1, params.payload, :4]
     assert squared_norm(values) + squared_norm(slack) == params.bounds2
+    hiding = extracted[:, params.width : params.payload], extracted[-1, params.payload + 1]
+    assert sum(map(squared_norm, hiding)) == params.block_randomness2
 
 
 def test_a_prover_who_knows_a_challenge_before_can_cheat() -> None:

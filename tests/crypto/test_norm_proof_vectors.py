@@ -5,7 +5,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -13,17 +13,17 @@ import pytest
 
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof import Context, Layer, Params, centre, verify
-from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.crypto.norm_proof.wire import decode_proof, encode_commitment, encode_proof
+from tclearn.crypto.norm_proof.versions import EDITIONS, LATEST
+from tclearn.crypto.norm_proof.wire import decode_proof, encode_proof, params_digest
 from tests.support import norm_proof_reference as reference
-from tests.support.norm_proof_forger import CONTEXT as FORGED_CONTEXT
 from tests.support.norm_proof_forger import Cheat, forge, of_norm2
+from tests.support.norm_proof_verdicts import both_accept, both_accept_forgery
 from tests.support.places import CAMPAIGN, ROOT
 from tests.support.program import environment
-from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, INDEX, Golden, centre_of
+from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, INDEX, Golden, centre_of, within_of
 
 NAMES = {golden.name: golden for golden in GOLDEN}
-SIZE_MAX = 300_000
+SIZE_MAX = 100_000 * len(GOLDEN)
 
 
 def files(golden: Golden) -> tuple[bytes, bytes]:
@@ -34,34 +34,14 @@ def files(golden: Golden) -> tuple[bytes, bytes]:
 
 def check(golden: Golden, commitment: bytes, proof: bytes, context: Context = CONTEXT) -> None:
     around = centre(golden.params, centre_of(golden)) if golden.has_centre else None
-    verify(golden.params, commitment, proof, context, around=around)
-
-
-def statement(params: Params, context: Context, around: Ints | None = None) -> reference.Statement:
-    return reference.Statement(
-        [(layer.length, layer.bound) for layer in params.layers],
-        params.blocks,
-        asdict(context),
-        None if around is None else [int(value) for value in around],
-    )
+    verify(golden.params, commitment, proof, context, around=around, within=within_of(golden))
 
 
 def judged_twice(
     golden: Golden, commitment: bytes, proof: bytes, context: Context = CONTEXT
 ) -> bool:
-    """The verdict that both verifiers give."""
     around = centre_of(golden) if golden.has_centre else None
-    try:
-        reference.verify(statement(golden.params, context, around), commitment, proof)
-        accepted = True
-    except reference.RejectedError:
-        accepted = False
-    if accepted:
-        check(golden, commitment, proof, context)
-    else:
-        with pytest.raises(ProofError):
-            check(golden, commitment, proof, context)
-    return accepted
+    return both_accept(golden.params, commitment, proof, context, around, within_of(golden))
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -73,12 +53,25 @@ def test_golden_proofs_verify_for_ever(name: str) -> None:
         check(golden, commitment, proof, replace(CONTEXT, round=8))
 
 
+@pytest.mark.parametrize("name", NAMES)
+def test_a_proof_verifies_in_no_other_edition_even_under_its_head(name: str) -> None:
+    golden = NAMES[name]
+    commitment, proof = files(golden)
+    edition = EDITIONS[5 - golden.edition]
+    other = replace(golden, params=replace(golden.params, edition=edition, margins=()))
+    head = edition.proof_magic + params_digest(other.params)
+    for content in (proof, head + proof[len(head) :]):
+        with pytest.raises(ProofError):
+            check(other, commitment, content)
+
+
 def test_the_index_says_what_the_golden_proofs_are_of() -> None:
     index = json.loads(INDEX.read_text("utf-8"))
     assert bytes.fromhex(index["context"]["parent"]) == CONTEXT.parent
     for entry, golden in zip(index["proofs"], GOLDEN, strict=True):
         layers = tuple(Layer(*each) for each in entry["layers"])
-        assert Params(layers, entry["blocks"]) == golden.params
+        margins = tuple(each["margin"] for each in entry["inequalities"])
+        assert Params(layers, entry["blocks"], EDITIONS[entry["edition"]], margins) == golden.params
         assert (entry["centre"] is not None) == golden.has_centre
 
 
@@ -116,7 +109,7 @@ QUICK = ("z_s", "t_B2", "one byte less", "last bit")
 
 
 @pytest.mark.parametrize("change", CHANGES if CAMPAIGN else QUICK)
-@pytest.mark.parametrize("name", NAMES if CAMPAIGN else ["plain"])
+@pytest.mark.parametrize("name", NAMES if CAMPAIGN else ["inequality"])
 def test_the_reference_verifier_refuses_what_is_refused(name: str, change: str) -> None:
     golden = NAMES[name]
     commitment, proof = files(golden)
@@ -124,12 +117,9 @@ def test_the_reference_verifier_refuses_what_is_refused(name: str, change: str) 
 
 
 def test_both_verifiers_refuse_a_cheat_and_another_context() -> None:
-    golden = NAMES["plain"]
-    values = of_norm2(golden.params, golden.params.layers[0].bound ** 2 + 1)
-    forgery = forge(golden.params, values, Cheat(hide_constant=True))
-    commitment = encode_commitment(forgery.commitment)
-    proof = encode_proof(golden.params, forgery.proof)
-    assert not judged_twice(golden, commitment, proof, FORGED_CONTEXT)
+    golden, params = NAMES["plain"], replace(NAMES["plain"].params, edition=LATEST)
+    forgery = forge(params, of_norm2(params, 4096**2 + 1), Cheat(hide_constant=True))
+    assert not both_accept_forgery(params, forgery)
     assert not judged_twice(golden, *files(golden), replace(CONTEXT, author="hospital-2"))
 
 
@@ -138,13 +128,13 @@ import sys
 from dataclasses import replace
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof import Claim, centre, verify_all
-from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, centre_of
+from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, centre_of, within_of
 claims = []
 for golden in GOLDEN:
     commitment = (HERE / f"{golden.name}.commitment").read_bytes()
     proof = (HERE / f"{golden.name}.proof").read_bytes()
     around = centre(golden.params, centre_of(golden)) if golden.has_centre else None
-    good = Claim(golden.params, commitment, proof, CONTEXT, around)
+    good = Claim(golden.params, commitment, proof, CONTEXT, around, within_of(golden))
     middle = len(proof) // 2
     bad = proof[:middle] + bytes([proof[middle] ^ 1]) + proof[middle + 1 :]
     claims += [good, replace(good, proof=bad), replace(good, context=replace(CONTEXT, round=8))]

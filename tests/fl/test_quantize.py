@@ -10,7 +10,18 @@ from hypothesis import strategies as st
 
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove, verify
 from tclearn.fl.errors import SpecError, UpdateError
-from tclearn.fl.quantize import BOUND_MAX, Quantizer, Rounding, clip_delta, dequantize, quantize
+from tclearn.fl.quantize import (
+    BOUND_MAX,
+    TRUNCATED_MAX,
+    Quantizer,
+    Rounding,
+    clip_delta,
+    default_rounding,
+    dequantize,
+    is_clipped,
+    quantize,
+    rounding_error,
+)
 
 LENGTH = 500
 
@@ -172,3 +183,38 @@ def test_what_is_quantised_can_be_proven(rounding: Rounding, scale: float) -> No
     context = Context("hospital-1", 1, digest, digest, digest, 5, quantizer.name)
     opening = commit(params, found.values, bytes(32))
     verify(params, opening.commitment, prove(opening, context, bytes(32)), context)
+
+
+@pytest.mark.parametrize("length", [TRUNCATED_MAX, TRUNCATED_MAX + 1, 2_000_000])
+def test_by_default_an_update_of_a_tenth_of_the_bound_keeps_its_length(length: int) -> None:
+    delta = vector(1, length**-0.5, length)
+    quantizer = Quantizer(length, 10.0, 2**14, default_rounding(length))
+    sent = dequantize(quantize(quantizer, delta, np.random.default_rng(1))).double()
+    kept = float(sent @ delta / (delta @ delta))
+    assert kept == pytest.approx(0.915 if length == TRUNCATED_MAX else 1, abs=0.005)
+
+
+def test_the_rounding_error_leaves_clipping_out() -> None:
+    quantizer = Quantizer(2, 5.0, 5)
+    for factor in (1, 100):
+        error = rounding_error(quantizer, factor * torch.tensor([3.0, 4.0]), np.array([3, 3]))
+        assert error == pytest.approx(1 / 5)
+    assert rounding_error(quantizer, torch.zeros(2), np.zeros(2, np.int64)) == 0
+
+
+@pytest.mark.parametrize("rounding", Rounding)
+def test_each_layer_is_clipped_to_its_own_bound(rounding: Rounding) -> None:
+    quantizer = Quantizer(LENGTH, 1.0, 5000, rounding, layers=((100, 3000), (400, 4000)))
+    delta = torch.cat([vector(1, 0.07, 100), vector(2, 0.001, 400)])
+    assert delta.norm() < 1
+    assert is_clipped(quantizer, delta)
+    assert not is_clipped(quantizer, delta / 2)
+    values = quantize(quantizer, delta, np.random.default_rng(1)).values
+    assert 2980**2 < norm2(values[:100]) <= 3000**2
+    assert np.abs(values[100:] - delta[100:].numpy() * quantizer.scale).max() < 1
+
+
+@pytest.mark.parametrize("layers", [((100, 3000), (399, 4000)), ((100, 3001), (400, 4000))])
+def test_layers_share_the_length_and_the_bound(layers) -> None:
+    with pytest.raises(SpecError, match="layers share"):
+        Quantizer(LENGTH, 1.0, 5000, layers=layers)

@@ -18,8 +18,11 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.masking import payload_count, response_count
+from tclearn.crypto.norm_proof import commitment_size, proof_size_max
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, audit_run
 from tclearn.ledger.errors import Violation
+from tclearn.ledger.evidence.files import EVIDENCE_SIZE_MAX
 from tclearn.ledger.evidence.verify import (
     Evidence,
     FalseProof,
@@ -39,10 +42,13 @@ from tclearn.ledger.format.norm import (
     check_total,
     check_update_proof,
     decode_proof_file,
+    derive_proof_params,
     encode_proof_file,
     proof_context,
 )
 from tclearn.ledger.format.notice import Misconduct
+from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
+from tclearn.ledger.format.update_rules import SearchRule
 from tests.corpus.attacks import H1, H2, H3, H4, Attack, put_blob, staged, whole
 from tests.corpus.judge import judged
 from tests.corpus.proofs import (
@@ -322,14 +328,15 @@ def test_of_several_files_that_are_gone_each_is_named(tmp_path: Path) -> None:
 
 
 def test_a_rule_reads_back() -> None:
-    for rule in (small_rule(), NormRule(2**20, 2**14, "truncate", 1)):
+    layered = NormRule(8, 5, "truncate", 1, layers=((5, 3), (8, 4)))
+    for rule in (small_rule(), NormRule(2**25, 2**14, "truncate", 1), layered):
         assert RULE.read(RULE.write(rule)) == rule
 
 
 @pytest.mark.parametrize(
     "change",
     [
-        {"length": 2**22 + 1},
+        {"length": 2**25 + 1},
         {"length": 2**62},
         {"bound": 2**15 + 1},
         {"bound": 2**62},
@@ -338,6 +345,10 @@ def test_a_rule_reads_back() -> None:
         {"quantiser": ""},
         {"bound": True},
         {"more": 1},
+        {"layers": []},
+        {"length": 8, "bound": 5, "layers": [[4, 3], [7, 4]]},
+        {"length": 8, "bound": 5, "layers": [[4, 4], [8, 4]]},
+        {"edition": 2},
     ],
     ids=str,
 )
@@ -352,7 +363,15 @@ def test_a_rule_that_cannot_be_proven_is_refused(change: dict[str, object]) -> N
 def test_a_proof_file_reads_back() -> None:
     file = ProofFile(b"commitment", b"proof")
     assert decode_proof_file(encode_proof_file(file)) == file
-    assert PROOF_FILE_SIZE_MAX == 2**24
+
+
+@pytest.mark.parametrize("bound", [16, 2**14, 18_000])
+def test_the_longest_masked_update_fits_into_a_proof_file_and_into_evidence(bound: int) -> None:
+    rule = NormRule(2**25, bound, "unbiased", 4, search=SearchRule(1, 1, 1_000_000))
+    params = derive_proof_params(rule)
+    assert commitment_size(params) + proof_size_max(params) + 4 * 2**25 < PROOF_FILE_SIZE_MAX - 100
+    vectors = 4 * (payload_count(params) + response_count(params))
+    assert vectors + PROOF_FILE_SIZE_MAX + 2 * PAYLOAD_SIZE_MAX < EVIDENCE_SIZE_MAX
 
 
 # Evidence

@@ -1,8 +1,8 @@
 """Random attacks on openings, on real records: whatever liars do, no honest member is convicted.
 
-Some members hand in other updates, masks or shares than they pledge, fall silent, deal out false
-shares, lie about masks, back each other, and forge evidence. A campaign tries 10,000 disputes, in
-twenty parts.
+Some members hand in other updates, masks or shares than they pledge, draw long randomness, fall
+silent, deal out false shares, lie about masks, back each other, and forge evidence. A campaign
+tries 10,000 disputes, in twenty parts.
 """
 
 from collections import Counter
@@ -49,13 +49,16 @@ Answers = Mapping[NodeId, AnswerMessage]
 
 MASKS_AND_SHARES: Sequence[tuple[bool, bool]] = ((False, False), (True, False), (False, True))
 """Which are false."""
+LONG = ("update", "update", "randomness", "nothing", "nothing")
+"""What is too long."""
 
 
 @cache
-def cheating(node: NodeId, long: bool, false: tuple[bool, bool]) -> MaskedContribution:
-    """What a liar hands in: too long an update, other masks, or shares of other seeds."""
+def cheating(node: NodeId, long: str, false: tuple[bool, bool]) -> MaskedContribution:
+    """What a liar hands in: too long an update or randomness, other masks, or false shares."""
     own = founding().keys[node]
-    return hand_in(lying(own, *false), np.full(RULE.length, 1000) if long else None)
+    update = np.full(RULE.length, 1000) if long == "update" else None
+    return hand_in(lying(own, *false), update, wide=long == "randomness")
 
 
 @dataclass(frozen=True)
@@ -75,7 +78,9 @@ def drawn(chance: Chance) -> Attack:
     if len(authors) < 4:
         authors = list(MEMBERS)
     cheats = {
-        each: cheating(each, bool(chance.random() < 0.6), MASKS_AND_SHARES[int(chance.integers(3))])
+        each: cheating(
+            each, LONG[int(5 * chance.random())], MASKS_AND_SHARES[int(chance.integers(3))]
+        )
         for each in liars & set(authors)
     }
     leads = founding().state.leader in liars

@@ -130,8 +130,9 @@ def test_the_bound_stays_between_floor_and_ceiling():
 @pytest.mark.parametrize("report", [-1, 0, 1, 2])
 def test_only_a_report_of_0_or_1_can_be_proven(report):
     rule = NormRule(3, 100, "test", 5, adaptive=ADAPTIVE, search=RULE)
-    params, within = derive_proof_params(rule), half_spaces(rule, bytes([100, 0, 0]))
-    opening = commit(params, np.array([-2, 60, 60, report]), secret())  # -2 is the tolerance
+    direction = np.array([rule.direction_norm, 0, 0], "<i4").tobytes()
+    params, within = derive_proof_params(rule), half_spaces(rule, direction)
+    opening = commit(params, np.array([-1, 60, 60, report]), secret())  # within the tolerance
     if report in (0, 1):
         proof = prove(opening, CONTEXT, secret(1), within=within)
         verify(params, opening.commitment, proof, CONTEXT, within=within)

@@ -796,6 +796,29 @@ _SEARCH_AND_BUDGET = (
         "test_a_vector_inside_is_proven_up_to_the_boundary",
     ),
     Defence(
+        "randomness that no sum opens with",
+        "crypto/norm_proof/relations.py",
+        "    return Weights(rho, theta, weigh",
+        "    mu[:, len(params.layers)] = 0\n    return Weights(rho, theta, weigh",
+        "tests/crypto/test_norm_proof_randomness.py::"
+        "test_randomness_twelve_times_as_wide_is_refused",
+    ),
+    Defence(
+        "a high digit of a margin that wraps modulo q",
+        "crypto/norm_proof/inequalities.py",
+        "    tied[:, first::3] = modulo(mu[:, first + 1 :: 3] + multiply(",
+        "    tied[:, first + 1 :: 3] = 0\n    tied[:, first::3] = modulo(multiply(",
+        "tests/crypto/test_norm_proof_inequalities.py::"
+        "test_a_high_digit_that_wraps_modulo_q_is_caught_by_its_own_equation",
+    ),
+    Defence(
+        "an update along the rounding error of the direction",
+        "ledger/format/norm.py",
+        " - rule.bound * _direction_error(rule)",
+        "",
+        "tests/fl/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
+    ),
+    Defence(
         "a report of -1 to the adaptive bound",
         "ledger/format/norm.py",
         "half_space(params, last, 0)",

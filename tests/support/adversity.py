@@ -60,6 +60,9 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
         if masked and chance.random() < 0.4:
             said.append({"kind": "miscount", "hospital": liar})
     said += [each for name in honest for each in mishaps(chance, name, rounds, attacks)]
+    if proven:  # its own generator keeps the other draws of a seed
+        wide = [liar for liar in liars if Random(f"{seed}/{liar}").random() < 0.3]
+        said += [{"kind": "long-randomness", "hospital": liar} for liar in wide]
     return {
         "seed": seed,
         "rounds": rounds,

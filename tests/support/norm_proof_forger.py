@@ -24,11 +24,12 @@ from tclearn.crypto.norm_proof import (
     prover,
     transcript,
 )
+from tclearn.crypto.norm_proof.commitment import commit_payload
 from tclearn.crypto.norm_proof.matrices import public_matrices, vectors
 from tclearn.crypto.norm_proof.parameters import Layer
 from tclearn.crypto.norm_proof.prover import Combined
 from tclearn.crypto.norm_proof.relations import squares
-from tclearn.crypto.norm_proof.residues import Ints, Q, fold
+from tclearn.crypto.norm_proof.residues import Ints, Q, fold, squared_norm
 from tclearn.crypto.norm_proof.ring import Hat, z_limbs
 from tclearn.crypto.norm_proof.sampling import Stream, four_squares, gaussian
 from tclearn.crypto.norm_proof.wire import Proof
@@ -66,6 +67,17 @@ def of_norm2(params: Params, norm2: int, layer: int = 0) -> Ints:
     return found
 
 
+def hiding_of_norm2(norm2: int) -> Callable[[Ints], Ints]:
+    """Randomness of this squared norm, in the first and the last places of the blocks."""
+
+    def change(randomness: Ints) -> Ints:
+        changed = np.zeros(randomness.size, np.int64)
+        changed[[0, 1, -2, -1]] = four_squares(Stream(b"hiding"), norm2)
+        return changed.reshape(randomness.shape)
+
+    return change
+
+
 def four_large_squares(total: int) -> tuple[int, ...]:
     """Four integers of about 2^27 and less whose squares have this sum."""
     a = math.isqrt(total)
@@ -97,7 +109,11 @@ class Cheat:
     """What a cheat does otherwise than an honest prover."""
 
     slack: Sequence[Sequence[int]] | None = None
-    """In the place of four squares that fill up the norm; by default zeros."""
+    """In the place of the squares of the layers, then of the inequalities; by default zeros."""
+    hiding: Callable[[Ints], Ints] | None = None
+    """What becomes of the randomness of the commitment."""
+    hiding_slack: Sequence[int] | None = None
+    """In the place of the squares that fill up its norm; zeros if it is too long for any."""
     projected: Callable[[Ints], Ints] | None = None
     """What becomes of z_3."""
     hide_constant: bool = False
@@ -133,8 +149,13 @@ def forge(
     cheat = cheat or Cheat()
     matrices = public_matrices(params)
     opening = commit(params, values, cheat.randomness)
+    if cheat.hiding is not None:
+        opening.payload[:, params.width :] = cheat.hiding(opening.payload[:, params.width :])
+        opening = commit_payload(params, opening.payload)
     stream = Stream(b"forger" + cheat.randomness)
-    slack = cheat.slack or [[0, 0, 0, 0] for _ in params.layers]
+    slack = list(cheat.slack or [[0, 0, 0, 0] for _ in params.layers])
+    spare = params.block_randomness2 - squared_norm(opening.payload[:, params.width :])
+    slack.insert(len(params.layers), cheat.hiding_slack or four_squares(stream, max(spare, 0)))
     witness = fill(matrices, opening.payload, None, slack, stream, within)
     h1 = transcript.h_1(
         transcript.h_0(matrices, None, context, within), opening.residues, witness.t_a

@@ -10,6 +10,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import accumulate
 from typing import Any
 
 import cbor2
@@ -39,6 +40,20 @@ class Statement:
     blocks: int
     context: dict[str, Any]
     centre: Sequence[int] | None = None
+    inequalities: Sequence[tuple[Sequence[int], int, int]] = ()
+    """v, t and the margin M of each; only in the third edition."""
+    edition: int = 3
+
+
+@dataclass(frozen=True)
+class Equation:
+    """The sum of factor * |columns|^2, less <normal, g>, is the right side."""
+
+    squares: Sequence[tuple[int, Sequence[int]]]
+    right: int
+    weight: int
+    """Which of the drawn mu it has."""
+    normal: list[list[Poly]] | None = None
 
 
 def need(holds: bool, check: str) -> None:
@@ -225,16 +240,39 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
     """Raise `RejectedError` unless the proof holds."""
     layers, blocks = statement.layers, statement.blocks
     widths = [-(-length // (blocks * N)) for length, _ in layers]
-    m, count = sum(widths), len(layers)
+    m, third = sum(widths), statement.edition == 3
     payload = m + KAPPA + LAM
+    r2 = math.floor(Fraction(477, 100) ** 2 * blocks * 16 * N)
+    margins = [margin for _, _, margin in statement.inequalities]
+    equations = []
+    for n, (_, bound) in enumerate(layers):
+        columns_n = [*range(sum(widths[:n]), sum(widths[: n + 1])), payload + n]
+        equations.append(Equation([(1, columns_n)], bound**2, n))
+    count, slack2 = len(layers), 0
+    if third:
+        equations.append(Equation([(1, [*range(m, payload), payload + count])], r2, count))
+        count += 1
+    for normal, offset, margin in statement.inequalities:
+        parts = zip(layers, accumulate(length for length, _ in layers), strict=True)
+        reach = sum(
+            math.isqrt(sum(x * x for x in normal[end - length : end]) * bound**2)
+            for (length, bound), end in parts
+        )
+        need(reach + offset <= margin, "margin")
+        base = math.isqrt(margin) + 1
+        high, rest, low = ([payload + count + n] for n in range(3))
+        v = placed(normal, layers, blocks)
+        equations.append(Equation([(1, high), (1, rest)], margin // base, count + 1))
+        equations.append(Equation([(base, high), (1, low)], offset, count + 2, v))
+        count, slack2 = count + 3, slack2 + margin // base + base
     columns = payload + count + KAPPA + LAM
     rows1, rows2 = blocks + 3, (blocks + 1) * (blocks + 2) // 2
     rows = rows1 + rows2
     ms = KAPPA0 + rows + LAM0
-    x2 = sum(b * b for _, b in layers) + Fraction(477, 100) ** 2 * (blocks + 1) * 16 * N
+    x2 = sum(b * b for _, b in layers) + slack2 + Fraction(477, 100) ** 2 * (blocks + 1) * 16 * N
     var1 = (24 * Fraction(ETA[blocks])) ** 2 * x2
     widened = 1 + Fraction(150_000, math.isqrt(blocks * 10**12))
-    var3 = masked_by(x2, widened**2 * 256 * blocks, columns)
+    var3 = masked_by(x2, widened**2 * 256 * blocks, columns, sum(margins))
     var_s = Fraction(48 * 24) ** 2 * Fraction(106, 100) ** 2 * ms * N
     tag = cbor2.dumps(
         {
@@ -244,6 +282,8 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
             "q": Q,
             "ranks": [KAPPA, LAM, KAPPA0, LAM0],
             "ring": N,
+            **({"randomness": r2} if third else {}),
+            **({"margins": margins} if margins else {}),
         },
         canonical=True,
     )
@@ -254,7 +294,8 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
     t = [flat[i * KAPPA : (i + 1) * KAPPA] for i in range(blocks)]
     need(reader.at == len(commitment), "end of the commitment")
     reader = Reader(proof)
-    need(reader.take(36) == b"PQL\x03" + hashed("params", tag), "head of the proof")
+    magic = b"PQL\x04" if third else b"PQL\x03"
+    need(reader.take(36) == magic + hashed("params", tag), "head of the proof")
     mh, tau4, tau5 = (reader.take(32) for _ in range(3))
     ta, t0, tb1 = (reader.residues(each) for each in (KAPPA, KAPPA0, rows1))
     h = [[0, *row] for row in reader.residues(3, N - 1)]
@@ -281,6 +322,10 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
     if statement.centre is not None:
         shift = placed(statement.centre, layers, blocks)
         pp = hashed("around", pp, hashed("centre", tag, shift))
+    for each in equations:
+        if each.normal is not None:
+            space = hashed("half-space", tag, each.normal, each.right.to_bytes(8, "little"))
+            pp = hashed("within", pp, space)
     h1 = hashed("com", hashed("ctx", pp, cbor2.dumps(statement.context, canonical=True)), t, ta)
     tau1 = hashed("r1", h1, t0, tb1)
     tau2 = hashed("r2", tau1, z3)
@@ -319,18 +364,20 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
     # V2
     inner = [dot([sigma(form) for form in each], z) for each in forms(tau1, rho, columns)]
     linear = [mul(nu[k], inner[k]) for k in range(3)]
-    norms = [add(*(scale(mu[k][n], nu[k]) for k in range(3))) for n in range(count)]
     v2 = [0] * N
-    start = 0
-    for n, width in enumerate(widths):
-        part = [*z[start : start + width], z[payload + n]]
-        v2 = add(v2, mul(norms[n], dot([sigma(p) for p in part], part)))
-        start += width
+    for each in equations:
+        left = [0] * N
+        for factor, places in each.squares:
+            part = [z[place] for place in places]
+            left = add(left, scale(factor, dot([sigma(p) for p in part], part)))
+        for i, block in enumerate(each.normal or ()):
+            left = add(left, neg(mul(c[i], dot([sigma(p) for p in block], z[:m]))))
+        v2 = add(v2, mul(add(*(scale(mu[k][each.weight], nu[k]) for k in range(3))), left))
     for i in range(blocks):
         v2 = add(v2, mul(c[i], add(*(scale(theta[k][i], linear[k]) for k in range(3)))))
     v1 = [0] * N
     for k in range(3):
-        known = sum(mu[k][n] * bound**2 for n, (_, bound) in enumerate(layers))
+        known = sum(mu[k][each.weight] * each.right for each in equations)
         for i in range(blocks):
             known += theta[k][i] * sum(x * y for x, y in zip(rho[k], z3[i], strict=True))
         v1 = add(v1, mul(nu[k], [h[k][0] + known, *h[k][1:]]))
@@ -359,12 +406,12 @@ def verify(statement: Statement, commitment: bytes, proof: bytes) -> None:
     need(hashed("r5", tau4, z, w0, f1, f2) == tau5, "V3")
 
 
-def masked_by(x2: Fraction, room: Fraction, columns: int) -> Fraction:
+def masked_by(x2: Fraction, room: Fraction, columns: int, margins: int) -> Fraction:
     """The variance of the masks of projections: as large as integers modulo q allow."""
     for gamma in range(32, 16, -1):
         variance = gamma**2 * 337 * x2
         short2 = 4 * variance * room / 26
-        if short2 < Q and (41 * N * columns) ** 2 * short2 < Q**2:
+        if short2 + 2 * margins < Q and (41 * N * columns) ** 2 * short2 < Q**2:
             return variance
     raise RejectedError("parameters")
 

@@ -8,6 +8,7 @@ from itertools import repeat
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.norm_proof import commit
 from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.ledger.evidence.files import UnmaskingEvidence, encode_evidence
 from tclearn.ledger.evidence.verify import check_evidence, decode_evidence
@@ -34,6 +35,7 @@ from tclearn.ledger.secure_aggregation.messages import (
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 from tclearn.ledger.state import ChainState, epoch_of
+from tclearn.simulation.coalition.learning.prover import commit_widely
 from tests.support.forge import Forge, grow, small_rule, start, values_of
 
 COUNT, THRESHOLD = 5, 4
@@ -106,13 +108,16 @@ def new_keys(
     return candidate, {node: keys for node, keys in found.items() if keys is not None}
 
 
-def hand_in(keys: EpochKeys, other: Ints | None = None) -> MaskedContribution:
-    """A hidden update; a cheat hides another one than it proves."""
+def hand_in(
+    keys: EpochKeys, other: Ints | None = None, *, wide: bool = False
+) -> MaskedContribution:
+    """A hidden update; a cheat hides another one than it proves, or has `wide` randomness."""
     state = founding().state
     place = UpdateContext(SLOT, state.head, state.model.tensors)
     values = values_of(RULE, keys.node, place.slot) if other is None else other
     secrets = [sha256(f"{keys.node}/{number}".encode()) for number in range(2)]
-    return mask_update(RULE, THRESHOLD, values, 90, place, keys, secrets)
+    committer = commit_widely if wide else commit
+    return mask_update(RULE, THRESHOLD, values, 90, place, keys, secrets, committer)
 
 
 @cache

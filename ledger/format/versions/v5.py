@@ -5,12 +5,13 @@ semantics         always 1
 commitments       none to frozen weights, withdrawal lists or later records
 record digests    not keyed
 verdicts          without thresholds, and with at most 16 scores
+norm              proofs of the second edition, without bounds for layers
 """
 
 from dataclasses import replace
 from typing import Final
 
-from ..scalars import schema_violation
+from ..scalars import Implied, schema_violation
 from .format import Map
 from .v6 import FORMAT_6
 
@@ -20,13 +21,16 @@ last draft. It means format 5 for ever; any other value is that of an earlier dr
 
 
 def _upgrade(core: Map) -> Map:
-    """Refuse a genesis that 0.2.0 could not read, and state its semantics."""
+    """Refuse a genesis that 0.2.0 could not read, and state what its format implies."""
     body = core.get("body")
     if type(body) is not dict or "nodes" not in body:
         return core
     later = body.keys() & {"semantics", "frozen"}
     if type(data := body.get("data")) is dict and type(blocks := data.get("blocks")) is dict:
         later |= blocks.keys() & {"withdrawals", "sets"}
+    if type(norm := body.get("norm")) is dict:
+        later |= norm.keys() & {"layers"}
+        body = {**body, "norm": {"edition": Implied(2), **norm}}
     if later:
         raise schema_violation("a genesis without features of format 6", min(later))
     return {**core, "body": {**body, "semantics": 1}}

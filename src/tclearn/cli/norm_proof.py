@@ -24,7 +24,7 @@ from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.crypto.norm_proof.sampling import Stream
 from tclearn.crypto.norm_proof.transcript import h_0, h_1
 from tclearn.crypto.norm_proof.wire import encode_proof
-from tclearn.crypto.norm_proof.witness import fill
+from tclearn.crypto.norm_proof.witness import fill, randomness_slack
 from tclearn.formatting.parts import Facts, Output, Table, Text, bad, good
 
 Result = TypeVar("Result")
@@ -151,7 +151,8 @@ def _too_long(params: Params) -> Submission:
     opening = commit(params, values, secrets.token_bytes(32))
     matrices = public_matrices(params)
     stream = Stream(secrets.token_bytes(32))
-    witness = fill(matrices, opening.payload, None, [(0, 0, 0, 0)], stream)
+    slack = [(0, 0, 0, 0), randomness_slack(opening, stream)]
+    witness = fill(matrices, opening.payload, None, slack, stream)
     h1 = h_1(h_0(matrices, None, _CONTEXT), opening.residues, witness.t_a)
     proof = encode_proof(params, prove_witness(matrices, witness, h1, stream))
     return Submission(opening.commitment, proof, _CONTEXT)

@@ -58,7 +58,7 @@ _LATER: Final = later_keys(
         },
         ValidationSection: {"batch_size": None},
         ProtocolSection: {"read_only_after": None},
-        ProofSection: {"adaptive": None},
+        ProofSection: {"adaptive": None, "layers": []},
         ProtectionSection: {"search": None},
         ReviewSection: {"images": "records"},
         Poison: {"evades": None, "stolen_key": False},

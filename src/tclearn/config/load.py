@@ -230,6 +230,8 @@ def committed_scenario_digest(scenario: Scenario, ledger_format: int) -> Digest:
 def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     fields: dict[str, Any] = canonical(scenario.model_dump(mode="python"))
     del fields["data"]["sha256"], fields["data"]["semantics"]
+    if scenario.proof is not None and scenario.proof.rounding == "auto":
+        fields["proof"]["rounding"] = "truncate"  # the earlier default; a genesis names the result
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):

@@ -165,6 +165,16 @@ class SearchSection(Section):
     bound."""
 
 
+class LayerBoundSection(Section):
+    """The norm bound of one layer."""
+
+    name: Annotated[str, Field(min_length=1, max_length=200)]
+    """The first parts of the names of its parameters, such as `layers.00`, `fc` or `fc.bias`."""
+
+    norm_bound: Annotated[float, Field(gt=0, le=1e6)]
+    """The largest Euclidean norm of this part of an update; a longer one is clipped."""
+
+
 class ProofSection(Section):
     """Zero-knowledge norm proofs, verified by every hospital; all updates weigh the same."""
 
@@ -174,8 +184,12 @@ class ProofSection(Section):
     integer_bound: Annotated[int, Field(ge=16, le=2**15)] = 2**14
     """The norm bound after quantisation; a larger one is more precise, and needs a larger proof."""
 
-    rounding: Literal["truncate", "unbiased"] = "truncate"
-    """The quantisation: toward zero, or stochastic and unbiased."""
+    rounding: Literal["auto", "truncate", "unbiased"] = "auto"
+    """The quantisation: toward zero, or stochastic and unbiased. `auto` truncates models of up to
+    131,072 parameters; truncation would shrink the updates of larger ones."""
+
+    layers: Annotated[tuple[LayerBoundSection, ...], Listed, Field(max_length=60)] = ()
+    """A bound for each layer of the model. Their squares add up to at most that of `norm_bound`."""
 
     adaptive: AdaptiveSection | None = None
     """A bound that follows the norms of the updates; by default it is fixed."""

@@ -15,7 +15,7 @@ from tclearn.fl.planning.patients import dose_planning
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs import wiretap
 from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.norm_proofs import proof_rows, rule_words
 from tclearn.simulation.runs.running import run
 from tclearn.simulation.runs.summary import Cheats, read_summary
 from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
@@ -38,6 +38,24 @@ def test_a_run_counts_proven_and_clipped_updates(tmp_path) -> None:
     proofs = read_summary(tmp_path / "r").proofs
     assert (proofs.updates, proofs.proven, proofs.poisoned) == (4, 3, 1)
     assert (proofs.honest, proofs.honest_clipped, len(proofs.verified_by)) == (2, 2, 4)
+
+
+@pytest.mark.parametrize(
+    ("settings", "remedy"),
+    [
+        ((), None),
+        (("proof.norm_bound=2000",), "set proof.rounding to unbiased"),
+        (("proof.norm_bound=2000", "proof.rounding=unbiased"), None),
+        (("proof.norm_bound=20000", "proof.rounding=unbiased"), "lower proof.norm_bound"),
+    ],
+)
+def test_a_run_states_its_rounding_error_and_a_remedy_if_it_is_large(tmp_path, settings, remedy):
+    run(small(*PROVEN, *settings), tmp_path / "r")
+    proofs = read_summary(tmp_path / "r").proofs
+    rows = dict(proof_rows(proofs))
+    assert proofs.rounding_error > 0
+    assert f"changed them by {100 * proofs.rounding_error:.1f} %" in rows["clipped"]
+    assert remedy in rows["rounding"] if remedy else "rounding" not in rows
 
 
 def test_the_bound_is_read_from_the_rule_of_the_genesis() -> None:

@@ -17,16 +17,19 @@ import numpy as np
 from tclearn.crypto.norm_proof import (
     Centre,
     Context,
+    HalfSpace,
     Layer,
     Params,
     centre,
     commit,
+    half_space,
     layered_parameters,
     parameters,
     prove,
     verify,
 )
 from tclearn.crypto.norm_proof.residues import Ints
+from tclearn.crypto.norm_proof.versions import EDITIONS, LATEST
 
 HERE = Path(__file__).parent
 INDEX = HERE / "index.json"
@@ -50,12 +53,20 @@ class Golden:
     params: Params
     has_centre: bool = False
 
+    @property
+    def edition(self) -> int:
+        """The number of its edition."""
+        return next(number for number, each in EDITIONS.items() if each == self.params.edition)
 
+
+LAYERS = (Layer(300, 1000), Layer(20, 7))
 GOLDEN = (
-    Golden("plain", parameters(300, 4096)),
-    Golden("layers", layered_parameters([Layer(300, 1000), Layer(20, 7)], blocks=2)),
-    Golden("centre", parameters(200, 100), has_centre=True),
+    Golden("plain", parameters(300, 4096, edition=EDITIONS[2])),
+    Golden("layers", layered_parameters(LAYERS, blocks=2, edition=EDITIONS[2])),
+    Golden("centre", parameters(200, 100, edition=EDITIONS[2]), has_centre=True),
+    Golden("inequality", layered_parameters(LAYERS, blocks=2, margins=[2**32])),
 )
+OFFSET = 2**30
 
 
 def values_of(golden: Golden) -> Ints:
@@ -74,14 +85,23 @@ def centre_of(golden: Golden) -> Ints:
     return np.arange(golden.params.length, dtype=np.int64) * 1009 % 20011 - 10005
 
 
+def within_of(golden: Golden) -> list[HalfSpace]:
+    """For each margin, the half-space whose normal is ten times the centre."""
+    return [
+        half_space(golden.params, 10 * centre_of(golden), OFFSET) for _ in golden.params.margins
+    ]
+
+
 def make(golden: Golden) -> tuple[bytes, bytes]:
     """Return a commitment and a proof."""
     around: Centre | None = None
     if golden.has_centre:
         around = centre(golden.params, centre_of(golden))
     opening = commit(golden.params, values_of(golden), bytes(range(32)))
-    proof = prove(opening, CONTEXT, bytes(range(32)), around=around)
-    verify(golden.params, opening.commitment, proof, CONTEXT, around=around)
+    proof = prove(opening, CONTEXT, bytes(range(32)), around=around, within=within_of(golden))
+    verify(
+        golden.params, opening.commitment, proof, CONTEXT, around=around, within=within_of(golden)
+    )
     return opening.commitment, proof
 
 
@@ -92,12 +112,17 @@ def described(golden: Golden) -> dict[str, Any]:
         "layers": [[layer.length, layer.bound] for layer in golden.params.layers],
         "blocks": golden.params.blocks,
         "centre": "1009 k mod 20011 - 10005" if golden.has_centre else None,
+        "edition": golden.edition,
+        "inequalities": [
+            {"normal": "10 (1009 k mod 20011 - 10005)", "offset": OFFSET, "margin": margin}
+            for margin in golden.params.margins
+        ],
     }
 
 
 def main() -> None:
-    """Write all files."""
-    for golden in GOLDEN:
+    """Write the files of the latest edition; the others cannot be made again."""
+    for golden in (each for each in GOLDEN if each.params.edition == LATEST):
         commitment, proof = make(golden)
         (HERE / f"{golden.name}.commitment").write_bytes(commitment)
         (HERE / f"{golden.name}.proof").write_bytes(proof)

@@ -14,6 +14,7 @@ from .byzantine import (
     Collude,
     Equivocate,
     Frame,
+    LongRandomness,
     Miscount,
     Mutate,
     PluginLie,
@@ -67,6 +68,7 @@ __all__ = [
     "IgnoreConsent",
     "InnerProduct",
     "LabelFlip",
+    "LongRandomness",
     "Mimic",
     "MinMax",
     "Miscount",
@@ -115,6 +117,7 @@ Fault: TypeAlias = Annotated[
     | Frame
     | IgnoreConsent
     | Miscount
+    | LongRandomness
     | Mutate
     | PluginLie
     | Split,

@@ -249,6 +249,26 @@ class Miscount(BaseFault):
     """The last round of the fault; by default the last of the run."""
 
 
+class LongRandomness(BaseFault):
+    """A hospital commits with randomness that would spoil every sum."""
+
+    byzantine = once = True
+    requires = (("kind", "proofs"),)
+
+    kind: Literal["long-randomness"]
+    """With `proof`, the hospital commits to its honest update with randomness 12 times as wide,
+    which would spoil the sum. It cannot prove that, and submits a proof of zeros."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+
 class Mutate(BaseFault):
     """A hospital changes one field of some messages, and signs them (ByzzFuzz)."""
 

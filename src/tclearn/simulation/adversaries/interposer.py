@@ -14,6 +14,7 @@ from tclearn.config.faults import (
     Delivery,
     Fault,
     Frame,
+    LongRandomness,
     Miscount,
     Poison,
     Silence,
@@ -50,6 +51,7 @@ class Interposer:
     """The hospitals whose candidates it accepts, and that it backs in disputes."""
     frames: tuple[Frame, ...] = ()
     miscounts: tuple[Miscount, ...] = ()
+    widenings: tuple[LongRandomness, ...] = ()
     round_of: Callable[[int], int] = int
     """The round of a slot; by default each slot is one."""
 
@@ -110,6 +112,10 @@ class Interposer:
         """Whether it signs a false masked sum or decryption share in this slot."""
         return any(each.active(self.round_of(slot)) for each in self.miscounts)
 
+    def widens_randomness(self, slot: int) -> bool:
+        """Whether it commits to its update of this slot with too long randomness."""
+        return any(each.active(self.round_of(slot)) for each in self.widenings)
+
 
 def _bias(own: Sequence[Fault]) -> bool | None:
     """The verdict that a hospital gives on every candidate; None if it validates honestly."""
@@ -140,5 +146,6 @@ def build_interposer(
         allies=frozenset(ally for f in own if isinstance(f, Collude) for ally in f.hospitals),
         frames=tuple(fault for fault in own if isinstance(fault, Frame)),
         miscounts=tuple(fault for fault in own if isinstance(fault, Miscount)),
+        widenings=tuple(fault for fault in own if isinstance(fault, LongRandomness)),
     )
     return None if interposer == idle else interposer

@@ -159,7 +159,7 @@ def bootstrap(
     pin()
     costs = load_profile(scenario.costs)
     cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
-    plan = make_training_plan(scenario, cohort)
+    plan = make_training_plan(scenario, cohort, None if recorded is None else recorded.norm)
     plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)

@@ -8,12 +8,14 @@ import math
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from statistics import fmean
 from typing import TYPE_CHECKING
 
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import plural
 
 if TYPE_CHECKING:
+    from tclearn.fl.quantize import Quantizer
     from tclearn.ledger.format.norm import NormRule
 
     from ..coalition.learning.update_log import Origin
@@ -21,6 +23,20 @@ if TYPE_CHECKING:
 
 _CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
 """The bound in `fl.quantize.Quantizer.name`; that module loads torch, which an audit avoids."""
+
+_ROUNDINGS = {
+    "truncate": (
+        "truncation",
+        0.2,
+        "shrinks honest updates: set proof.rounding to unbiased, or lower proof.norm_bound",
+    ),
+    "unbiased": (
+        "unbiased rounding",
+        1.0,
+        "adds more noise than an honest update is long: lower proof.norm_bound",
+    ),
+}
+"""By rounding: its name, the error above which it may harm learning, and the harm with a remedy."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,16 +59,20 @@ class NormProofs:
     """Hospitals that judged such a candidate; a hospital verifies the proofs before it judges."""
     statistics_share: float | None = None
     """With batch normalisation: the share of running statistics in honest squared norms."""
+    rounding: str | None = None
+    """The rounding that was used; None in runs of 0.2.0, as is its error."""
+    rounding_error: float | None = None
+    """The mean distance of an honest update from its integers, as a share of its norm."""
 
 
-def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
+def count_proofs(outcome: "Outcome", quantizer: "Quantizer") -> NormProofs:
     """Count the proofs of a run whose updates are bounded."""
     proven = [row for row in outcome.updates if row.fate != "left-out"]
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     slots = {row.slot for row in proven}
     judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
     return NormProofs(
-        norm_bound=norm_bound,
+        norm_bound=quantizer.clip,
         updates=len(outcome.updates),
         proven=len(proven),
         poisoned=sum(row.origin.poisoned for row in proven),
@@ -60,6 +80,8 @@ def count_proofs(outcome: "Outcome", norm_bound: float) -> NormProofs:
         honest_clipped=sum(row.origin.over_bound for row in honest),
         verified_by=tuple(sorted(judges, key=natural_sort_key)),
         statistics_share=_statistics_share([row.origin for row in honest]),
+        rounding=quantizer.rounding.value,
+        rounding_error=fmean(row.origin.rounding_error for row in honest) if honest else None,
     )
 
 
@@ -91,7 +113,14 @@ def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:
     yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
     honest = plural(proofs.honest, "honest update")
     clipped = f"{proofs.honest_clipped} of {honest} exceeded the bound"
+    remedy = None
+    if proofs.rounding in _ROUNDINGS and proofs.rounding_error is not None:
+        name, error_max, harm = _ROUNDINGS[proofs.rounding]
+        clipped += f"; {name} changed them by {100 * proofs.rounding_error:.1f} %"
+        remedy = f"{name} {harm}" if proofs.rounding_error > error_max else None
     if proofs.statistics_share is not None:
         share = f"{100 * proofs.statistics_share:.0f} % of the squared norm"
         clipped += f"; BatchNorm statistics took {share}"
     yield "clipped", clipped
+    if remedy is not None:
+        yield "rounding", remedy

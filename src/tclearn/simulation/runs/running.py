@@ -252,7 +252,7 @@ def _with_measurements(
 
     norm = coalition.plan.norm
     if norm is not None:
-        summary = replace(summary, proofs=count_proofs(outcome, norm.quantizer.clip))
+        summary = replace(summary, proofs=count_proofs(outcome, norm.quantizer))
         if norm.rule.adaptive is not None:
             bounds = tuple(norm.at(row.bound_step).quantizer.clip for row in outcome.defences)
             summary = replace(summary, bounds=bounds)

@@ -1,6 +1,5 @@
 """Proving the norm of updates in a simulation: from a delta to integers, a commitment, a proof."""
 
-import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
@@ -9,14 +8,20 @@ import torch
 from numpy.typing import NDArray
 
 from tclearn.config.rng import Secret
-from tclearn.config.sections import ProofSection, ProtectionSection
 from tclearn.crypto.digest import digest, sha256
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit, decode_payload, encode_payload, prove
 from tclearn.crypto.norm_proof.commitment import collect
-from tclearn.fl.quantize import QuantizedUpdate, Quantizer, dequantize, quantize
-from tclearn.fl.update import l2_norm
+from tclearn.fl.direction import round_direction, truncate_direction
+from tclearn.fl.quantize import (
+    QuantizedUpdate,
+    Quantizer,
+    dequantize,
+    is_clipped,
+    quantize,
+    rounding_error,
+)
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import (
     NormRule,
@@ -26,8 +31,7 @@ from tclearn.ledger.format.norm import (
     half_spaces,
     proof_context,
 )
-from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule
-from tclearn.ledger.secure_aggregation.masking import UpdateContext
+from tclearn.ledger.secure_aggregation.masking import Committer, UpdateContext
 
 _RANDOMNESS_LABEL = "tclearn/proof-randomness/v1"
 
@@ -65,12 +69,11 @@ class Norm:
     def integers(
         self, delta: torch.Tensor, rng: np.random.Generator, *, clip: bool
     ) -> NDArray[np.int64]:
-        """Quantise a delta float32[n_params] with unbiased rounding; a cheat does not `clip`.
+        """Quantise a delta float32[n_params]; a cheat does not `clip`.
 
         With an adaptive bound, one more integer says whether the update is below the bound.
         """
-        # An attack or a diverged training can give values that are not finite.
-        delta = torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
+        delta = _finite(delta)
         if clip:
             values = quantize(self.quantizer, delta, rng).values
         else:
@@ -78,7 +81,16 @@ class Norm:
             values = np.clip(np.trunc(scaled), -_ENTRY_MAX, _ENTRY_MAX).astype(np.int64)
         if self.rule.adaptive is None:
             return values
-        return np.append(values, int(l2_norm(delta) < self.quantizer.clip))
+        return np.append(values, int(not is_clipped(self.quantizer, delta)))
+
+    def rounding_error(self, delta: torch.Tensor, values: NDArray[np.int64]) -> float:
+        """The distance of `integers` from their clipped delta, as a share of its norm."""
+        return rounding_error(self.quantizer, _finite(delta), values[: self.rule.length])
+
+    def direction_of(self, descent: NDArray[np.float64]) -> bytes:
+        """The negative gradient, float64[n_params], as a proof file has it."""
+        to_integers = round_direction if self.rule.rounds_directions else truncate_direction
+        return to_integers(descent, self.rule.direction_norm).tobytes()
 
     def follows(self, values: NDArray[np.int64], direction: bytes | None) -> bool:
         """Whether the direction proof, if one is required, can be made for these integers."""
@@ -119,21 +131,9 @@ class Norm:
         return collect(params, decode_payload(params, total))
 
 
-def adaptive_rule(proof: ProofSection) -> AdaptiveRule | None:
-    """The rule of the genesis for `proof.adaptive`."""
-    section = proof.adaptive
-    if section is None:
-        return None
-    steps = math.floor(round(math.log(proof.norm_bound / section.floor, section.factor), 9))
-    return AdaptiveRule(steps, round(section.factor * 1_000_000), section.quantile_ppm)
-
-
-def search_rule(protection: ProtectionSection | None) -> SearchRule | None:
-    """The rule of the genesis for `protection.search`."""
-    if protection is None or protection.search is None:
-        return None
-    section = protection.search
-    return SearchRule(section.after, section.rounds, section.tolerance_ppm)
+def _finite(delta: torch.Tensor) -> torch.Tensor:
+    """An attack or a diverged training can give values that are not finite."""
+    return torch.nan_to_num(delta, nan=0.0, posinf=0.0, neginf=0.0)
 
 
 def prove_update(
@@ -144,6 +144,7 @@ def prove_update(
     place: UpdateContext,
     secrets: Sequence[bytes],
     written: Callable[[NDArray[np.int64]], bytes] = encode_payload,
+    committer: Committer = commit,
 ) -> ProvenUpdate:
     """Commit to int64[n_params] and prove their norm; a forger submits a proof of zeros.
 
@@ -151,7 +152,7 @@ def prove_update(
     commitment for its receiver.
     """
     params = derive_proof_params(rule)
-    opening = commit(params, values, secrets[0])
+    opening = committer(params, values, secrets[0])
     entry = UpdateEntry(author, sha256(opening.commitment), sample_count)
     context = proof_context(rule, entry, place.slot, place.parent, place.base)
     within = half_spaces(rule, None)

@@ -10,7 +10,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
-from tclearn.fl.direction import descent_direction
+from tclearn.fl.direction import steepest_descent
 from tclearn.fl.dp import Privacy
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.fedadam import FedAdam
@@ -27,7 +27,6 @@ from tclearn.fl.validate import (
     measure,
     score_on_global,
 )
-from tclearn.ledger.format.update_rules import DIRECTION_NORM_MAX
 from tclearn.ledger.poisoner_search import SearchStage
 
 from .norms import Norm
@@ -173,9 +172,11 @@ class TrainingPlan:
         return self._sums[key]
 
     def direction(self, base_file: bytes) -> bytes:
-        """The direction that updates of a model must not go against, int8[n_params]."""
+        """The direction that updates of a model must not go against; empty without proofs."""
+        if self.norm is None:
+            return b""
         weights = from_bytes(self.model, base_file)
-        return descent_direction(self.model, weights, self.global_set, DIRECTION_NORM_MAX).tobytes()
+        return self.norm.direction_of(steepest_descent(self.model, weights, self.global_set))
 
     def measure(self, file: bytes, claimed: ModelClaim) -> ScoredCandidate | Validation:
         """Check a candidate and measure it on G, as every hospital does."""

@@ -7,7 +7,6 @@ from tclearn.config.learning_sections import CombinationSection, ValidationSecti
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
-from tclearn.crypto.errors import ProofError
 from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
 from tclearn.fl.aggregation.rules import Rule
@@ -16,38 +15,37 @@ from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import (
-    ModelSpec,
-    parameter_count,
     to_bytes,
     zero_moments,
 )
-from tclearn.fl.quantize import Quantizer, Rounding
 from tclearn.fl.round import Combination, Root
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import (
     Thresholds,
     evaluate,
 )
-from tclearn.ledger.format.norm import NormRule, derive_proof_params
+from tclearn.ledger.format.norm import NormRule
 
 from .architecture import build_architecture
 from .local_training import make_training_spec
-from .norms import Norm, adaptive_rule, search_rule
+from .norm_planning import make_norm
 from .plan import TrainingPlan, first_weights
 from .plugins import Check, load_check, load_rule
 from .privacy import calibrate_privacy
 from .scorable import check_public_sets
 
 
-def make_training_plan(scenario: Scenario, cohort: Cohort) -> TrainingPlan:
-    """The settings of learning that all hospitals share."""
+def make_training_plan(
+    scenario: Scenario, cohort: Cohort, recorded: NormRule | None = None
+) -> TrainingPlan:
+    """The settings of learning that all hospitals share; `recorded` is the rule of a stored run."""
     validation, training = scenario.validation, scenario.training
     model = build_architecture(scenario.model, cohort)
     server = None if training.server is None else FedAdam(**training.server.model_dump())
     model = replace(model, has_moments=server is not None, evaluation_batch=validation.batch_size)
     thresholds = _thresholds(validation)
     check_public_sets(model, thresholds, cohort)
-    norm = _norm(scenario, model)
+    norm = make_norm(scenario, model, recorded)
     how = make_training_spec(training, model, cohort.shares[0].train)
     return TrainingPlan(
         scenario.seed,
@@ -128,28 +126,3 @@ def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:
     file = to_bytes({**weights, **zero_moments(plan.model)})
     score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
     return Candidate(file, make_claim(file, score))
-
-
-def _norm(scenario: Scenario, model: ModelSpec) -> Norm | None:
-    """The quantisation and the norm rule, if the scenario asks for proofs."""
-    section = scenario.proof
-    if section is None:
-        return None
-    length = parameter_count(model)
-    rounding = Rounding(section.rounding)
-    quantizer = Quantizer(length, section.norm_bound, section.integer_bound, rounding)
-    members = len(scenario.hospitals)
-    rule = NormRule(
-        length,
-        section.integer_bound,
-        quantizer.name,
-        members,
-        adaptive=adaptive_rule(section),
-        search=search_rule(scenario.protection),
-    )
-    try:
-        derive_proof_params(rule)
-    except ProofError as error:
-        raise MisfitError(("proof", "integer_bound"), str(error)) from None
-    protection = scenario.protection
-    return Norm(quantizer, rule, protection is not None and protection.encrypts)

@@ -4,7 +4,9 @@ from dataclasses import replace
 from functools import partial
 
 from tclearn.config.errors import SimulationError
-from tclearn.crypto.norm_proof import encode_payload
+from tclearn.crypto.norm_proof import Opening, Params, commit, encode_payload
+from tclearn.crypto.norm_proof.commitment import commit_payload
+from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.fl.update import Update, update_digest
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
@@ -16,6 +18,9 @@ from .norms import ProvenUpdate, proof_randomness, prove_update
 from .plan import RoundRules
 from .trainer import TrainedUpdate
 
+_WIDENING = 12
+"""The factor on the randomness of the fault `long-randomness`: enough to spoil a sum of five."""
+
 
 class Prover:
     """Commits to the updates of one instance under the rules of one round.
@@ -24,9 +29,11 @@ class Prover:
     The operator of a simulation can therefore recompute it.
     """
 
-    def __init__(self, data: LocalData, rules: RoundRules) -> None:
+    def __init__(self, data: LocalData, rules: RoundRules, *, widens: bool = False) -> None:
+        """A cheat that `widens` draws the randomness of its commitments too wide."""
         self._data = data
         self._rules = rules
+        self._commit = commit_widely if widens else commit
 
     def make_entry(self, update: Update) -> UpdateEntry:
         """Return the ledger's entry for an update without a norm proof."""
@@ -53,7 +60,14 @@ class Prover:
         secrets = proof_randomness(data.plan.secret, (data.instance, place.slot))
         encode = encode_payload if keys is None else partial(encrypt_opening, norm.rule, keys)
         proof = prove_update(
-            norm.rule, integers, data.node, update.sample_count, place, secrets, encode
+            norm.rule,
+            integers,
+            data.node,
+            update.sample_count,
+            place,
+            secrets,
+            encode,
+            self._commit,
         )
         return replace(proof, entry=data.add_commitment(proof.entry))
 
@@ -70,6 +84,13 @@ class Prover:
         secrets = proof_randomness(data.plan.secret, (data.instance, place.slot))
         place = replace(place, direction=self._rules.direction)
         masked = mask_update(
-            norm.rule, threshold, integers, update.sample_count, place, keys, secrets
+            norm.rule, threshold, integers, update.sample_count, place, keys, secrets, self._commit
         )
         return replace(masked, entry=data.add_commitment(masked.entry))
+
+
+def commit_widely(params: Params, values: Ints, randomness: bytes) -> Opening:
+    """Commit as `commit` does, with the randomness of the fault `long-randomness`."""
+    payload = commit(params, values, randomness).payload
+    payload[:, params.width :] *= _WIDENING
+    return commit_payload(params, payload)

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from tclearn.config.rng import stream
 from tclearn.fl.model import statistics_mask
+from tclearn.fl.quantize import is_clipped
 from tclearn.fl.update import Update, l2_norm, update_digest
 from tclearn.fl.validate import AcceptanceThreshold
 from tclearn.ledger.storage.budget import BudgetBook
@@ -62,18 +63,21 @@ class Trainer:
         if any(each.pauses(rules.stage) or (each.stolen_key and rekeyed) for each in active):
             batch, active = batch.without_attacks(data.instance), []
         delta = batch.delta(data.instance, slot, base_file, threshold, drawn=drawn)
-        length, sent, over, integers = l2_norm(delta), delta, False, None
+        length, sent, over, integers, error = l2_norm(delta), delta, False, None, 0.0
         forges, norm = any(each.forges for each in active), rules.norm
         if norm is not None:
             rng = stream(data.plan.seed, data.instance, "quantise", slot)
             integers = norm.integers(delta, rng, clip=not forges)
+            error = norm.rounding_error(delta, integers)
             if rules.direction is not None and any(each.evades for each in active):
                 integers = norm.projected(integers, rules.direction)
-            sent, over = norm.update_of(integers), length > norm.quantizer.clip
+            sent, over = norm.update_of(integers), is_clipped(norm.quantizer, delta)
         spec, statistics = data.plan.model, None
         if spec.net is not None and spec.net.statistics:
             statistics = l2_norm(delta[statistics_mask(spec)])
-        origin = Origin(length, l2_norm(sent), over, bool(active), forges, integers, statistics)
+        origin = Origin(
+            length, l2_norm(sent), over, bool(active), forges, integers, statistics, error
+        )
         claims = max((each.claims for each in active), default=1)
         return TrainedUpdate(data.node, sent, data.train_count * claims, origin)
 

@@ -3,7 +3,7 @@
 Only the observer uses it. It is not part of any message, trace or ledger.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, unique
 
 import numpy as np
@@ -32,6 +32,8 @@ class Origin:
     """The same in integers, int64[n_params], where norms are proven; no table keeps it."""
     statistics_norm: float | None = None
     """The part of `norm` that running statistics have; None for a model without them."""
+    rounding_error: float = 0.0
+    """The distance of the integers from the clipped update, as a share of its norm."""
 
 
 @unique
@@ -69,7 +71,7 @@ class UpdateLog:
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
-        self._submitted[slot, instance] = entry, origin
+        self._submitted[slot, instance] = entry, replace(origin, integers=None)
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
         """Record that an instance found a proof invalid."""

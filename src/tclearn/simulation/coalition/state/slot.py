@@ -58,7 +58,9 @@ class Slot:
         self.rules = self.plan.round_rules(
             self.model, state.search.stage, state.bound_step, state.rekeyed
         )
-        self.prover = Prover(mine.data, self.rules)
+        interposer = mine.config.interposer
+        widens = interposer is not None and interposer.widens_randomness(self.number)
+        self.prover = Prover(mine.data, self.rules, widens=widens)
         self.signer = mine.signer
         self.scenario = shared.scenario
         self.costs = shared.coalition.costs

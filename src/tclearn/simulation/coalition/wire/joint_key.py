@@ -8,6 +8,7 @@ This hides single updates only from hospitals that follow the protocol: see
 docs/secure-aggregation.md.
 """
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -30,9 +31,6 @@ Residues: TypeAlias = NDArray[np.int64]
 
 ATTEMPTS_MAX: Final = 3
 """The limit on the sets of holders that are asked to decrypt one sum."""
-
-_RANDOMNESS_MAX: Final = 64
-"""Beyond all integers that hide a commitment: they are Gaussian, and drawn from 53 bits."""
 
 _MEMBER_LABEL = "tclearn/sum-key/v1"
 
@@ -88,8 +86,9 @@ def make_sum_keys(
 @lru_cache(8)
 def packing_of(rule: NormRule) -> bfv.Packing:
     """The packing of a coalition's updates into ciphertexts."""
-    largest = max(rule.bound, _RANDOMNESS_MAX)
-    return threshold.packing_for(largest, payload_count(derive_proof_params(rule)), rule.members)
+    params = derive_proof_params(rule)
+    largest = max(rule.bound, math.isqrt(params.block_randomness2))  # all that a proof admits
+    return threshold.packing_for(largest, payload_count(params), rule.members)
 
 
 def count_ciphertexts(rule: NormRule) -> int:
