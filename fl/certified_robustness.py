@@ -10,7 +10,7 @@ import math
 
 from .data import Samples
 from .errors import SpecError
-from .model import ModelSpec, Weights, as_tensors, logits
+from .model import ModelSpec, Weights, in_batches, logits
 
 _MILLION = 1_000_000
 
@@ -35,10 +35,11 @@ def certified_share(spec: ModelSpec, weights: Weights, samples: Samples, moved: 
     """
     if not spec.is_linear:
         raise SpecError("only linear models can be certified")
-    features, labels = as_tensors(spec, samples)
-    scores = logits(weights, features).double()
-    own = scores.gather(1, labels[:, None])
-    others = scores.scatter(1, labels[:, None], -math.inf).max(1).values
-    lengths = (features.double().square().sum(1) + 1).sqrt()
-    safe = own[:, 0] - others > math.sqrt(2) * moved * lengths
-    return int(safe.sum()) * _MILLION // len(labels)
+    safe = 0
+    for features, labels in in_batches(spec, samples):
+        scores = logits(weights, features).double()
+        own = scores.gather(1, labels[:, None])
+        others = scores.scatter(1, labels[:, None], -math.inf).max(1).values
+        lengths = (features.double().square().sum(1) + 1).sqrt()
+        safe += int((own[:, 0] - others > math.sqrt(2) * moved * lengths).sum())
+    return safe * _MILLION // len(samples)

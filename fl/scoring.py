@@ -8,7 +8,7 @@ import torch
 
 from .data import Samples
 from .errors import DataError, SpecError
-from .model import ModelSpec, Weights, as_tensors, scores
+from .model import ModelSpec, Weights, check_samples, in_batches, scores
 from .planning.policy import mean_return
 from .tasks import MILLION, Tallies
 
@@ -31,7 +31,7 @@ def evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) 
 def try_evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> int | None:
     """Like `evaluate`, but return None if the targets of these samples cannot rank models."""
     if score == "return":
-        as_tensors(spec, samples)  # refuses samples that do not fit the model
+        check_samples(spec, samples)
         return int(mean_return(weights, samples) * MILLION)
     return spec.task.score(score, tally(spec, weights, samples, score))
 
@@ -60,8 +60,5 @@ def predict(
     spec: ModelSpec, weights: Weights, samples: Samples
 ) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
     """Yield the outputs of each batch of `ModelSpec.evaluation_batch` rows, with their truth."""
-    features, truth = as_tensors(spec, samples)
-    size = spec.evaluation_batch or len(samples)
-    for start in range(0, len(samples), size):
-        rows = slice(start, start + size)
-        yield scores(spec, weights, features[rows]).detach(), truth[rows]
+    for features, truth in in_batches(spec, samples):
+        yield scores(spec, weights, features).detach(), truth

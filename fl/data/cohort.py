@@ -98,7 +98,7 @@ def build_cohort(
 
     def take(rows: Rows) -> Samples:
         gaps = None if missing is None else missing[rows]
-        return dataset.samples(rows, ready.features(rows), gaps)
+        return dataset.samples(rows, ready.lazy_features(rows), gaps)
 
     global_set = take(division.global_rows)
     return Cohort(

@@ -5,9 +5,10 @@ Nothing here reads, divides or scales data: `fl.readers` and `arrays` read, `div
 before use).
 """
 
+import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal, overload
+from typing import Any, Final, Literal, overload
 
 import numpy as np
 import numpy.typing as npt
@@ -18,6 +19,8 @@ from ..errors import DataError
 from ..readers.rules import ColumnRule
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Targets, Task
+from .lazy_features import AnyFeatures, concatenate_features, take_features
+from .mapped import row_blocks
 
 Features = npt.NDArray[np.float32]
 Measurements = npt.NDArray[np.float64]
@@ -27,13 +30,16 @@ Rows = npt.NDArray[np.int64]
 Normalisation = Literal["image", "channel"]
 """Whose mean and deviation a channel loses: its own in each image, or that of all fitted rows."""
 
+EAGER_BYTES_MAX: Final = 2**26
+"""The float32 features of all images of a data set are kept in memory up to this size."""
+
 
 @dataclass(frozen=True, slots=True, eq=False, weakref_slot=True)
 class Samples:
     """Rows of features with a class each; the arrays are seen through read-only views."""
 
-    features: Features
-    """float32[n, d]."""
+    features: AnyFeatures
+    """float32[n, d]; of many images, they are computed when they are read."""
     labels: Labels
     """int64[n], a class index from 0."""
     patients: Labels | None = None
@@ -44,7 +50,10 @@ class Samples:
     """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
 
     def __post_init__(self) -> None:
-        features, labels = self.features.view(), self.labels.view()
+        features, labels = self.features, self.labels.view()
+        if isinstance(features, np.ndarray):
+            features = features.view()
+            features.setflags(write=False)
         if features.dtype != np.float32 or labels.dtype != np.int64:
             raise DataError(
                 f"samples are float32 features and int64 labels, "
@@ -57,7 +66,6 @@ class Samples:
             )
         if self.targets is not None and len(self.targets) != len(labels):
             raise DataError(f"{len(labels)} samples have {len(self.targets)} targets")
-        features.setflags(write=False)
         labels.setflags(write=False)
         object.__setattr__(self, "features", features)
         object.__setattr__(self, "labels", labels)
@@ -75,12 +83,14 @@ class Samples:
         patients = None if self.patients is None else self.patients[rows]
         gaps = None if self.gaps is None else self.gaps[rows]
         targets = None if self.targets is None else self.targets[rows]
-        return Samples(self.features[rows], self.labels[rows], patients, gaps, targets)
+        return Samples(
+            take_features(self.features, rows), self.labels[rows], patients, gaps, targets
+        )
 
 
 def concatenate_samples(sets: Sequence[Samples]) -> Samples:
     """Return the rows of several sets, one after the other."""
-    features = np.concatenate([each.features for each in sets])
+    features = concatenate_features([each.features for each in sets])
     labels = np.concatenate([each.labels for each in sets])
     targets = [each.targets for each in sets if each.targets is not None]
     return Samples(features, labels, targets=np.concatenate(targets) if targets else None)
@@ -183,7 +193,7 @@ class Dataset:
         names = task.stratum_names or tuple(f"stratum {each}" for each in range(strata.max() + 1))
         return replace(self, labels=strata, class_names=names, task=task)
 
-    def samples(self, rows: Rows, features: Features, gaps: Measurements | None) -> Samples:
+    def samples(self, rows: Rows, features: AnyFeatures, gaps: Measurements | None) -> Samples:
         """Return some rows as samples, given their preprocessed features."""
         patients = None if self.patients is None else self.patients[rows]
         targets = None if self.targets is None else self.targets[rows]
@@ -194,6 +204,16 @@ class Dataset:
         """The rows of a run in which all are there from the start, and none is withdrawn."""
         dropped = self.dropped_rows
         return RowCounts(read=len(self) + dropped, dropped=dropped, used=len(self))
+
+    @property
+    def has_masks(self) -> bool:
+        """Whether the targets have a label for each pixel."""
+        return self.targets is not None and self.targets.ndim > 2
+
+    @property
+    def is_many_images(self) -> bool:
+        """Whether the rows are images whose features are too large to be kept in memory."""
+        return bool(self.image_shape) and 4 * self.measurements.size > EAGER_BYTES_MAX
 
     def gaps(self, rows: Rows | slice) -> npt.NDArray[np.bool_]:
         """Return which values of some rows are missing, bool[k, d]; an image lacks none."""
@@ -214,10 +234,12 @@ FREE, FOR_G, FOR_T = 0, 1, 2
 
 def samples_digest(samples: Samples) -> Digest:
     """Return the commitment to samples: types, shapes and little-endian bytes, in row order."""
-    features = np.ascontiguousarray(samples.features, dtype="<f4")
+    features, state = samples.features, hashlib.sha256()
+    for rows in row_blocks(len(features), 4 * features.shape[1]):
+        state.update(np.ascontiguousarray(features[rows], dtype="<f4").data)
     labels = np.ascontiguousarray(samples.labels, dtype="<i8")
     fields = {
-        "features": ["F32", list(features.shape), sha256(features.data)],
+        "features": ["F32", list(features.shape), state.digest()],
         "labels": ["I64", list(labels.shape), sha256(labels.data)],
     }
     if samples.targets is not None:

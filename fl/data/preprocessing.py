@@ -13,6 +13,7 @@ import numpy as np
 
 from ..errors import DataError, SpecError
 from .dataset import Dataset, Features, Measurements, Normalisation, Rows
+from .lazy_features import AnyFeatures, LazyFeatures
 from .mapped import row_blocks
 from .normalisation import ImageScaling, fit_channels, no_scaling
 
@@ -89,6 +90,12 @@ class FittedPreprocessing:
         if self.columns is None:
             return self.dataset.feature_names
         return tuple(column.name for column in self.columns)
+
+    def lazy_features(self, rows: Rows) -> AnyFeatures:
+        """Like `features`, but of a large set of images they are computed when they are read."""
+        if self.dataset.is_many_images:
+            return LazyFeatures(self.features, rows, len(self.names))
+        return self.features(rows)
 
     def features(self, rows: Rows) -> Features:
         """Return the features of some rows, float32[k, d']."""

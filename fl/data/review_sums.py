@@ -57,14 +57,14 @@ class BlockDefects:
 
 def image_sums(samples: Samples) -> BlockSums:
     """Summarise square images."""
-    noise_ppm = round((1 - image_quality(samples.features)) * 1e6)
+    noise_ppm = round((1 - image_quality(samples.features[:])) * 1e6)
     return BlockSums(len(samples), duplicate_count=_duplicate_count(samples), noise_ppm=noise_ppm)
 
 
 def table_sums(samples: Samples, global_set: Samples) -> BlockSums:
     """Summarise the rows of a table; G says what is usual."""
-    values = samples.features.astype(np.float64)
-    low, high = global_set.features.min(axis=0), global_set.features.max(axis=0)
+    values = samples.features[:].astype(np.float64)
+    low, high = global_set.features[:].min(axis=0), global_set.features[:].max(axis=0)
     margin = np.where(high > low, (high - low) / 2, np.inf)
     inside = (values >= low - margin) & (values <= high + margin)
     patients = len(samples if samples.patients is None else np.unique(samples.patients))
@@ -79,12 +79,12 @@ def table_sums(samples: Samples, global_set: Samples) -> BlockSums:
 
 
 def _duplicate_count(samples: Samples) -> int:
-    return len(samples) - len(np.unique(samples.features, axis=0))
+    return len(samples) - len(np.unique(samples.features[:], axis=0))
 
 
 def _tells_patients_apart(samples: Samples) -> bool:
     """With a few coarse columns, different patients have equal rows."""
-    values = [len(np.unique(column)) for column in samples.features.T]
+    values = [len(np.unique(column)) for column in samples.features[:].T]
     return sum(np.log10(each) for each in values if each > 2) >= 6
 
 
@@ -117,7 +117,7 @@ def _drift(sums: BlockSums, others: Sequence[BlockSums], global_set: Samples) ->
     The distance is that between (mean, deviation) and the median of these over G and the other
     hospitals, which a minority cannot move far.
     """
-    values = global_set.features.astype(np.float64)
+    values = global_set.features[:].astype(np.float64)
     of_g = np.array([values.mean(axis=0), values.std(axis=0)])
     usual = np.median([of_g, *(_shape(each) for each in others if each.moments)], axis=0)
     low, high = values.min(axis=0), values.max(axis=0)

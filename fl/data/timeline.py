@@ -70,7 +70,8 @@ class RecordSet:
     @cached_property
     def records(self) -> tuple[tuple[Digest, str], ...]:
         """The digest and the patient of each row."""
-        features, labels = self.samples.features.astype("<f4"), little_endian(self.samples.truth)
+        features = (self.samples.features[row].astype("<f4") for row in range(len(self.samples)))
+        labels = little_endian(self.samples.truth)
         rows = zip(features, labels[:, None], self.ids.tolist(), strict=True)
         return tuple((sha256(x.tobytes() + y.tobytes()), patient) for x, y, patient in rows)
 

@@ -187,7 +187,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         {"model": {"kind": "module", "file": "nets.py", "name": "Net", "arguments": {"a": [1]}}},
         "model.arguments.a: expected text, a number, true or false, found a list",
     ),
-    ({"model": {"hidden": [8]}}, "model.kind: missing; expected one of cnn, logistic, mlp, module, unet"),
+    (
+        {"model": {"hidden": [8]}},
+        "model.kind: missing; expected one of cnn, logistic, mlp, module, unet",
+    ),
     (
         {"training": {"learning_rate": "0.1"}},
         "training.learning_rate: expected a number, found '0.1'",

@@ -29,10 +29,11 @@ from .data import account_for_rows, apply_task, build_table_spec, fractions_of, 
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
 from .document import is_folder
 from .errors import ScenarioError
-from .fields import NAME_PATTERN
+from .fields import AUTO, NAME_PATTERN
 from .load import library, parse_document, validate_document
 from .scenario import BY_SITE, Scenario
 from .site_names import name_hospitals_by_site
+from .task_checks import IMAGES_AT_ONCE
 from .yaml_loader import as_yaml
 
 if TYPE_CHECKING:
@@ -167,18 +168,25 @@ def _inspect_source(
     if size := data.image_size or (propose_size(images) if images else None):
         data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
     dataset, tables, spec = read_described(data)
+    if dataset.has_masks:
+        dataset = dataset.with_task(TASKS["segmentation"])
+    elif dataset.targets is not None:
+        obstacle = "The targets do not show their task; write a scenario that names it under task"
+        return DataCheck(
+            dataset, build_dictionary(dataset, tables, spec), {}, "", obstacle=obstacle
+        )
     count = hospital_count(dataset, fractions_of(data))
     first = _propose_scenario(dataset.name, count, keys, _propose_learning(dataset))
     return DataCheck(dataset, build_dictionary(dataset, tables, spec), {}, first)
 
 
 def _propose_learning(dataset: Dataset) -> dict[str, Any]:
-    """Return the sections that learn from image files, volumes or masks; none for other data."""
+    """Return the sections that learn from image files, volumes or masks; few for other data."""
     if dataset.normalisation is None:
-        return {}
+        return {"validation": {"batch_size": IMAGES_AT_ONCE}} if dataset.is_many_images else {}
     batch_size = 2 if len(dataset.image_shape) > 3 else 8
     training = {"scheme": "fedavg", "optimizer": "adam", "batch_size": batch_size}
-    if dataset.targets is not None and dataset.targets.ndim > 2:
+    if dataset.has_masks:
         return {
             "task": "segmentation",
             "model": {"kind": "unet"},
@@ -187,6 +195,7 @@ def _propose_learning(dataset: Dataset) -> dict[str, Any]:
     return {
         "model": {"kind": "cnn"},
         "training": {**training, "learning_rate": 0.001, "epochs": 1},
+        "validation": {"epsilon_global": AUTO, "epsilon_local": AUTO, "batch_size": IMAGES_AT_ONCE},
     }
 
 

@@ -357,6 +357,11 @@ class DataSection(Section):
         return self.semantics == FIRST_SEMANTICS
 
     @property
+    def has_image_files(self) -> bool:
+        """Whether the source is a folder of images, or a table that names some."""
+        return bool(self.folders) or self.image is not None
+
+    @property
     def digests(self) -> Mapping[str, str]:
         """The stated SHA-256 of each file, by site as in `files`."""
         if self.sha256 is None:
@@ -403,15 +408,14 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
 
 def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
     """Check that the keys for image files are used with them, and only those."""
-    has_images = bool(data.folders) or data.image is not None
-    if data.image_size is not None and not has_images:
+    if data.image_size is not None and not data.has_image_files:
         yield ("data", "image_size"), "applies to a folder of images or to data.image; remove it"
-    if data.signer is not None and has_images:
+    if data.signer is not None and data.has_image_files:
         yield ("data", "signer"), "image files cannot be sealed; state data.sha256 instead"
     if data.mask is not None and data.image is None:
         yield ("data", "image"), "missing; name the column with the images of the masks"
-    if data.mask is not None and data.label is not None:
-        yield ("data", "label"), "expected either a label or a mask, found both"
+    if data.mask is not None and (data.label is not None or data.targets):
+        yield ("data", "mask"), "expected one of label, targets and mask, found several"
     if not data.folders:
         return
     for site in sorted(data.files.keys() - data.folders):

@@ -247,8 +247,8 @@ class ValidationSection(Section):
     """The same on L, compared with the last accepted model."""
 
     batch_size: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
-    """Rows that are scored at once; by default all, and 8 for segmentation. The last digits of a
-    score depend on it."""
+    """Rows that are scored at once; by default all, and 8 for image files and segmentation. The
+    last digits of a score depend on it."""
 
     conformal: ConformalSection | None = None
     """Thresholds learned from history; off if absent."""

@@ -3,6 +3,8 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from pydantic import ValidationError
+
 from .checks import Problem, find_repeats
 from .data_section import DataSection
 from .errors import sanitise_input, suggestion
@@ -11,24 +13,36 @@ from .fields import AUTO
 from .learning_sections import CLASSIFICATION, TASK_SCORES, PrivacySection, ValidationSection
 from .plugin_refs import is_plugin
 
-_MASKS_AT_ONCE: Final = 8
-"""The default `validation.batch_size` of segmentation, whose outputs are as large as its images."""
+IMAGES_AT_ONCE: Final = 8
+"""The default `validation.batch_size` of image files and masks, which bounds their memory."""
 
 
 def with_task_defaults(tree: object) -> object:
-    """Complete `validation` in the values of a scenario whose task is not classification."""
+    """Complete `validation` in the values of a scenario with image files, or without classes."""
     if not isinstance(tree, dict):
         return tree
     task, validation = tree.get("task", CLASSIFICATION), tree.get("validation", {})
-    if task == CLASSIFICATION or not isinstance(task, str) or not isinstance(validation, dict):
+    if not isinstance(task, str) or not isinstance(validation, dict):
         return tree
+    has_images = task == "segmentation" or _names_image_files(tree.get("data"))
+    batches = {"batch_size": IMAGES_AT_ONCE} if has_images else {}
+    if task == CLASSIFICATION:
+        return {**tree, "validation": batches | validation} if batches else tree
     defaults = {
         "score": TASK_SCORES.get(task, ("likelihood",))[0],
         "epsilon_global": AUTO,
         "epsilon_local": AUTO,
-        **({"batch_size": _MASKS_AT_ONCE} if task == "segmentation" else {}),
+        **batches,
     }
     return {**tree, "validation": defaults | validation}
+
+
+def _names_image_files(section: object) -> bool:
+    try:
+        data = DataSection.model_validate(section or {})
+    except ValidationError:
+        return False  # reported with all other errors
+    return data.has_image_files
 
 
 def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Problem]:

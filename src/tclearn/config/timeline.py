@@ -77,9 +77,9 @@ def build_timeline(
     direction = stream(seed, "drift").normal(size=(2, len(ready.names)))
 
     def records(rows: Rows) -> RecordSet:
-        features = ready.features(rows)
+        features = ready.lazy_features(rows)
         if drift:
-            features = apply_drift(features, blocks[rows].astype(np.float64) * drift, direction)
+            features = apply_drift(features[:], blocks[rows].astype(np.float64) * drift, direction)
         gaps = dataset.gaps(rows).mean(axis=1)
         return RecordSet(
             samples=dataset.samples(rows, features, gaps),

@@ -188,7 +188,7 @@ def describe_dataset(dataset: Dataset) -> str:
         channels, *sides = dataset.image_shape
         columns = f"{'volumes' if len(sides) == 3 else 'images'} of {' x '.join(map(str, sides))}"
         columns += f" with {channels} channels" * (channels > 1)
-        if dataset.targets is not None and dataset.targets.ndim > 2:
+        if dataset.has_masks:
             columns += f", masks of {format_names(dataset.target_names)}"
     return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
 

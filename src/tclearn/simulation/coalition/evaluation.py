@@ -55,9 +55,7 @@ def evaluate_on_test(
     return HeldOutScores(
         score_on_test(coalition, weights),
         {
-            names[label]: share(
-                Samples(test_set.features[labels == label], labels[labels == label])
-            )
+            names[label]: share(test_set.take(np.flatnonzero(labels == label)))
             for label in np.unique(labels).tolist()
             if plan.model.task is CLASSIFICATION
         },

@@ -68,7 +68,7 @@ def train_and_screen(
         write_new({joined: joined_table(dataset, agreed)}, "--join")
         more["joined"] = len(agreed)
     screening = screen_cohort(
-        spec, weights, volunteers.features, patients, seed, advance, dataset.class_names
+        spec, weights, volunteers.features[:], patients, seed, advance, dataset.class_names
     )
     with TemporaryDirectory() as folder:
         years = run_vault_trial(people, Path(folder), seed)

@@ -60,7 +60,7 @@ def screen_test_set(
         )
     file = without_moments(file)
     spec = read_model_spec(file)
-    rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features
+    rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features[:]
     patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])
     weights = from_bytes(spec, file)
     return screen_cohort(spec, weights, volunteers, patients, seed, advance, cohort.class_names)
@@ -94,7 +94,7 @@ def screen_cohort(
     form, costs, decrypted = describe_scorer(scorer), Costs(), list[float]()
     sees: Mapping[str, tuple[str, ...]] = {}
     rng = stream(seed, "cover")
-    for record in patients.features:
+    for record in patients.features[:]:
         score, artefacts = _screen_patient(form, scorer, record, rng, costs)
         sees = sees or _probe_roles(form, scorer, record, score, artefacts)
         decrypted.append(score)
@@ -103,7 +103,7 @@ def screen_cohort(
     outputs = logits(weights, features).numpy()
     both = len(set(patients.labels.tolist())) > 1
     learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(decrypted)
-    clear = scores(scorer, patients.features)
+    clear = scores(scorer, patients.features[:])
     for name, total in asdict(costs).items():
         setattr(costs, name, round(total / len(patients), 3))
     return Screening(

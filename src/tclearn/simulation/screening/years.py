@@ -170,4 +170,4 @@ def _train_model(people: ScreeningCohort, year: int, seed: int) -> Scorer:
     samples = Samples(people.volunteers.features[so_far], people.volunteers.labels[so_far])
     spec = ModelSpec("logistic", samples.features.shape[1], 2)
     weights = train(spec, initial_weights(spec, seed), samples, TRAINING, seed + year)
-    return build_scorer(spec, weights, samples.features)
+    return build_scorer(spec, weights, samples.features[:])

@@ -66,7 +66,7 @@ class DataReview:
         are_images = mine.shared.coalition.cohort.image_shape
         if are_images and section.images == "records":
             drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
-            images = samples.features.astype("<f4").tobytes()
+            images = samples.features[:].astype("<f4").tobytes()
             return (Post(drawn, ReviewRequest(self._turn, self._node, images, data)),)
         global_set = mine.data.plan.global_set
         sums = image_sums(samples) if are_images else table_sums(samples, global_set)

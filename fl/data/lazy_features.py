@@ -1,0 +1,61 @@
+"""Features that are computed when they are read, so that memory follows the batch."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, ClassVar
+
+import numpy as np
+import numpy.typing as npt
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class LazyFeatures:
+    """Some rows of a data set, which read like an array float32[n, d].
+
+    An index converts the chosen rows; `numpy.asarray` converts all of them.
+    """
+
+    convert: Callable[[npt.NDArray[np.int64]], npt.NDArray[np.float32]]
+    """Returns the features of rows of the data set; those of a row depend on no other."""
+    rows: npt.NDArray[np.int64]
+    """The numbers of these rows in the data set."""
+    width: int
+
+    dtype: ClassVar = np.dtype(np.float32)
+    ndim: ClassVar = 2
+
+    @property
+    def shape(self) -> tuple[int, int]:
+        """Rows and features."""
+        return len(self.rows), self.width
+
+    def __len__(self) -> int:
+        return len(self.rows)
+
+    def __getitem__(self, index: int | slice | npt.NDArray[Any]) -> npt.NDArray[np.float32]:
+        chosen = self.rows[index]
+        return self.convert(np.ravel(chosen)).reshape(*np.shape(chosen), self.width)
+
+    def __array__(
+        self, dtype: npt.DTypeLike | None = None, copy: bool | None = None
+    ) -> npt.NDArray[Any]:
+        return np.asarray(self[:], dtype)
+
+
+AnyFeatures = npt.NDArray[np.float32] | LazyFeatures
+
+
+def take_features(features: AnyFeatures, rows: npt.NDArray[Any]) -> AnyFeatures:
+    """Return some rows; lazy ones stay lazy."""
+    if isinstance(features, LazyFeatures):
+        return replace(features, rows=features.rows[rows])
+    chosen: npt.NDArray[np.float32] = features[rows]
+    return chosen
+
+
+def concatenate_features(parts: Sequence[AnyFeatures]) -> AnyFeatures:
+    """Return the rows of all parts; lazy ones of one data set stay lazy."""
+    lazy = [part for part in parts if isinstance(part, LazyFeatures)]
+    if len(lazy) == len(parts) and len({part.convert for part in lazy}) == 1:
+        return replace(lazy[0], rows=np.concatenate([part.rows for part in lazy]))
+    return np.concatenate([np.asarray(part) for part in parts])
