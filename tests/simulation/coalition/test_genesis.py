@@ -17,7 +17,7 @@ from tclearn.fl.net import build_net
 from tclearn.ledger.format.versions import FORMATS
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
-from tclearn.simulation.runs.commitments import find_differences
+from tclearn.simulation.runs.commitments import find_changed_lists, find_differences
 from tests.support.engine import SMALL, run
 from tests.support.forge import start
 from tests.support.records import scenario
@@ -86,9 +86,8 @@ def test_a_changed_withdrawal_list_is_traced_to_its_hospital(random_salts):
     recorded = with_list([1, 2])
     secrets = recorded.data.secrets or None
     assert not [*find_differences(with_list([2, 1], secrets).founded, recorded.founded)]
-    (difference,) = find_differences(with_list([1, 3], secrets).founded, recorded.founded)
-    assert difference.code == "WITHDRAWALS_DIFFER"
-    assert "hospital-2" in difference.expected
+    rebuilt = with_list([1, 3], secrets).founded
+    assert find_changed_lists(rebuilt, recorded.founded) == ["hospital-2"]
 
 
 def test_records_that_arrive_later_are_committed_to():
