@@ -203,7 +203,11 @@ def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
         )
     parts = []
     for name, (start, reserved) in with_labels.items():
-        targets = None if f"{start}labels" in arrays else arrays.pop(f"{start}targets")
+        targets = None
+        if f"{start}labels" not in arrays:
+            targets = arrays.pop(f"{start}targets")
+        elif _are_targets(arrays[f"{start}labels"]):
+            targets = arrays.pop(f"{start}labels")
         values, shape = _rows(path, name, arrays.pop(name), targets)
         beside = {
             each: _column(path, f"{start}{each}", arrays.pop(f"{start}{each}"), len(values))
@@ -224,6 +228,15 @@ def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
             )
         )
     return parts
+
+
+def _are_targets(labels: _Array) -> bool:
+    """Whether labels are masks, several findings per row, or measurements, rather than classes."""
+    if labels.dtype.kind not in "iubf" or not labels.ndim or not labels.size:
+        return False
+    if labels.size == len(labels):
+        return labels.dtype.kind == "f" and bool(np.isfinite(labels).all() and (labels % 1).any())
+    return labels.ndim > 2 or bool((labels.sum(axis=1) != 1).any())  # one-hot rows are classes
 
 
 def _column(path: Path, name: str, values: _Array, count: int) -> _Array:

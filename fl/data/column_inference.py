@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
+from itertools import product
 from typing import Final
 
 import numpy as np
@@ -23,12 +24,16 @@ from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
+from ..tasks import guess_task
 from ..text import fold_text, format_names, split_words
 from .column_meanings import (
     NO,
     YES,
+    find_test_values,
     is_fold_column,
     likely_positive,
+    names_event,
+    names_follow_up,
     names_outcome,
     non_feature_reason,
     rank_outcomes,
@@ -45,6 +50,7 @@ from .partition import SAMPLES_MIN, Iid
 from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
 from .splits import Fractions, check_rows, hospital_count
+from .targets import read_targets, read_test_fold
 
 CLASSES_MAX: Final = 10
 """Classes of a column that is proposed to be learned."""
@@ -93,7 +99,7 @@ class InferredTable:
 
 
 def infer_columns(
-    table: Table, name: str, declared: TableSpec, fractions: Fractions
+    table: Table, name: str, declared: TableSpec, fractions: Fractions, *, only_label: bool = False
 ) -> InferredTable:
     """Propose what the columns of a table are.
 
@@ -102,6 +108,7 @@ def infer_columns(
         name: The name of the data set.
         declared: The declarations so far; a label without a name is searched for.
         fractions: How much of the data goes where.
+        only_label: Whether to propose neither targets nor a test fold.
 
     Raises:
         DataError: Nothing is left to learn from.
@@ -111,33 +118,39 @@ def infer_columns(
     check_length(table.path, len(table))
     spec = replace(declared, missing=tuple(dict.fromkeys((*declared.missing, *_gaps_in(table)))))
     remarks: list[str] = []
-    spec = _infer_label(table, spec, remarks)
+    spec = spec if only_label or spec.outcomes else _infer_survival(table, spec, remarks)
+    for target in spec.targets:
+        spec = _drop_incomplete(table, spec, target)
+    spec = spec if spec.targets else _infer_label(table, spec, remarks)
+    spec = _drop_follow_up(table, spec, remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
+    spec = spec if only_label or spec.test else _infer_test_fold(table, spec, remarks)
     sign, complete = (
         cache(partial(infer_decimal_separator, table)),
         drop_incomplete_rows(table, spec),
     )
     for column in table.names:
-        roles = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories, *table.index)
-        if column in roles:
+        roles = (*spec.outcomes, *spec.test, spec.site, spec.patient, *spec.drop, *spec.categories)
+        if column in roles or column in table.index:
             continue
         spec, reason = _infer_feature(complete, column, spec, sign)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
     dataset = build_dataset(name, {"": table}, spec)
-    hospitals = hospital_count(dataset, fractions) if spec.label else 0
+    dataset = dataset.with_task(guess_task(dataset.targets))
+    hospitals = hospital_count(dataset, fractions) if spec.outcomes else 0
     obstacle = _find_obstacle(dataset, spec, fractions) if hospitals == 0 else ""
     return InferredTable(spec, dataset, hospitals, tuple(remarks), obstacle)
 
 
 def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> str:
     """Say why a table cannot be split even for one hospital."""
-    if not spec.label:
+    if not spec.outcomes:
         return "No label column was found; name one with --set data.label=COLUMN"
     try:
         check_rows(dataset, 1, Iid(), fractions)
     except SplitError as error:
-        if error.args[0] != "hospital_count":
+        if error.args[0] != "hospital_count" and spec.label:
             counts = np.bincount(dataset.labels)
             return (
                 f"The class {dataset.class_names[counts.argmin()]!r} of {spec.label!r} has too few "
@@ -180,6 +193,52 @@ def _words(column: Column) -> list[str]:
     return words
 
 
+def _infer_survival(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Find a time and an event, unless another column is named as the outcome."""
+    names = [name for name in table.names if name not in spec.drop]
+    pairs = product(filter(names_follow_up, names), filter(names_event, names))
+    for time, event in () if any(map(names_outcome, names)) else pairs:
+        tried = replace(spec, targets=(time, event))
+        tried = _drop_incomplete(table, _drop_incomplete(table, tried, time), event)
+        with suppress(DataError):
+            separator = partial(infer_decimal_separator, table)
+            targets = read_targets([drop_incomplete_rows(table, tried)], tried, [separator])
+            if guess_task(targets).name == "survival":
+                remarks.append(
+                    f"survival is a guess, with the time {time!r} and 1 in {event!r} for an event; "
+                    "data.label classifies instead"
+                )
+                return tried
+    return spec
+
+
+def _drop_follow_up(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """If an event is predicted, leave out the times of follow-up, which are known only later."""
+    for name in filter(names_follow_up, table.names):
+        if any(map(names_event, spec.outcomes)) and name not in dict(spec.named()):
+            remarks.append(f"{name!r} is left out: a time of follow-up is part of the outcome")
+            spec = replace(spec, drop=(*spec.drop, name))
+    return spec
+
+
+def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Find a column that marks the test rows."""
+    complete = drop_incomplete_rows(table, spec)
+    for name in table.names:
+        if name in dict(spec.named()) or not _has_few_values(complete, name, spec):
+            continue
+        texts = read_names(complete.cells(name), spec.gaps(name)).texts
+        if is_fold_column(name, texts) and (values := find_test_values(texts)):
+            try:
+                whose, _ = read_patients([complete], spec, *read_sites({"": complete}, spec))
+                read_test_fold([complete], name, values, whose)
+            except DataError as error:
+                remarks.append(f"{name!r} cannot give the test fold: {_reason(table, error)}")
+                return spec
+            return replace(spec, test={name: values})
+    return spec
+
+
 def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the outcome among the columns with few classes, and say if it is a guess."""
     if spec.label:
@@ -206,11 +265,15 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
 
 def _has_classes(table: Table, name: str, spec: TableSpec) -> bool:
     """Whether a column has few enough values for an outcome, and is no train/test column."""
-    for cells in (table.cells(name)[:_SAMPLE_ROWS], table.cells(name)):
-        texts = read_names(cells, spec.gaps(name)).texts
-        if len(texts) > CLASSES_MAX:
-            return False
-    return len(texts) > 1 and not is_fold_column(name, texts)
+    if not _has_few_values(table, name, spec):
+        return False
+    texts = read_names(table.cells(name), spec.gaps(name)).texts
+    return 1 < len(texts) <= CLASSES_MAX and not is_fold_column(name, texts)
+
+
+def _has_few_values(table: Table, name: str, spec: TableSpec) -> bool:
+    """A quick test on the first rows."""
+    return len(read_names(table.cells(name)[:_SAMPLE_ROWS], spec.gaps(name)).texts) <= CLASSES_MAX
 
 
 def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
@@ -238,7 +301,7 @@ def _drop_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
 
 def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the columns of site and patient by their names."""
-    assigned = (spec.label, spec.site, spec.patient, *spec.drop, *spec.categories)
+    assigned = (*spec.outcomes, spec.site, spec.patient, *spec.drop, *spec.categories)
     for name in _find_named(table, _SITES, assigned) if spec.site is None else (spec.site,):
         tried = _drop_incomplete(table, replace(spec, site=name), name)
         with suppress(DataError):

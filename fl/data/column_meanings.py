@@ -22,6 +22,29 @@ _POSSIBLE_OUTCOMES: Final = (
 )
 """Words that also name features: `heart_disease`, `smoking_status`, `age_group`."""
 
+_TIME_WORDS: Final = frozenset(
+    {"time", "t", "days", "months", "duration", "futime", "survtime", "followup", "follow"}
+)
+_EVENT_WORDS: Final = frozenset(
+    {"event", "e", "status", "fustat", "death", "dead", "died", "deceased", "relapse", "recurrence"}
+)
+_SURVIVAL_QUALIFIERS: Final = frozenset(
+    {
+        "os",
+        "pfs",
+        "dfs",
+        "rfs",
+        "overall",
+        "survival",
+        "vital",
+        "observed",
+        "to",
+        "up",
+        "in",
+        "years",
+    }
+)
+
 _FOLDS: Final = re.compile(r"train(ing)?|test(ing)?|val(id(ation)?)?|dev|hold[ -]?out")
 _FOLD_WORDS: Final = frozenset({"fold", "kfold", "split", "train", "training", "holdout"})
 _FOLD_QUALIFIERS: Final = frozenset({"is", "in", "cv", "k", "id", "set", "data", "test", "or"})
@@ -56,6 +79,25 @@ def rank_outcomes(names: Sequence[str]) -> list[str]:
 def names_outcome(name: str) -> bool:
     """Whether the name of a column leaves no doubt that it is the outcome."""
     return fold_text(name) in _SURE_OUTCOMES
+
+
+def names_event(name: str) -> bool:
+    """Whether a column is named like the end of a follow-up: `event`, `OS_STATUS`."""
+    words = split_words(name)
+    return bool(words & _EVENT_WORDS) and words <= _EVENT_WORDS | _SURVIVAL_QUALIFIERS
+
+
+def names_follow_up(name: str) -> bool:
+    """Whether a column is named like the time until an event: `time`, `days_to_death`."""
+    words = split_words(name)
+    is_time = bool(words & _TIME_WORDS) or words == {"survival", "years"}
+    return is_time and words <= _TIME_WORDS | _EVENT_WORDS | _SURVIVAL_QUALIFIERS
+
+
+def find_test_values(texts: Collection[str]) -> tuple[str, ...]:
+    """Return the values of a fold column that mean the test set, if it has others too."""
+    values = tuple(text for text in texts if fold_text(text) in ("test", "testing"))
+    return values if len(values) < len(texts) else ()
 
 
 def likely_positive(classes: Sequence[str]) -> str | None:

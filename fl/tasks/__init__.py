@@ -4,9 +4,11 @@ Importing this does not load torch, so that data can be checked without it.
 """
 
 from collections.abc import Mapping
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Final
 
+from ..errors import DataError
 from .base import MILLION, Tallies, Targets, Task
 from .classification import CLASSIFICATION
 from .multi_label import MultiLabel
@@ -21,4 +23,16 @@ TASKS: Final[Mapping[str, Task]] = MappingProxyType(
     }
 )
 
-__all__ = ["CLASSIFICATION", "MILLION", "TASKS", "Tallies", "Targets", "Task"]
+
+def guess_task(targets: Targets | None) -> Task:
+    """Return the most specific task that accepts these targets."""
+    if targets is None:
+        return CLASSIFICATION
+    for name in ("multi-label", "survival") if targets.ndim == 2 else ():
+        with suppress(DataError):
+            TASKS[name].output_shape(targets)
+            return TASKS[name]
+    return TASKS["regression" if targets.ndim == 2 else "segmentation"]
+
+
+__all__ = ["CLASSIFICATION", "MILLION", "TASKS", "Tallies", "Targets", "Task", "guess_task"]

@@ -36,7 +36,7 @@ FIRST_STUDIES: Final = ("two-thirds", "honest-majority")
 """The starting points that ``tclearn list`` shows without ``--all``."""
 
 SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
-    "First steps": ("quickstart", "honest", "fedavg", "scanners", "segmentation"),
+    "First steps": ("quickstart", "honest", "fedavg", "scanners", "segmentation", "survival"),
     "Agreement and faults": (
         "federated-trust",
         "scp-honest",

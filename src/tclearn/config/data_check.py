@@ -23,7 +23,7 @@ from tclearn.fl.readers.suffixes import (
     suffix_of,
 )
 from tclearn.fl.row_counts import RowCounts
-from tclearn.fl.tasks import TASKS
+from tclearn.fl.tasks import CLASSIFICATION, TASKS, guess_task
 
 from .data import account_for_rows, apply_task, build_table_spec, fractions_of, read_described
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
@@ -114,7 +114,9 @@ def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
     )
     is_table = suffix_of(path) in TABLE_SUFFIXES
     section = document.tree["data"]
-    if is_table and isinstance(section, dict) and "mask" not in section:
+    if isinstance(section, dict) and "targets" in section:
+        document.tree.setdefault("task", "regression")  # the targets will show which
+    elif is_table and isinstance(section, dict) and "mask" not in section:
         section.setdefault("label", _UNKNOWN)
     data = validate_document(document).data
     if data.folders:
@@ -168,35 +170,31 @@ def _inspect_source(
     if size := data.image_size or (propose_size(images) if images else None):
         data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
     dataset, tables, spec = read_described(data)
-    if dataset.has_masks:
-        dataset = dataset.with_task(TASKS["segmentation"])
-    elif dataset.targets is not None:
-        obstacle = "The targets do not show their task; write a scenario that names it under task"
-        return DataCheck(
-            dataset, build_dictionary(dataset, tables, spec), {}, "", obstacle=obstacle
-        )
+    dataset = dataset.with_task(guess_task(dataset.targets))
     count = hospital_count(dataset, fractions_of(data))
     first = _propose_scenario(dataset.name, count, keys, _propose_learning(dataset))
     return DataCheck(dataset, build_dictionary(dataset, tables, spec), {}, first)
 
 
 def _propose_learning(dataset: Dataset) -> dict[str, Any]:
-    """Return the sections that learn from image files, volumes or masks; few for other data."""
-    if dataset.normalisation is None:
-        return {"validation": {"batch_size": IMAGES_AT_ONCE}} if dataset.is_many_images else {}
-    batch_size = 2 if len(dataset.image_shape) > 3 else 8
-    training = {"scheme": "fedavg", "optimizer": "adam", "batch_size": batch_size}
-    if dataset.has_masks:
-        return {
-            "task": "segmentation",
-            "model": {"kind": "unet"},
-            "training": {**training, "learning_rate": 0.01, "epochs": 3},
-        }
-    return {
-        "model": {"kind": "cnn"},
-        "training": {**training, "learning_rate": 0.001, "epochs": 1},
-        "validation": {"epsilon_global": AUTO, "epsilon_local": AUTO, "batch_size": IMAGES_AT_ONCE},
-    }
+    """Return the task of a scenario, and the sections that differ from the defaults."""
+    task, adam = dataset.task, {"scheme": "fedavg", "optimizer": "adam"}
+    sections: dict[str, Any] = {"task": task.name}
+    if task is CLASSIFICATION:
+        sections = {"validation": {"epsilon_global": AUTO, "epsilon_local": AUTO}}
+    small_batches = {**adam, "batch_size": 2 if len(dataset.image_shape) > 3 else 8}
+    if task.name == "segmentation":
+        sections["model"] = {"kind": "unet"}
+        sections["training"] = {**small_batches, "learning_rate": 0.01, "epochs": 3}
+    elif dataset.normalisation is not None:
+        sections["model"] = {"kind": "cnn"}
+        sections["training"] = {**small_batches, "learning_rate": 0.001, "epochs": 1}
+    elif task is not CLASSIFICATION:
+        sections["model"] = {"kind": "logistic" if task.name == "survival" else "mlp"}
+        sections["training"] = {**adam, "learning_rate": 0.01}
+    if not dataset.has_masks and (dataset.normalisation is not None or dataset.is_many_images):
+        sections.setdefault("validation", {})["batch_size"] = IMAGES_AT_ONCE
+    return sections
 
 
 def inspect_table(
@@ -207,16 +205,16 @@ def inspect_table(
     Args:
         name: The name of the data set.
         declared: The known column rules.
-        source: The file name to put into the scenario.
+        source: The file name to put into the scenario; empty for a frame, which has a label.
     """
     from tclearn.fl.data.column_inference import infer_columns  # Arrow loads here
 
-    inferred = infer_columns(table, name, declared, fractions)
+    inferred = infer_columns(table, name, declared, fractions, only_label=not source)
     described = build_dictionary(inferred.dataset, [table], inferred.spec)
     described = replace(described, remarks=(*described.remarks, *inferred.remarks))
-    first = _propose_scenario(
-        name, inferred.hospital_count, {"source": source, **_as_scenario_keys(inferred.spec)}
-    )
+    keys = {"source": source, **_as_scenario_keys(inferred.spec)}
+    learning = _propose_learning(inferred.dataset)
+    first = _propose_scenario(name, inferred.hospital_count, keys, learning)
     names: Mapping[str, str] = {}
     if inferred.hospital_count is None:
         try:
@@ -224,9 +222,7 @@ def inspect_table(
             names = dict(zip(sites, name_hospitals_by_site(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))
-            first = _propose_scenario(
-                name, 2, {"source": source, **_as_scenario_keys(inferred.spec)}
-            )
+            first = _propose_scenario(name, 2, keys, learning)
     check = DataCheck(inferred.dataset, described, names, first, obstacle=inferred.obstacle)
     return check, inferred.spec
 
@@ -246,6 +242,8 @@ def _as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
     }
     keys = {
         "label": label,
+        "targets": spec.targets,
+        "test": spec.test,
         "site": spec.site,
         "patient": spec.patient,
         "missing": missing,

@@ -33,6 +33,7 @@ from .errors import MisfitError, ScenarioError, sanitise_input
 from .fault_pruning import prune_and_check
 from .faults import EQUIVOCATION_TARGETS, LIARS, Equivocate, PluginLie
 from .fields import NAME_PATTERN
+from .learning_sections import CLASSIFICATION
 from .library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
 from .network_files import FILE_SUFFIXES, check_files
 from .notices import ANSWER_SUFFIXES
@@ -43,6 +44,7 @@ from .plugins import describe_refusal, load_plugin, read_content, read_sources, 
 from .scenario import BY_SITE, Scenario, SchemaWithoutNull
 from .site_names import name_hospitals_by_site
 from .source import open_document
+from .task_checks import problems_in_targets
 from .withdrawals import LIST_SUFFIXES
 from .yaml_loader import as_yaml, dotted
 
@@ -144,6 +146,9 @@ def _name_hospitals(document: Document) -> None:
         data = DataSection.model_validate(document.tree.get("data", {}))
     except ValidationError:
         return  # reported later with all other errors
+    task = str(document.tree.get("task", CLASSIFICATION))
+    if any(problems_in_targets(task, data)):
+        return  # likewise
     if any(problems_in_data(data)) or not all(
         map(is_folder if data.folders else is_file, data.files.values())
     ):

@@ -1,0 +1,63 @@
+"""The tolerance `auto`."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from scipy.stats import sem
+
+from tclearn.fl.data import Samples
+from tclearn.fl.sampling_error import AUTO_GLOBAL, Estimate, jackknife, standard_error
+from tclearn.fl.tasks import CLASSIFICATION
+
+
+def estimate(correct, patients=None):
+    count = len(correct)
+    tallies = np.column_stack((np.zeros(count), correct))
+    samples = Samples(np.zeros((count, 1), np.float32), np.zeros(count, np.int64), patients)
+    replicates = jackknife(CLASSIFICATION, "accuracy", tallies, samples)
+    return replicates and Estimate(CLASSIFICATION.score("accuracy", tallies), replicates)
+
+
+def accepts(best, last, candidate):
+    return candidate.ppm >= AUTO_GLOBAL.least_score(best.ppm, last, candidate.replicates)
+
+
+def test_the_error_of_an_accuracy_is_the_standard_error_of_the_mean():
+    correct = np.arange(40) < 29
+    assert standard_error(estimate(correct).replicates) == pytest.approx(sem(correct) * 1e6, abs=9)
+
+
+def test_more_rows_of_the_same_patients_do_not_shrink_the_error():
+    correct = np.arange(20) < 13
+    assert estimate(np.repeat(correct, 5), np.repeat(np.arange(20), 5)) == estimate(correct)
+    assert estimate(correct, np.zeros(20, np.int64)) is None
+
+
+def test_the_same_loss_passes_on_a_small_set_and_fails_on_a_large_one():
+    for count, expected in ((40, True), (4000, False)):
+        rows = np.random.default_rng(0).permutation(count) / count
+        last = estimate(rows < 0.8)
+        assert accepts(last, last, estimate(rows < 0.75)) is expected
+
+
+def test_an_equally_good_model_is_seldom_rejected():
+    rng, rejected = np.random.default_rng(1), 0
+    for _ in range(200):
+        correct = rng.random(80) < 0.8
+        last, candidate = (estimate(correct ^ (rng.random(80) < 0.05)) for _ in range(2))
+        rejected += not accepts(last, last, candidate)
+    assert rejected <= 10
+
+
+def test_small_losses_do_not_add_up():
+    models = [estimate(np.arange(100) < count) for count in range(80, 50, -1)]
+    steps = [accepts(models[0], *models[at : at + 2]) for at in range(len(models) - 1)]
+    assert all(steps[:3])
+    assert not any(steps[12:])
+
+
+def test_an_erratic_candidate_cannot_widen_its_tolerance():
+    last = estimate(np.arange(100) < 80)
+    one_outlier = replace(last, ppm=100_000, replicates=(800_000, *[100_000] * 39))
+    assert not accepts(last, last, one_outlier)
