@@ -54,7 +54,7 @@ class AutoTolerance:
         )
 
 
-AUTO_GLOBAL: Final = AutoTolerance(errors=2, floor_ppm=10_000)
+AUTO_GLOBAL: Final = AutoTolerance(errors=2, floor_ppm=20_000)
 AUTO_LOCAL: Final = AutoTolerance(errors=3, floor_ppm=100_000)
 """Wider, because many hospitals test each candidate, and a good model may suit one of them less."""
 
