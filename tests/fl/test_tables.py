@@ -193,7 +193,7 @@ FEATURES, LABELS = np.arange(60.0).reshape(30, 2), np.arange(30) % 2
         ),
         ({"x": FEATURES}, "", "expected features and labels, or train_images and train_labels"),
         (
-            {"features": FEATURES, "labels": LABELS / 2},
+            {"features": FEATURES, "labels": LABELS * np.nan},
             "",
             "labels are float64; save them as integers or text",
         ),
