@@ -25,7 +25,7 @@ rounds: 3
 hospitals: 4
 signature: Ed25519
 model: {kind: logistic}
-training: {scheme: fedavg, epochs: 1}
+training: {scheme: fedavg, epochs: 1, baselines: none}
 """
 WITHDRAWAL = "withdraw=[{patients: ['8'], hospital: hospital-2, from_round: 2}]"
 SALTED = "data.random_salts=true"

@@ -32,7 +32,7 @@ def test_who_comes_back_from_a_crash_judges_as_if_it_had_stayed(tmp_path: Path) 
     later = [each for each in found.outcome.verdicts if each.time_us > 800_000]
     assert {each.instance for each in later} >= {"hospital-3"}
     report = audit_by_replay(found.folder, "L4")
-    assert report.findings == ()
+    assert (report.findings, report.reproduced) == ((), True)
     assert report.counters.verdicts > 30
 
 
