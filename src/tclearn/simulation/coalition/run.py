@@ -45,6 +45,7 @@ from .monitor.stall import StallDetector
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import Outcome
 from .state.shared import RunSegment, SharedContext
+from .timeouts import extend_timeouts
 from .wire.verifier import Verifier
 
 Stopped = Callable[[], int | None]
@@ -86,7 +87,8 @@ def simulate(
     """
     if scenario.seals_files:
         directory.encrypt(files_key(coalition))
-    run = _Simulation(expand_faults(scenario), coalition, directory, progress, follower, barrier)
+    scenario = extend_timeouts(expand_faults(scenario), coalition)
+    run = _Simulation(scenario, coalition, directory, progress, follower, barrier)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
     with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
