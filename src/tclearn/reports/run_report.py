@@ -172,7 +172,7 @@ def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
     return PageSection(
         "ledger",
         "Ledger",
-        "Every hospital has its own replica. To read a replica with all fields and signatures:",
+        "Every hospital has its own replica. To list the blocks of one:",
         (
             Absent("The ledger", "its replicas are unreadable or differ in their genesis")
             if replica is None

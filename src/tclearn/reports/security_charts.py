@@ -31,7 +31,7 @@ def _bars(metrics: tuple[SecurityScore, ...]) -> BarChart:
     return BarChart(
         "dimensions",
         "Six measures of security",
-        "100 % is the best possible value. A missing bar was not measured.",
+        "100 % is the best possible value. A missing bar is 0 %, or was not measured.",
         ChartAxis(""),
         ChartAxis("", 0.0, 1.0, percent=True),
         tuple(each.name for each in metrics),

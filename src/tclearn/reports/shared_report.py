@@ -66,7 +66,7 @@ def _sections(copy: Path, replica: ReplicaBlocks) -> Iterator[PageSection]:
     yield PageSection(
         "ledger",
         "Ledger",
-        "Every hospital has its own replica. To read a replica with all fields and signatures:",
+        "Every hospital has its own replica. To list the blocks of one:",
         (blocks_table(replica),),
         f"tclearn ledger log {quote_word(str(copy))}",
     )

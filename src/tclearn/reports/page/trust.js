@@ -85,7 +85,7 @@ tclearn.trust = (() => {
         : stopped === count(deeds.map((each) => each === 0)) ? "No node can decide."
           : `Blocked: ${named(halted)}.`;
       if (sides === undefined) return `${first} The search for a split reached its limit.`;
-      if (sides === null) return `${first} The network cannot be split.`;
+      if (sides === null) return `${first} With these nodes, it is not split.`;
       return `${first} The network can split: ${named(sides[0])} decide one value, ${named(sides[1])} another.`;
     }
 
