@@ -89,7 +89,7 @@ def read_run_scenario(run: Path) -> Scenario:
     text = read_file(run / SCENARIO_FILE, name)
     document = parse_document(text, name, run)
     scenario = validate_document(document)
-    inputs = (run / INPUTS_FOLDER).resolve()
+    inputs = run.resolve() / INPUTS_FOLDER  # if it is a link, its files lie outside
     # A run spells out every default, and format 1 had no test set.
     is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
     settings = _format_1_settings(scenario, inputs) if is_format_1 else []
@@ -104,7 +104,7 @@ def read_run_scenario(run: Path) -> Scenario:
                 raise ScenarioError(f"{where}: expected the SHA-256 of the file, found none")
         elif not file.resolve().is_relative_to(inputs):
             raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
-    private = (run / HOSPITALS_FOLDER).resolve()
+    private = run.resolve() / HOSPITALS_FOLDER
     for file in filter(None, (each.file for each in scenario.withdraw)):
         if not file.resolve().is_relative_to(private):
             raise ScenarioError(f"{name}: expected a file in {HOSPITALS_FOLDER}/, found '{file}'")
