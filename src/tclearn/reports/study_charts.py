@@ -37,7 +37,8 @@ def rate_parts(results: StudyFacts) -> Iterator[Part]:
     """Rates against the share of faulty hospitals, from cells that have such an axis."""
     axes = axes_of(results)
     cells = [each for each in results.cells if is_number(each.axes.get(FAULTY))]
-    if not cells or results.question.kind not in ("rate", "threshold"):
+    question = results.question
+    if not cells or question.kind not in ("rate", "threshold") or question.margin is not None:
         return
     others = [each for each in axes if each[0] != FAULTY]
     lines = lines_axis(others, FAULTY)

@@ -46,15 +46,13 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
         values = [row[name] for row in rows]
         if MEASURES[name].kind == "status":
             held = values.count("held")
-            interval = estimate_rate_interval(
-                name, cell.question, held, len(values), sequential=sequential
-            )
+            interval = _bound_rate(name, cell.question, rows, held, sequential=sequential)
             summaries[name] = {
                 "held": held,
                 "violated": values.count("violated"),
                 "undecided": values.count("undecided"),
-                "low": interval.low,
-                "high": interval.high,
+                "low": None if interval is None else interval.low,
+                "high": None if interval is None else interval.high,
             }
         else:
             summaries[name] = _summarise_number(name, cell, values)
@@ -73,10 +71,11 @@ def count_violations(rows: Rows, question: Question) -> dict[str, Violations]:
             violated = [row["replication"] for row in rows if row[name] == "violated"]
             if violated or name == question.of:
                 count = len(rows) if violated else distinct_runs(rows, name)
+                limit = highest_rate(len(violated), count, question.confidence)
                 violations[name] = {
                     "count": len(violated),
                     "replications": len(rows),
-                    "at_most": highest_rate(len(violated), count, question.confidence),
+                    "at_most": limit if question.has_rates else None,
                     "first": violated[:NAMED_MAX],
                 }
     return violations
@@ -114,9 +113,8 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
         case "rate" | "threshold":
             hits = sum(row[question.of] == question.status for row in rows)
             value: float | None = hits / len(rows) if rows else None
-            stops = stops_early(family)
-            interval = estimate_rate_interval(
-                question.of, question, hits, len(rows), sequential=stops
+            interval = _bound_rate(
+                question.of, question, rows, hits, sequential=stops_early(family)
             )
             theory = predict_cell(cell)
         case "mean":
@@ -172,6 +170,18 @@ def difference(
     gaps = [one - other for one, other in pairs if one is not None and other is not None]
     interval = mean_interval(gaps, question.confidence, reuse=_reuse(of, cell))
     return fmean(gaps) if gaps else None, interval
+
+
+def _bound_rate(
+    of: str, question: Question, rows: Rows, hits: int, *, sequential: bool
+) -> Interval | None:
+    """The interval of a cell's rate. Where one failure decides, only distinct runs count."""
+    if not question.has_rates:
+        return None
+    count = len(rows)
+    if question.breaks_once and hits == count:
+        hits = count = distinct_runs(rows, of)
+    return estimate_rate_interval(of, question, hits, count, sequential=sequential)
 
 
 def estimate_rate_interval(

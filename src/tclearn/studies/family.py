@@ -47,6 +47,11 @@ class Question:
         """Whether one failed run breaks the property: safety, and termination by default."""
         return self.kind == "threshold" and (self.of in SAFETY or self.level == 1)
 
+    @property
+    def has_rates(self) -> bool:
+        """Whether runs estimate a failure rate. An attacker on safety chooses its schedule."""
+        return not (self.kind == "threshold" and self.of in SAFETY)
+
     def fails(self, status: str) -> bool:
         """Whether a run with this status failed; a missed deadline is a failure of termination."""
         return status == "violated" if self.of in SAFETY else status != "held"

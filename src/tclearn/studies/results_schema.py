@@ -89,8 +89,8 @@ class Violations(TypedDict):
 
     count: int
     replications: int
-    at_most: _Number
-    """The upper confidence limit of the violation rate."""
+    at_most: _Number | None
+    """The upper confidence limit of the violation rate; None for a threshold of safety."""
     first: list[int]
     """The first replications that violated it."""
 
@@ -134,13 +134,15 @@ class ProbeResult(TypedDict):
     faulty: int
     held: int
     replications: int
-    low: _Number
-    high: _Number
+    low: _Number | None
+    high: _Number | None
     violations: NotRequired[int]
-    at_most: NotRequired[_Number]
+    at_most: NotRequired[_Number | None]
     first: NotRequired[int | None]
     distinct: NotRequired[int | None]
     guided: NotRequired[dict[str, int] | None]
+    potent: NotRequired[int]
+    """The attacks of those adversaries that broke the property with more faulty hospitals."""
     drop: NotRequired[Estimate]
     """With a margin: the mean score without faulty hospitals minus that with them."""
 

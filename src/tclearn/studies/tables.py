@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from tclearn.config.permission import code_is_allowed
 from tclearn.formatting.humanize import or_dash, percent_of_one
 from tclearn.formatting.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
 from tclearn.formatting.shell import command_line, quote_word
@@ -20,7 +21,7 @@ _GUIDED = {
     "runs": "guided runs",
     "distinct": "distinct",
     "states": "states",
-    "transitions": "transitions",
+    "last_novel": "last new state in run",
 }
 """The headings of the guided search's coverage."""
 
@@ -61,9 +62,9 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
             "failure rate at the largest tolerated number"
         )
     if any("distinct" in each for each in bounds):
-        yield "distinct runs: too few to bound a rate; 'question.adversaries' adds attacks"
+        yield "distinct runs: they bound no failure rate; an attacker chooses its own schedule"
     if not results.provisional:
-        yield from _tabulate_attacks(results)
+        yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
     for outcome in results.expectations:
         unmet = unsure("open   ") if outcome.undecided else bad("not met")
@@ -126,18 +127,43 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     safety = [each for each in results.thresholds if each.of in SAFETY]
     names = [name for name in tried[0][0] if len({str(each.axes[name]) for each in safety}) > 1]
     guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
+    potent = ["of kinds that fork"] if any("potent" in probe for _, probe in tried) else []
     rows = [
         (
             *(_format_label(axes[name]) for name in names),
             *map(str, (probe["faulty"], probe["replications"], probe["distinct"])),
+            *([or_dash(probe.get("potent"))] if potent else []),
             *(or_dash((probe.get("guided") or {}).get(key)) for key in guided),
         )
         for axes, probe in tried
     ]
     yield from ("", "attacks on safety:")
     yield Table(
-        [*map(_shorten_axis, names), "faulty", "attacks", "distinct", *guided.values()], rows
+        [*map(_shorten_axis, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
+        rows,
     )
+
+
+def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
+    """Say that no search of a study is exhaustive, and how to go on with the smallest coalition."""
+    tolerant = [each for each in results.thresholds if each.of in SAFETY and each.held]
+    if not tolerant:
+        return
+    searches = [probe.get("guided") for each in tolerant if (probe := each.held_probe)]
+    growing = sum(bool(each and 2 * each["last_novel"] > each["runs"]) for each in searches)
+    state = f"; {growing} of the guided searches were still finding new states" if growing else ""
+    yield unsure("unfinished"), f": these attacks do not show that safety holds{state}"
+    first = min(tolerant, key=lambda each: each.hospitals or 0)
+    control = next(
+        (cell for cell in results.cells if cell.axes == {**first.axes, "faulty": 0}), None
+    )
+    if control is not None:
+        allow = ["--allow-code"] * code_is_allowed()
+        show = command_line(["tclearn", "study", str(directory), "--show", control.id, "0", *allow])
+        explore = command_line(
+            ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
+        )
+        yield f"search on   {show} > cell.yaml; {explore}"
 
 
 def _tabulate_worst(results: StudyFacts, axis: str) -> Table:
@@ -160,7 +186,8 @@ def _describe_limit(threshold: ThresholdResult) -> str:
     probe = threshold.held_probe
     if probe is None or "at_most" not in probe:
         return ""
-    return limit_words(probe["at_most"], probe.get("distinct"))
+    at_most = None if threshold.of in SAFETY else probe["at_most"]  # old results have one
+    return limit_words(at_most, probe.get("distinct"))
 
 
 def _describe_drops(threshold: ThresholdResult) -> str:

@@ -97,7 +97,7 @@ def threshold_result(
         note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
     decided = not undecided
     located = bounds.held if bounds.broken is not None and decided else None
-    size = family.size
+    size, tried = family.size, _total_attacks(probes.values())
     return ThresholdResult(
         axes=dict(family.axes),
         of=family.question.of,
@@ -114,9 +114,10 @@ def threshold_result(
         confidence=family.question.confidence,
         replications=sum(probe.count for probe in probes.values()),
         probes=[
-            _summarise_probe(family, faulty, probe) for faulty, probe in sorted(probes.items())
+            _summarise_probe(family, faulty, probe, tried)
+            for faulty, probe in sorted(probes.items())
         ],
-        tried=_total_attacks(probes.values()),
+        tried=tried,
     )
 
 
@@ -147,22 +148,30 @@ def _explain_provisional(
     )
 
 
-def _summarise_probe(family: Family, faulty: int, counts: ProbeCounts) -> ProbeResult:
+def _summarise_probe(
+    family: Family, faulty: int, counts: ProbeCounts, tried: Mapping[str, AttackCounts]
+) -> ProbeResult:
     question = family.question
     held = counts.count - counts.hits if question.breaks_once else counts.hits
+    evidence = (held, counts.count)
+    if counts.distinct is not None and not counts.hits:
+        evidence = (counts.distinct, counts.distinct)
     interval = estimate_rate_interval(
-        question.of, question, held, counts.count, sequential=stops_early(family)
+        question.of, question, *evidence, sequential=stops_early(family)
     )
     probe: ProbeResult = {
         "faulty": faulty,
         "held": held,
         "replications": counts.count,
-        "low": interval.low,
-        "high": interval.high,
+        "low": interval.low if question.has_rates else None,
+        "high": interval.high if question.has_rates else None,
     }
     if not question.breaks_once:
         return probe
-    most = counts.highest_rate(question.confidence)
+    most = counts.highest_rate(question.confidence) if question.has_rates else None
+    if tried:
+        potent = (count for name, (_, count) in counts.tried.items() if tried[name]["violations"])
+        probe["potent"] = sum(potent)
     return {
         **probe,
         "violations": counts.hits,
@@ -181,7 +190,9 @@ def _describe_failures(
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
         last = probes[bounds.held]
-        limit = limit_words(last.highest_rate(family.question.confidence), last.distinct)
+        question = family.question
+        most = last.highest_rate(question.confidence) if question.has_rates else None
+        limit = limit_words(most, last.distinct)
         words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
     if bounds.broken is not None:
         cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first
@@ -189,11 +200,11 @@ def _describe_failures(
     return "; ".join(words)
 
 
-def limit_words(at_most: float, distinct: int | None) -> str:
-    """The upper limit of a failure rate; if it is too wide to tell anything, the reason."""
-    if at_most <= LIMIT_SHOWN_MAX or distinct is None:
+def limit_words(at_most: float | None, distinct: int | None) -> str:
+    """The upper limit of a failure rate; without one that tells anything, the runs behind it."""
+    if at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None):
         return f"at most {at_most * 100:.2g} %"
-    return plural(distinct, "distinct run")
+    return plural(distinct or 0, "distinct run")
 
 
 def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:

@@ -78,10 +78,10 @@ def test_a_study_with_the_guided_search_loses(name, of, tmp_path):
     assert f"{of} holds within the fault bound" in unmet
 
 
-def test_runs_that_repeat_each_other_do_not_tighten_the_bound(tmp_path):
+def test_runs_that_repeat_each_other_count_once_and_bound_no_rate(tmp_path):
     (probe,) = attacked("majority", 60, tmp_path, "[split]")["thresholds"][0]["probes"]
     assert 1 < probe["distinct"] < probe["replications"]
-    assert probe["at_most"] == pytest.approx(1 - 0.05 ** (1 / probe["distinct"]))
+    assert probe["at_most"] is None  # an attacker chooses its schedule
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)

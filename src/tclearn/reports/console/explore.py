@@ -63,6 +63,7 @@ class ExplorationView:
             "seed": self.scenario.seed,
             "bounds": {"faulty": faulty, **(self._twins_bounds(bounds) if bounds else {})},
             "status": ending,
+            "complete": ending == "exhausted" and done.guided is None,
             "cases": {
                 "space": twins.size,
                 "explored": twins.explored,
@@ -141,7 +142,18 @@ class ExplorationView:
     def _nothing_found(self, done: Exploration, faulty: int) -> Output:
         parts: list[Part]
         held = ", ".join(self._checked(done))
-        if done.complete:
+        if done.complete and (guided := done.guided) is not None:
+            parts = [
+                (good("nothing found"), f": {held} held in all twins cases"),
+                (
+                    unsure("unfinished"),
+                    (
+                        f": the guided search last found a new state in run {guided.last_novel:,} of "
+                        f"{guided.runs:,}; go on with '--search guided --limit {4 * guided.runs}'"
+                    ),
+                ),
+            ]
+        elif done.complete:
             parts = [(good("nothing found"), f": {held} held in all of them")]
         elif done.tried:
             parts = [(unsure("undecided"), f": nothing found in this sample; checked {held}")]
