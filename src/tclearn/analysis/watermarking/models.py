@@ -16,7 +16,7 @@ from tclearn.fl.pipeline import preprocessing
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.watermarking.alignment import align_units
 from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
-from tclearn.fl.watermarking.ownership import MARKING, embed, extract
+from tclearn.fl.watermarking.ownership import MARKING, OwnerMark, embed, extract
 from tclearn.fl.watermarking.signs import ALPHA, Match
 from tclearn.osutil.files import check_new, write_new
 from tclearn.simulation.coalition.keys import voting_key
@@ -187,7 +187,7 @@ def find_marks(
     return rows, first_claim(claims)
 
 
-def _extract_best(weights: Weights, secret: bytes, bit_counts: Sequence[int]) -> Match:
+def _extract_best(weights: Weights, secret: bytes, bit_counts: Sequence[int]) -> OwnerMark:
     """The clearest mark among those of the lengths that fit this model."""
     marks, refusal = [], None
     for bits in bit_counts:

@@ -148,8 +148,9 @@ class ExplorationView:
                 (
                     unsure("unfinished"),
                     (
-                        f": the guided search last found a new state in run {guided.last_novel:,} of "
-                        f"{guided.runs:,}; go on with '--search guided --limit {4 * guided.runs}'"
+                        f": the guided search last found a new state in run {guided.last_novel:,} "
+                        f"of {guided.runs:,}; go on with "
+                        f"'--search guided --limit {4 * guided.runs}'"
                     ),
                 ),
             ]
