@@ -3,7 +3,7 @@
     python -m benchmarks.image_memory [--form folder|npz] [--images 2000]
 
 The backbone has the stem of a ResNet, whose activations are that network's largest, and one more
-convolution. The images are noise: only memory is measured. It takes about a CPU minute.
+convolution. The images are noise: only memory is measured. It takes a few CPU minutes.
 """
 
 import argparse

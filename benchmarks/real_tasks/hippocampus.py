@@ -4,8 +4,8 @@
 
 FOLDER holds Task04 of the Medical Segmentation Decathlon; `examples/hippocampus.yaml` says where to
 get it. Every model is scored here, by one function, which counts cropped voxels as missed.
-The plain training shares only the split and the U-Net with tclearn. A case takes about a CPU
-minute per seed.
+The plain training shares only the split and the U-Net with tclearn. A case takes about two CPU
+minutes per seed.
 """
 
 import argparse
