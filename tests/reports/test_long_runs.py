@@ -5,6 +5,7 @@ import pytest
 import tclearn
 from tclearn.reports import blocks, run_charts
 from tclearn.reports.animation import ORDINARY_MAX, build_animation
+from tclearn.reports.branches import read_tree
 from tclearn.reports.chart import ChartAxis, HeatMap
 from tclearn.reports.vega.cells import heat_map
 from tests.support.traces import HOSPITALS, many
@@ -37,10 +38,12 @@ def test_grouped_charts_keep_the_lowest_score_and_all_verdicts(contained, monkey
     assert max(len(line.x) for line in marked) <= 3
 
 
-def test_the_table_of_blocks_keeps_older_blocks_that_are_no_accepted_models(contained, monkeypatch):
-    monkeypatch.setattr(blocks, "ROWS_MAX", 2)
-    rows = blocks.blocks_table(blocks.read_replica(contained.path)).rows
-    assert [row[1].text for row in rows] == ["genesis", "roll-back", "accepted", "end"]
+def test_a_shortened_chain_keeps_its_ends_and_its_rollback(contained):
+    replica = blocks.read_replica(contained.path)
+    tree, count = read_tree(contained.path, replica, None), len(replica.blocks)
+    assert len(tree.choose_heights(6)) == 6
+    assert {0, 8, count - 1} <= set(tree.choose_heights(6))
+    assert tree.choose_heights(count) == tree.choose_heights(100) == list(range(count))
 
 
 def test_a_page_plays_few_ordinary_slots_and_all_special_ones():

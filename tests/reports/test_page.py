@@ -146,7 +146,11 @@ def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Op
     header = page.page.locator("header")
     assert "hospital-3 poisoned round 3; it was refused by 4 of 4." in header.inner_text()
     assert header.locator(".verdict strong").inner_text() == "Audit: VALID · As expected"
-    assert "proven faulty\nnobody" in header.inner_text()
+    assert "Together the hospitals score" in header.inner_text()
+    assert "The ledger is valid." in header.inner_text()
+    assert header.locator(".link span").all_inner_texts() == list("◆✓✓✕✓■")
+    assert header.locator(".side, mark").count() == 0
+    assert "nobody" in page.page.locator("#table-facts tr", has_text="proven faulty").inner_text()
     assert header.bounding_box()["height"] < 720  # type: ignore[index]  # it has a box
 
 

@@ -6,24 +6,34 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
-from tclearn.formatting.humanize import plural, seconds, size
-from tclearn.formatting.parts import Role, Span, Table, Text
+from tclearn.formatting.parts import Role
 from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
+from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice
 from tclearn.ledger.storage.frames import TornTail
 from tclearn.ledger.storage.segments import read_records
 
-ROWS_MAX: Final = 100
-"""A page lists the newest blocks, and at most as many older ones that are no accepted models."""
 
-_ROLES: Final[dict[RecordType, Role]] = {
-    RecordType.ACCEPTED: "accepted",
-    RecordType.REJECTED: "rejected",
-    RecordType.EVIDENCE: "local",
-    RecordType.MEMBERSHIP: "local",
-    RecordType.ROLL_BACK: "rejected",
+@dataclass(frozen=True, slots=True)
+class BlockLook:
+    """How a page shows a kind of block."""
+
+    sign: str
+    words: str
+    role: Role
+
+
+_LOOKS: Final = {
+    RecordType.GENESIS: BlockLook("◆", "genesis", "neutral"),
+    RecordType.ACCEPTED: BlockLook("✓", "accepted model", "accepted"),
+    RecordType.REJECTED: BlockLook("✕", "rejected model", "rejected"),
+    RecordType.COLLECTED: BlockLook("Σ", "masked updates", "global"),
+    RecordType.EVIDENCE: BlockLook("!", "evidence", "local"),
+    RecordType.MEMBERSHIP: BlockLook("±", "membership", "local"),
+    RecordType.ROLL_BACK: BlockLook("↩", "rollback", "rejected"),
+    RecordType.END: BlockLook("■", "end", "neutral"),
 }
 
 
@@ -50,11 +60,12 @@ def read_replica(run: Path) -> ReplicaBlocks | None:
         directory = undisputed_replica(run)
     except StoreError:
         return None
-    blocks = tuple(_blocks(directory))
+    blocks = tuple(read_blocks(directory))
     return ReplicaBlocks(directory.name, blocks) if blocks else None
 
 
-def _blocks(directory: Path) -> Iterator[StoredBlock]:
+def read_blocks(directory: Path) -> Iterator[StoredBlock]:
+    """Yield the blocks of a replica, up to the first that cannot be read."""
     try:
         for record in read_records(directory):
             if isinstance(record, TornTail):
@@ -85,35 +96,16 @@ def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[s
     return excluded, quarantined
 
 
-def blocks_table(replica: ReplicaBlocks) -> Table:
-    """List the newest blocks."""
-    older = replica.blocks[:-ROWS_MAX]
-    notable = [each for each in older if each.block.core.type is not RecordType.ACCEPTED]
-    shown = (*notable[-ROWS_MAX:], *replica.blocks[-ROWS_MAX:])
-    left_out = len(replica.blocks) - len(shown)
-    about = f"The replica of {replica.name}."
-    if left_out:
-        about += f" {plural(left_out, 'older block')} omitted; tclearn ledger log lists all."
-    columns = ("height", "record", "proposer", "for", "against", "simulated time", "size", "hash")
-    return Table(
-        columns,
-        tuple(map(_row, shown)),
-        key="blocks",
-        about=about,
-        filtered=len(replica.blocks) > 12,
-    )
+def block_look(stored: StoredBlock) -> BlockLook:
+    """The look of a block. A rejected block need not hold a model, or any candidate."""
+    core = stored.block.core
+    if core.type is RecordType.REJECTED and core.body is None:
+        return BlockLook("○", "no candidate", "undecided")
+    if core.type is RecordType.REJECTED and not isinstance(core.body, ModelCandidate):
+        return BlockLook("✕", "rejected proposal", "rejected")
+    return _LOOKS.get(core.type, BlockLook("•", core.type.value, "global"))
 
 
-def _row(read: StoredBlock) -> tuple[Text, ...]:
-    core, verdicts = read.block.core, read.block.seal.verdicts
-    accepting = sum(each.accept for each in verdicts)
-    return (
-        Span(str(core.height), number=True),
-        Span(core.type.value, _ROLES.get(core.type)),
-        core.proposer or "-",
-        Span(str(accepting) if verdicts else "-", number=True),
-        Span(str(len(verdicts) - accepting) if verdicts else "-", number=True),
-        Span(seconds(core.time_us), number=True),
-        Span(size(read.size_bytes), number=True),
-        Span(read.core_hash.hex()[:16], code=True),
-    )
+def block_anchor(stored: StoredBlock) -> str:
+    """The address of a block in a page; the height alone is ambiguous after a fork."""
+    return f"block-{stored.block.core.height}-{stored.core_hash.hex()[:12]}"

@@ -15,8 +15,11 @@ from tclearn.formatting.markup import PAGE_BEGINNING, Markup, html, join, tag
 from tclearn.formatting.parts import Table
 
 from .animation import AnimationPart
+from .branches import ChainTree
+from .chain_picture import draw_chain
 from .chart import BarChart, Chart, Graph, HeatMap, LineChart
 from .drawing import svg
+from .explorer import draw_explorer
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
 from .palette import KINDS, PALETTE
 from .trust_player import TrustPart
@@ -84,13 +87,18 @@ def _colours() -> str:
 
 def _collect_scripts(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
     """The page's additional scripts, and their data by element id."""
+    scripts: list[str] = []
+    data: dict[str, Any] = {}
     for part in (part for section in page.sections for part in section.parts):
         if isinstance(part, AnimationPart):
-            data = {"animation-data": part.data(), "kind-roles": dict(KINDS)}
-            return ("animation.js",), data
-        if isinstance(part, TrustPart):
-            return ("trust.js",), {"trust-data": part.data()}
-    return (), {}
+            scripts.append("animation.js")
+            data |= {"animation-data": part.data(), "kind-roles": dict(KINDS)}
+        elif isinstance(part, TrustPart):
+            scripts.append("trust.js")
+            data["trust-data"] = part.data()
+        elif isinstance(part, ChainTree):
+            scripts.append("explorer.js")
+    return tuple(scripts), data
 
 
 def _data(key: str, value: Any) -> Markup:
@@ -111,7 +119,8 @@ def _header(page: Page) -> Markup:
         "header",
         tag("p", page.kicker, class_="kicker"),
         tag("h1", page.title),
-        tag("p", page.story, class_="story") if page.story else None,
+        tag("p", _typeset(page.story), class_="story") if page.story else None,
+        None if page.picture is None else draw_chain(page.picture),
         tag("p", page.description, class_="lead") if page.description else None,
         _verdict(page.verdict),
         tag(
@@ -121,7 +130,9 @@ def _header(page: Page) -> Markup:
                 for name, value in page.facts
             ),
             class_="facts",
-        ),
+        )
+        if page.facts
+        else None,
     )
 
 
@@ -166,6 +177,8 @@ def _part(part: Part) -> Markup:
             return _choice(part)
         case AnimationPart():
             return _player(part)
+        case ChainTree():
+            return draw_explorer(part)
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
         case LineChart() | BarChart() | HeatMap() | Graph():

@@ -6,6 +6,7 @@ from typing import Literal, TypeAlias
 from tclearn.formatting.parts import Table
 
 from .animation import AnimationPart
+from .branches import ChainTree
 from .chart import Chart
 from .trust_player import TrustPart
 
@@ -44,7 +45,7 @@ class Choice:
     """Each combination of values, with its chart."""
 
 
-Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart
+Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart | ChainTree
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +71,7 @@ class Page:
     title: str
     """Its subject."""
     story: str
-    """A summary of one or two sentences."""
+    """A summary of up to three sentences."""
     description: str
     """The author's description."""
     verdict: Verdict
@@ -80,6 +81,8 @@ class Page:
     """The rest, in order."""
     repeat: tuple[tuple[str, str], ...]
     """The commands, digests and versions that reproduce it."""
+    picture: ChainTree | None = None
+    """The chain that the first screen shows."""
 
 
 def collect_charts(page: Page) -> tuple[Chart, ...]:
@@ -90,7 +93,7 @@ def collect_charts(page: Page) -> tuple[Chart, ...]:
             match part:
                 case Choice():
                     charts += [chart for _, chart in part.charts]
-                case Table() | Absent() | AnimationPart() | TrustPart():
+                case Table() | Absent() | AnimationPart() | TrustPart() | ChainTree():
                     pass
                 case _:
                     charts.append(part)

@@ -9,7 +9,6 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import CryptoError
 from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Role, Span, Table
-from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.errors import LedgerError
@@ -26,14 +25,16 @@ from tclearn.simulation.runs.summary_text import secrecy_limit
 from .animation import AnimationPart, build_animation
 from .audit_part import audit_section
 from .audit_report import MEANINGS
-from .blocks import ReplicaBlocks, blocks_table, read_replica
+from .blocks import ReplicaBlocks, read_replica
+from .branches import read_tree
+from .ledger_part import ledger_section
 from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .records_part import records_section
 from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts
 from .setup_part import faults_table
-from .summary import summarise_run
+from .summary import summarise_run, write_headline
 from .trust_chart import quorum_set_table, trust_chart
 
 _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
@@ -66,14 +67,17 @@ def run_page(
     measured, security = _measure_security(run)
     audit = None if measured is None else measured.audit
     charged = [] if audit is None else list_proven_faults(audit.findings, audit.recorded)
+    tree = None if replica is None else read_tree(run.path, replica, audit)
     return Page(
         "tclearn · report of a run",
         scenario.name,
-        summarise_run(run, charged),
+        write_headline(run, tree, audit),
         " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
         _verdict(_read_verdict(run), audit),
-        tuple(_run_facts(run, charged)),
+        (),
         (
+            ledger_section(run.path, tree),
+            _results(run, charged),
             _setup(run),
             *records_section(run),
             *_outcome(run),
@@ -106,7 +110,6 @@ def run_page(
                 "The recorded messages of one slot. Play them, or step through them.",
                 (played,),
             ),
-            _ledger(run, replica),
             PageSection(
                 "security",
                 "Measures and principles",
@@ -115,6 +118,7 @@ def run_page(
             ),
         ),
         tuple(_repeat(run)),
+        tree,
     )
 
 
@@ -168,18 +172,13 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
     )
 
 
-def _ledger(run: RunResult, replica: ReplicaBlocks | None) -> PageSection:
-    return PageSection(
-        "ledger",
-        "Ledger",
-        "Every hospital has its own replica. To list the blocks of one:",
-        (
-            Absent("The ledger", "its replicas are unreadable or differ in their genesis")
-            if replica is None
-            else blocks_table(replica),
-        ),
-        f"tclearn ledger log {quote_word(str(run.path))}",
+def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
+    about = (
+        "T holds test patients that no hospital trains or votes on. Baselines are trained without "
+        "the coalition: on G, on one hospital's patients (local), on both, or on all (pooled)."
     )
+    table = Table(("measure", "result"), tuple(_run_facts(run, charged)), key="facts", about=about)
+    return PageSection("results", "Results", summarise_run(run, charged), (table,))
 
 
 def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:

@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from tclearn.formatting.humanize import plural
-from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -12,10 +11,13 @@ from tclearn.ledger.format.notice import MILLION
 
 from .audit_part import audit_section
 from .audit_report import MEANINGS
-from .blocks import ReplicaBlocks, blocks_table, read_replica
+from .blocks import ReplicaBlocks, read_replica
+from .branches import read_tree
 from .chart import ChartAxis, Line, LineChart
 from .downsampling import POINTS_MAX
+from .ledger_part import ledger_section
 from .page_parts import Page, PageSection, Verdict
+from .summary import describe_ledger
 
 
 def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
@@ -26,15 +28,21 @@ def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
     """
     progress("auditing the ledgers")
     audit, replica = audit_run(copy), read_replica(copy)
+    tree = None if replica is None else read_tree(copy, replica, audit)
     return Page(
         kicker="tclearn · report of a shared copy",
         title=name,
-        story="",
+        story=describe_ledger(tree, audit),
         description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
         verdict=_verdict(audit),
         facts=(),
-        sections=(audit_section(copy, audit), *(_sections(copy, replica) if replica else ())),
+        sections=(
+            ledger_section(copy, tree),
+            audit_section(copy, audit),
+            *(_learning(replica) if replica else ()),
+        ),
         repeat=(("chain id", replica.blocks[0].core_hash.hex()),) if replica else (),
+        picture=tree,
     )
 
 
@@ -45,7 +53,7 @@ def _verdict(audit: AuditReport) -> Verdict:
     return Verdict("bad" if audit.judgement is Judgement.INVALID else "unsure", words, meaning)
 
 
-def _sections(copy: Path, replica: ReplicaBlocks) -> Iterator[PageSection]:
+def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
     scores = {
         core.height: core.body.global_score / MILLION
         for core in (each.block.core for each in replica.blocks)
@@ -63,10 +71,3 @@ def _sections(copy: Path, replica: ReplicaBlocks) -> Iterator[PageSection]:
         )
         words = f"The replica of {replica.name} has {plural(len(scores), 'accepted model')}."
         yield PageSection("learning", "Learning", words, (chart,))
-    yield PageSection(
-        "ledger",
-        "Ledger",
-        "Every hospital has its own replica. To list the blocks of one:",
-        (blocks_table(replica),),
-        f"tclearn ledger log {quote_word(str(copy))}",
-    )

@@ -1,24 +1,80 @@
-"""Summarises a run in a sentence or two: its faults, and the coalition's response."""
+"""Summarises a run in a few sentences: its score, its faults, and the coalition's response."""
 
 from collections.abc import Iterator, Sequence
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.faults import Crash, Partition
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import join_names, plural, seconds
-from tclearn.ledger.audit.attribution import ProvenFault
+from tclearn.formatting.humanize import join_names, percent, plural, seconds
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.walk import ChainStep, walk
 
+from .branches import ChainTree
+
 if TYPE_CHECKING:
     import pandas as pd
 
 NAMES_MAX: Final = 4
 """More hospitals or rounds than this are counted, not named."""
+_LEDGER_STATES: Final = {
+    Judgement.VALID: "The ledger is valid",
+    Judgement.VALID_PREFIX: "The ledger is valid up to a torn write",
+    Judgement.INCOMPLETE: "The audit of the ledger is incomplete",
+    Judgement.INVALID: "The ledger is invalid",
+}
+
+
+def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | None) -> str:
+    """For a hospital's board: the gain, the main event, and the state of the ledger."""
+    if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
+        return describe_ledger(tree, audit)
+    events = chain(
+        _describe_violations(run),
+        _describe_recalls(run),
+        _describe_poisoning(run),
+        _describe_outages(run.scenario),
+        _describe_decisions(run),
+    )
+    sentences = (f"{each}." for each in (*_describe_gain(run), *islice(events, 1)))
+    return " ".join((*sentences, describe_ledger(tree, audit)))
+
+
+def describe_ledger(tree: ChainTree | None, audit: AuditReport | None) -> str:
+    """The sides of a fork, the audit's verdict, and the hospitals that it convicts."""
+    if audit is None:
+        return "The ledger could not be audited."
+    convictions = _describe_convictions(list_proven_faults(audit.findings, audit.recorded))
+    verdict = "; ".join((_LEDGER_STATES[audit.judgement], *convictions))
+    return " ".join(f"{each}." for each in (*(_describe_fork(tree) if tree else ()), verdict))
+
+
+def _describe_fork(tree: ChainTree) -> Iterator[str]:
+    if not tree.forked or not tree.split_heights:
+        return
+    convicted = tree.double_signers
+    sides = ([name for name in each.holders if name not in convicted] for each in tree.branches)
+    names = ", against ".join(_name_or_count(side, "hospital") for side in sides if side)
+    yield f"The ledger forked at height {tree.split_heights[0]}{': ' if names else ''}{names}"
+    if convicted:
+        which = "both" if len(tree.branches) == 2 else "conflicting"
+        yield f"{_name_or_count(convicted, 'hospital')} signed {which} branches"
+
+
+def _describe_gain(run: RunResult) -> Iterator[str]:
+    scores = run.facts.test_score or {}
+    if "coalition" in scores:
+        name = run.facts.test_score_name
+        alone = (
+            f", a hospital alone {percent(scores['local'])} on average" if "local" in scores else ""
+        )
+        together = percent(scores["coalition"]) + (f" ({name})" if name else "")
+        yield f"Together the hospitals score {together} on test patients{alone}"
 
 
 def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
@@ -29,10 +85,7 @@ def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
         *_describe_convictions(charged),
         *_describe_outages(run.scenario),
     ]
-    try:
-        poisoned = list(_describe_poisoning(run))
-    except ReportError:
-        poisoned = []  # the run was stopped before it wrote its tables
+    poisoned = list(_describe_poisoning(run))
     return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
 
 
@@ -70,7 +123,10 @@ def _describe_convictions(charged: Sequence[ProvenFault]) -> Iterator[str]:
 
 
 def _describe_poisoning(run: RunResult) -> Iterator[str]:
-    updates, rounds = run.updates, run.rounds
+    try:
+        updates, rounds = run.updates, run.rounds
+    except ReportError:
+        return  # the run was stopped before it wrote its tables
     chosen = updates[updates["poisoned"]]
     if chosen.empty:
         return
@@ -140,8 +196,13 @@ def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
 def _describe_decisions(run: RunResult) -> Iterator[str]:
     accepted, rejected = run.facts.accepted or 0, run.facts.rejected or 0
     if accepted + rejected:
-        refused = f"refused {rejected}" if rejected else "refused none"
-        yield f"The coalition accepted {plural(accepted, 'model')} and {refused}"
+        # Not "refused": such a round may have had no candidate.
+        rest = (
+            f"; {plural(rejected, 'round')} ended without a new one"
+            if rejected
+            else " and refused none"
+        )
+        yield f"The coalition accepted {plural(accepted, 'model')}{rest}"
 
 
 def _name_or_count(names: Sequence[str], kind: str) -> str:

@@ -1,0 +1,130 @@
+"""The replicas of a run as one tree of blocks: a single branch, unless they differ."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import chain, islice
+from pathlib import Path
+
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.ledger.audit import AuditReport
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
+from tclearn.ledger.audit.replica import owner_of
+from tclearn.ledger.audit.target import LEDGER_FOLDER
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.norm import NormRule
+from tclearn.ledger.format.notice import Misconduct
+
+from .blocks import ReplicaBlocks, StoredBlock, read_blocks
+
+
+@dataclass(frozen=True, slots=True)
+class Branch:
+    """A chain from the genesis to a block that no replica continues."""
+
+    replica: str
+    """The replica that it was read from."""
+    blocks: tuple[StoredBlock, ...]
+    """By height."""
+    start: int = 0
+    """The height of its first block that no earlier branch has."""
+    parent: int = 0
+    """The index of the branch that it leaves."""
+    holders: list[str] = field(default_factory=list)
+    """The hospitals with a replica that ends on this branch and on no other."""
+
+
+@dataclass(frozen=True, slots=True)
+class ChainTree:
+    """The branches of a ledger, and what its audit proves."""
+
+    branches: tuple[Branch, ...]
+    faults: tuple[ProvenFault, ...]
+    forked: bool
+    """Whether the audit proves a fork. Branches alone do not: a replica may be forged."""
+
+    @property
+    def norm(self) -> NormRule | None:
+        """The norm rule of the genesis."""
+        genesis = self.branches[0].blocks[0].block.core.body
+        return genesis.norm if isinstance(genesis, Genesis) else None
+
+    @property
+    def split_heights(self) -> list[int]:
+        """The heights at which branches begin to differ."""
+        return sorted({branch.start for branch in self.branches[1:]})
+
+    @property
+    def double_signers(self) -> list[str]:
+        """The hospitals that are convicted of a fork."""
+        names = (each.node for each in self.faults if each.conviction.misconduct is Misconduct.FORK)
+        return list(dict.fromkeys(names))
+
+    def own_blocks(self, heights: Sequence[int]) -> Iterator[tuple[int, int, StoredBlock]]:
+        """Yield each block at these heights once, after its height and its branch's index."""
+        for height in heights:
+            for index, branch in enumerate(self.branches):
+                if branch.start <= height < len(branch.blocks):
+                    yield height, index, branch.blocks[height]
+
+    def choose_heights(self, most: int) -> list[int]:
+        """At most so many heights: the ends, splits, unusual blocks, and the rest evenly."""
+        count = max(len(branch.blocks) for branch in self.branches)
+        by_type: dict[RecordType, list[int]] = {}
+        for height, _, stored in self.own_blocks(range(count)):
+            by_type.setdefault(stored.block.core.type, []).append(height)
+        by_type.pop(RecordType.ACCEPTED, None)
+        rarest_first = sorted(by_type.values(), key=len)
+        unusual = islice(chain.from_iterable(rarest_first), most // 2)
+        splits = (height + step for height in self.split_heights for step in (0, -1))
+        chosen = dict.fromkeys((0, count - 1, *splits, *unusual))
+        room = max(1, most - len(chosen))
+        chosen |= dict.fromkeys((*(count * step // room for step in range(room)), *range(count)))
+        return sorted(islice(chosen, most))
+
+
+def read_tree(run: Path, reference: ReplicaBlocks, audit: AuditReport | None) -> ChainTree:
+    """Read the reference replica's branch, and every other that the audit has followed."""
+    branches = [Branch(reference.name, reference.blocks)]
+    if audit is None:
+        return ChainTree(tuple(branches), (), forked=False)
+    heads = {
+        each.node: (each.height, each.chain_head)
+        for each in audit.replicas
+        if each.height is not None and each.chain_head is not None
+    }
+    for name, (height, head) in sorted(heads.items(), key=lambda item: -item[1][0]):
+        if not _find_branches(branches, height, head):
+            blocks = tuple(islice(read_blocks(run / LEDGER_FOLDER / name), height + 1))
+            shared = [_count_shared(each.blocks, blocks) for each in branches]
+            start = max(shared)
+            parent = shared.index(start)
+            if start == len(branches[parent].blocks):
+                extended = branches[parent]
+                branches[parent] = Branch(name, blocks, extended.start, extended.parent)
+            elif 0 < start < len(blocks):
+                branches.append(Branch(name, blocks, start, parent))
+    for name in sorted(heads, key=natural_sort_key):
+        containing, owner = _find_branches(branches, *heads[name]), owner_of(name)
+        if len(containing) == 1 and owner not in containing[0].holders:
+            containing[0].holders.append(owner)
+    forked = any(
+        each.conviction is not None and each.conviction.misconduct is Misconduct.FORK
+        for each in audit.findings
+    )
+    faults = list_proven_faults(audit.findings, audit.recorded)
+    return ChainTree(tuple(branches), tuple(faults), forked)
+
+
+def _find_branches(branches: Sequence[Branch], height: int, head: str) -> list[Branch]:
+    return [
+        branch
+        for branch in branches
+        if height < len(branch.blocks) and branch.blocks[height].core_hash.hex() == head
+    ]
+
+
+def _count_shared(one: Sequence[StoredBlock], other: Sequence[StoredBlock]) -> int:
+    pairs = enumerate(zip(one, other, strict=False))
+    differing = (height for height, (a, b) in pairs if a.core_hash != b.core_hash)
+    return next(differing, min(len(one), len(other)))

@@ -1,0 +1,147 @@
+"""The picture on a page's first screen: the blocks in order, above their models' scores."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import Final
+
+from tclearn.formatting.humanize import abbreviate_names, percent, plural
+from tclearn.formatting.markup import Markup, tag
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.notice import RollBackNotice
+
+from .blocks import block_anchor, block_look
+from .branches import Branch, ChainTree
+
+COLUMNS_MAX: Final = 24
+"""The most heights in the picture."""
+NAMES_MAX: Final = 8
+"""The most hospitals that the label of a branch names."""
+_SCORE_TOP, _SCORE_SPAN = 22, 56
+"""The band of the score plot that has points, in percent of its height."""
+
+
+def draw_chain(tree: ChainTree) -> Markup:
+    """A grid with a column for each height, and a row for each branch."""
+    heights = tree.choose_heights(COLUMNS_MAX)
+    columns = {height: column for column, height in enumerate(heights, 1)}
+    grid = tag(
+        "div",
+        *_draw_branches(tree, columns),
+        *_draw_blocks(tree, columns),
+        _draw_scores(tree, heights),
+        class_="chain-grid",
+        style=f"--columns:{len(heights)}",
+    )
+    return tag(
+        "figure",
+        tag("div", grid, class_="chain-scroll"),
+        tag("figcaption", _write_caption(tree, heights)),
+        id="chain",
+    )
+
+
+def _row(index: int) -> int:
+    """The row of a branch. The first has its label above it, the others below."""
+    return 2 if index == 0 else 2 * index + 1
+
+
+def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:
+    for height, index, stored in tree.own_blocks(list(columns)):
+        look = block_look(stored)
+        link = tag(
+            "a",
+            tag("span", look.sign),
+            tag("small", str(height)),
+            href=f"#{block_anchor(stored)}",
+            class_=f"role-{look.role}",
+            title=f"height {height}: {look.words}",
+            aria_label=f"height {height}: {look.words}",
+        )
+        joint = "first" if height == 0 else "next" if height - 1 in columns else "after-gap"
+        place = f"grid-area:{_row(index)}/{columns[height]}"
+        yield tag("div", link, class_=f"link {joint}", style=place)
+
+
+def _draw_branches(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:
+    """The label of each branch, and the line from the block that it follows."""
+    if len(tree.branches) == 1:
+        return
+    for index, branch in enumerate(tree.branches):
+        row = _row(index) + (1 if index else -1)
+        label = tag("span", tag("strong", f"Branch {index + 1}: "), *_name_side(tree, branch))
+        yield tag("div", label, class_="side", style=f"grid-row:{row}")
+        if index and branch.start - 1 in columns:
+            place = f"{_row(branch.parent)}/{columns[branch.start - 1]}/{_row(index) + 1}"
+            yield tag("div", class_="elbow", style=f"grid-area:{place}")
+
+
+def _name_side(tree: ChainTree, branch: Branch) -> Iterator[str]:
+    convicted = tree.double_signers
+    yield abbreviate_names([name for name in branch.holders if name not in convicted], NAMES_MAX)
+    splits = (branch.blocks[height] for height in tree.split_heights if height < len(branch.blocks))
+    signers = {vote.node for stored in splits for vote in stored.block.seal.votes}
+    if marked := [name for name in convicted if name in signers or name in branch.holders]:
+        what = "signed both" if len(tree.branches) == 2 else "signed two branches"
+        yield " "
+        yield tag("mark", f"{abbreviate_names(marked, NAMES_MAX)} {what}")
+
+
+def _read_scores(branch: Branch) -> dict[int, int]:
+    """By height, the score on G of each candidate, and of each model that a rollback restores."""
+    scores: dict[int, int] = {}
+    for height, stored in enumerate(branch.blocks):
+        match stored.block.core.type, stored.block.core.body:
+            case _, ModelCandidate(global_score=score):
+                scores[height] = score
+            case RecordType.ROLL_BACK, RollBackNotice(height=restored) if restored in scores:
+                scores[height] = scores[restored]
+            case _:
+                pass
+    return scores
+
+
+def _draw_scores(tree: ChainTree, heights: Sequence[int]) -> Markup | None:
+    scores = [_read_scores(branch) for branch in tree.branches]
+    shown = [each[height] for each in scores for height in heights if height in each]
+    if not shown:
+        return None
+    high, span = max(shown), max(1, max(shown) - min(shown))
+    marks: list[Markup] = []
+    for index, branch in enumerate(tree.branches):
+        current: list[tuple[str, str]] = []
+        for column, height in enumerate(heights):
+            if (score := scores[index].get(height)) is None:
+                continue
+            x = f"{100 * (column + 0.5) / len(heights):.2f}%"
+            y = f"{_SCORE_TOP + _SCORE_SPAN * (high - score) / span:.2f}%"
+            rejected = branch.blocks[height].block.core.type is RecordType.REJECTED
+            if not rejected:
+                current.append((x, y))
+            if height >= branch.start:
+                number = percent(score).removesuffix(" %")
+                point = tag("text", "✕", x=x, y=y, dy="4") if rejected else _dot(x, y)
+                label = tag("text", number, x=x, y=y, dy="16" if index else "-8")
+                marks.append(tag("g", point, label, class_="role-rejected" if rejected else None))
+        marks += (
+            tag("line", x1=x1, y1=y1, x2=x2, y2=y2, stroke_dasharray="5 4" if index else None)
+            for (x1, y1), (x2, y2) in pairwise(current)
+        )
+    row = 2 * len(tree.branches) + 1
+    return tag("svg", *marks, role="img", aria_label="Scores on G", style=f"grid-row:{row}")
+
+
+def _dot(x: str, y: str) -> Markup:
+    return tag("circle", cx=x, cy=y, r="3.5")
+
+
+def _write_caption(tree: ChainTree, heights: Sequence[int]) -> str:
+    looks = dict.fromkeys(block_look(stored) for _, _, stored in tree.own_blocks(heights))
+    legend = ", ".join(f"{look.sign}\N{NO-BREAK SPACE}{look.words}" for look in looks)
+    omitted = heights[-1] + 1 - len(heights)
+    gaps = f" Dots stand for {plural(omitted, 'omitted height')}." if omitted else ""
+    dashes = " (dashed after branch 1)" if len(tree.branches) > 1 else ""
+    return (
+        f"The ledger, block by block: {legend}.{gaps} Below{dashes}, the score in % that each "
+        "model's proposer signed for G, the validation patients that all hospitals know."
+    )

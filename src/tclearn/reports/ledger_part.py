@@ -1,0 +1,20 @@
+"""The ledger section of a page."""
+
+from pathlib import Path
+
+from tclearn.formatting.shell import quote_word
+
+from .branches import ChainTree
+from .page_parts import Absent, PageSection
+
+
+def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
+    """The explorer, or the reason for its absence."""
+    return PageSection(
+        "ledger",
+        "Ledger",
+        "Select a block; the arrow keys move through the list. Each hospital judges a model on G "
+        "and on L, its own validation patients. To list the blocks of a replica:",
+        (tree or Absent("The ledger", "its replicas are unreadable or differ in their genesis"),),
+        f"tclearn ledger log {quote_word(str(run))}",
+    )
