@@ -19,6 +19,7 @@ from tclearn.config.load import load
 from tclearn.ledger.audit.finding import Finding as AuditFinding
 from tclearn.reports.principles import principles
 from tclearn.simulation.engine.findings import Status
+from tclearn.simulation.runs.summary import WireBytes
 from tests.support.recorded import END, recorded
 
 DIMENSIONS = (
@@ -80,11 +81,13 @@ def test_what_travels_in_clear_is_neither_private_nor_confidential(plain: RunMea
 def test_signatures_count_by_their_algorithm(
     plain: RunMeasurements, proven: RunMeasurements
 ) -> None:
-    assert values(plain)["quantum resistance"] == 1
+    assert values(plain)["quantum resistance"] == 0.5, "its traffic is plaintext"
+    sealed = replace(plain, wire=WireBytes(100, 0, 0))
+    assert values(sealed)["quantum resistance"] == 1
     counted = recorded_in(proven).signatures
     assert set(counted) == {"Ed25519", "ML-DSA-44"}, "checkpoint keys are always ML-DSA-44"
     share = counted["ML-DSA-44"] / sum(counted.values())
-    assert values(proven)["quantum resistance"] == share
+    assert values(proven)["quantum resistance"] == share / 2
 
 
 def test_proven_updates_are_half_of_verifiability(
@@ -134,7 +137,7 @@ def test_what_is_sealed_counts(plain: RunMeasurements, proven: RunMeasurements) 
     assert plain.traffic is not None
     sealed = {**plain.traffic.clear_bytes, "model": 0}
     found = values(replace(plain, traffic=TrafficTotals(plain.traffic.size_bytes, sealed)))
-    assert found["gradient privacy"] == 1
+    assert found["gradient privacy"] == 0, "members still read consecutive models"
     total = sum(plain.traffic.size_bytes.values())
     share = plain.traffic.size_bytes["model"] / total
     assert found["channel confidentiality"] == pytest.approx(share)
@@ -156,7 +159,7 @@ def test_a_killed_run_is_measured_as_far_as_it_goes(tmp_path: Path) -> None:
     shutil.rmtree(run / "metrics")
     (run / "run.json").write_text('{"status": "running"}', "utf-8")
     found = values(measure(load_run(run)))
-    assert found["quantum resistance"] is not None
+    assert found["quantum resistance"] is None
     assert found["verifiability"] is not None
     assert found["Byzantine tolerance"] is None
     assert found["channel confidentiality"] is None
@@ -198,6 +201,9 @@ def test_fairness_goes_by_the_worst_hospital(plain: RunMeasurements) -> None:
 def test_sealed_messages_and_hidden_updates_count_as_what_they_are(tmp_path: Path) -> None:
     more = ["training.scheme=fedavg", "proof={norm_bound: 1.0}", "rounds=1", "faults=[]"]
     protection = "protection={transport: classical, aggregation: masking}"
-    found = values(measure(load_run(recorded(tmp_path, *more, protection))))
+    measured = measure(load_run(recorded(tmp_path, *more, protection)))
+    assert values(replace(measured, encrypts_updates=True))["gradient privacy"] == 0
+    found = values(measured)
+    assert found["quantum resistance"] < 0.5
     assert found["gradient privacy"] == found["channel confidentiality"] == 1
     assert found["long-term security"] == 0, "X25519 falls"

@@ -36,19 +36,27 @@ def score_security(measured: RunMeasurements) -> tuple[SecurityScore, ...]:
 
 
 def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
-    name, formula = "quantum resistance", "post-quantum signatures / signatures"
+    name = "quantum resistance"
+    formula = "(post-quantum signatures / signatures + long-term security) / 2"
     recorded = measured.recorded
     total = 0 if recorded is None else sum(recorded.signatures.values())
     if recorded is None or not total:
         return _unmeasured(name, formula, "no replica contains a signature")
+    secrecy = _long_term_security(measured)
+    if secrecy.value is None:
+        return _unmeasured(name, formula, "the run has no tables of its traffic")
     sound = sum(count for each, count in recorded.signatures.items() if is_post_quantum(each))
     algorithms = ", ".join(sorted(recorded.signatures))
     sentence = (
         f"of {total} signatures in the replica of {recorded.replica} ({algorithms}), {sound} are "
-        "post-quantum"
+        f"post-quantum; {secrecy.sentence}"
     )
-    inputs = (("post-quantum signatures", sound), ("signatures", total))
-    return SecurityScore(name, sound / total, formula, inputs, sentence)
+    inputs = (
+        ("post-quantum signatures", sound),
+        ("signatures", total),
+        ("long-term security", secrecy.value),
+    )
+    return SecurityScore(name, (sound / total + secrecy.value) / 2, formula, inputs, sentence)
 
 
 def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
@@ -82,38 +90,28 @@ def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
 
 
 def _gradient_privacy(measured: RunMeasurements) -> SecurityScore:
-    name, formula = "gradient privacy", "1 - updates that an eavesdropper reads / updates"
-    recorded, traffic = measured.recorded, measured.traffic
-    if recorded is None or traffic is None:
+    """Members are the adversary here; the channel's measures cover eavesdroppers."""
+    name, formula = "gradient privacy", "1 - updates that another hospital can read / updates"
+    recorded = measured.recorded
+    if recorded is None or measured.traffic is None:
         return _unmeasured(name, formula, "the run has no tables of its traffic")
-    if not recorded.update_count:
+    total = recorded.update_count
+    if not total:
         return _unmeasured(name, formula, "no update was recorded")
-    together = recorded.update_count - recorded.alone_count
-    wire = measured.wire
-    models, updates = (
-        (traffic.clear_share(stage) or 0.0) if wire is None else wire.readable / max(1, wire.sent)
-        for stage in ("model", "update")
-    )
-    hidden = measured.encrypts_updates or recorded.hidden_count == recorded.update_count
-    by_model, by_update = recorded.alone_count * models, 0.0 if hidden else together * updates
-    exposed = by_model + by_update
-    ways = []
-    if by_model:
-        ways.append(f"{recorded.alone_count} as the difference of two consecutive models")
-    if by_update:
-        ways.append(f"{together} on the way to the leader")
-    how = f"in plaintext: {' and '.join(ways)}" if ways else "hidden" if hidden else "sealed"
     if measured.encrypts_updates:
-        how += " from outsiders, but a malicious member can decrypt them"
+        exposed, why = total, "they are encrypted, but a malicious member can decrypt them"
+    else:
+        exposed = min(total, total - recorded.hidden_count + recorded.alone_count)
+        why = (
+            f"{recorded.hidden_count} were masked, and {recorded.alone_count} are the difference "
+            "of two consecutive models"
+        )
     sentence = (
-        f"{recorded.update_count} updates were sent {how}; `tclearn sees --patients` shows what "
-        "members read, and what gradient inversion recovers"
+        f"another hospital can read {exposed} of {total} updates: {why}; `tclearn sees --patients` "
+        "shows what members read, and what gradient inversion recovers"
     )
-    inputs = (
-        ("updates", recorded.update_count),
-        ("updates that an eavesdropper reads", round(exposed, 6)),
-    )
-    return SecurityScore(name, 1 - exposed / recorded.update_count, formula, inputs, sentence)
+    inputs = (("updates", total), ("updates that another hospital can read", exposed))
+    return SecurityScore(name, 1 - exposed / total, formula, inputs, sentence)
 
 
 def _channel_confidentiality(measured: RunMeasurements) -> SecurityScore:

@@ -21,7 +21,8 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> Iterator[Part]:
     """The six measures with their formulas, and the principles."""
     metrics = score_security(measured)
-    yield _bars(metrics)
+    if scored := tuple(each for each in metrics if each.value is not None):
+        yield _bars(scored)
     yield _formulas(metrics)
     yield _principles(principles(measured, tolerated_loss_ppm))
 
@@ -30,8 +31,8 @@ def _bars(metrics: tuple[SecurityScore, ...]) -> BarChart:
     notes = tuple(f"{each.name}: {_share(each.value)}\n{each.formula}" for each in metrics)
     return BarChart(
         "dimensions",
-        "Six measures of security",
-        "100 % is the best possible value. A missing bar is 0 %, or was not measured.",
+        "Measures of security",
+        "100 % is the best possible value. An empty row is 0 %; what was not measured has no row.",
         ChartAxis(""),
         ChartAxis("", 0.0, 1.0, percent=True),
         tuple(each.name for each in metrics),
