@@ -116,3 +116,10 @@ def test_equal_lines_all_show() -> None:
     assert widths[0] > widths[1] > widths[2] == 2
     assert sizes[0] > sizes[1] > sizes[2] == 60
     assert "4.5" not in svg(chart, 600)
+
+
+@pytest.mark.parametrize("sizes", [(5,), (5, 6), (5, 6, 7), (4, 5, 6, 7, 8, 9)])
+def test_an_axis_of_whole_numbers_has_each_tick_once(sizes: tuple[int, ...]) -> None:
+    line = Line("", sizes, (0.5,) * len(sizes), "global")
+    drawn = svg(LineChart("sizes", "", "", X, Y, (line,)), 500)
+    assert re.findall(r">(\d+)</text>", drawn) == [str(size) for size in sizes]

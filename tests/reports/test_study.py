@@ -11,6 +11,7 @@ from tclearn.formatting.parts import Table
 from tclearn.reports.chart import BarChart, HeatMap, LineChart
 from tclearn.reports.page_parts import Choice, Part
 from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from tclearn.reports.study_finding import describe_finding
 from tclearn.reports.study_report import study_page
 from tclearn.reports.study_thresholds import threshold_parts
 from tclearn.studies.results_schema import StudyFacts
@@ -32,6 +33,20 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
     assert lines["majority", "points"].y == (1 / 4, 2 / 7)
     assert lines["theory", "theory"].y == (1 / 4, 2 / 7)
     assert lines["a third", "theory"].y == (1 / 3, 1 / 3)
+
+
+def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
+    page = study_page(load_study(make_study(tmp_path, threshold_results())))
+    assert page.story == (
+        "Agreement against faulty hospitals. At worst: holds with 1, broken with 2 (protocol.name "
+        "majority, hospitals 4). At best: holds with 2, broken with 3 (protocol.name scp, "
+        "hospitals 7). Theory agrees with 4 of 4 thresholds."
+    )
+    assert isinstance(page.sections[0].parts[0], LineChart)
+    assert describe_finding(typed(quantile_results())) == (
+        "The 50 % quantile of latency, milliseconds: from 400 (hospitals 4, protocol.name "
+        "majority, loss 0) to 1000 (hospitals 10, protocol.name scp, loss 0.1)."
+    )
 
 
 def test_rates_are_drawn_against_the_share_of_faulty_hospitals() -> None:

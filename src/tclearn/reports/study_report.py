@@ -13,6 +13,7 @@ from tclearn.studies.tables import Notation, cell_table, threshold_table
 
 from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from .study_finding import describe_finding
 from .study_measures import scale_of, words_of
 from .study_thresholds import threshold_parts
 
@@ -27,14 +28,7 @@ def study_page(study: StudyResults) -> Page:
         ReportError: Its results are damaged.
     """
     results = study.facts
-    sections = [
-        PageSection(
-            "expectations",
-            "Expectations",
-            "The expectations of the study's author, compared with the results.",
-            (_tabulate_expectations(results),),
-        )
-    ]
+    sections = []
     if results.thresholds:
         sections.append(
             PageSection(
@@ -56,6 +50,10 @@ def study_page(study: StudyResults) -> Page:
     if estimates:
         words = "The estimate for each cell, plotted along the axes of the study."
         sections.append(PageSection("cells-drawn", "Along the axes", words, estimates))
+    words = "The expectations of the study's author, compared with the results."
+    sections.append(
+        PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
+    )
     others = tuple(other_parts(results))
     if others:
         words = "Further measures: means with confidence intervals, and rates."
@@ -68,8 +66,8 @@ def study_page(study: StudyResults) -> Page:
     return Page(
         "tclearn · report of a study",
         results.study,
+        describe_finding(results),
         results.description,
-        "",
         _make_verdict(results),
         tuple(_list_facts(results)),
         tuple(sections),

@@ -50,7 +50,10 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
     if axis.percent:
         shown["format"] = ".0%"
     elif axis.whole:
-        shown |= {"format": "d", "tickMinStep": 1, "tickCount": 10}
+        # With more ticks than units, Vega puts some at halves, and the format rounds them.
+        ends = [*present, *(end for end in (axis.low, axis.high) if end is not None)]
+        span = max(ends, default=0) - min(ends, default=0)
+        shown |= {"format": "d", "tickMinStep": 1, "tickCount": max(1, floor(min(10, span)))}
     elif axis.log:
         scale = {"type": "log", "nice": False, "padding": 6}
         shown |= {

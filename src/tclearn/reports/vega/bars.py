@@ -9,7 +9,9 @@ from .axes import Spec, by_name, colour_of, names_axis, quantity
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Describe a bar chart."""
     along, across = ("y", "x") if chart.lying else ("x", "y")
-    values = quantity(chart.y, chain.from_iterable(bars.values for bars in chart.bars))
+    values = quantity(
+        chart.y, chain([] if chart.y.log else [0], *(bars.values for bars in chart.bars))
+    )
     values["scale"] |= {"zero": True, "padding": 0}
     encoding: Spec = {
         along: names_axis("place", chart.categories, chart.x, None if chart.lying else width_px),
