@@ -1,4 +1,4 @@
-"""Writes a model as ONNX: from `features`, float32[n, d], to `scores`, float32[n, classes]."""
+"""Writes a model as ONNX: from `features`, float32[n, d], to `scores`, float32[n, ...]."""
 
 import io
 import json

@@ -55,7 +55,13 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
             feature.update(mean=float(mean), deviation=float(deviation))
     return {
         "columns": columns,
-        "classes": list(data.class_names),
+        "classes": list(data.class_names) if data.targets is None else [],
+        "outputs": {
+            "task": data.task.name,
+            "shape": list(data.output_shape),
+            "meaning": data.task.meaning,
+            "targets": list(data.target_names),
+        },
         "image_shape": list(data.image_shape),
         "divide_by": data.pixel_max,
         "features": features,
@@ -83,7 +89,8 @@ class PreprocessingModel(nn.Module):
     """Imputes, one-hot encodes and scales measurements, then applies the model.
 
     The input is float[n, columns], with NaN for a missing value and the code of a category;
-    `tensor` builds it from a data frame. The output is a score per class, float32[n, classes].
+    `tensor` builds it from a data frame. The output is the model's own, such as a logit for each
+    class; `preprocessing["outputs"]` describes it.
     """
 
     index: torch.Tensor
@@ -101,14 +108,15 @@ class PreprocessingModel(nn.Module):
         columns, features = self.preprocessing["columns"], self.preprocessing["features"]
         self.columns: Sequence[str] = fitted.dataset.feature_names
         """The input columns, in order."""
-        self.classes: tuple[str, ...] = fitted.dataset.class_names
-        """The class of each score."""
+        self.classes: tuple[str, ...] = tuple(self.preprocessing["classes"])
+        """The class of each score; empty for other tasks."""
         self.categories: Mapping[str, Mapping[str, float]] = {
             each["name"]: each["categories"] for each in columns if "categories" in each
         }
         """The code of each category, by column. Distinct numbers are their own codes."""
         self.model = model
         """The trained model, which takes preprocessed features."""
+        self._task = fitted.dataset.task
         self._rules, self._all_categories = fitted.dataset.rules, fitted.dataset.categories
         codes = [columns[each["column"]].get("missing", []) for each in features]
         most = max([1, *map(len, codes)])
@@ -139,6 +147,11 @@ class PreprocessingModel(nn.Module):
         prepare = self._standardise if "normalise" in self.preprocessing else self._prepare_columns
         scores: torch.Tensor = self.model(prepare(measured.flatten(1)))
         return scores
+
+    def predict(self, measured: torch.Tensor) -> torch.Tensor:
+        """Return probabilities, risks, masks, or values in their own unit, as the task has it."""
+        with torch.no_grad():
+            return self._task.predict(self(measured))
 
     def _standardise(self, images: torch.Tensor) -> torch.Tensor:
         """Do what `ImageScaling` does, in torch, so that it can be exported."""

@@ -7,7 +7,7 @@ import numpy as np
 
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Task
-from .dataset import Dataset, Rows, Samples
+from .dataset import Dataset, Labels, Rows, Samples
 from .partition import Partition
 from .preprocessing import DEFAULT_PREPARATION, FittedPreprocessing, Preparation, fit_preprocessing
 from .splits import Division, Fractions, divide
@@ -53,6 +53,9 @@ class Cohort:
     """The names of the target columns, or of the labels in a mask."""
     row_counts: RowCounts | None = None
     """What became of the rows of the data set."""
+    sites: Labels | None = None
+    """The site of each row of the data set, an index into `site_names`; None without sites."""
+    site_names: tuple[str, ...] = ()
 
 
 def split(
@@ -114,4 +117,6 @@ def build_cohort(
         output_shape=dataset.output_shape,
         target_names=dataset.target_names,
         row_counts=dataset.row_counts,
+        sites=dataset.sites,
+        site_names=dataset.site_names,
     )

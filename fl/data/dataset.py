@@ -48,6 +48,8 @@ class Samples:
     """float64[n], the share of each row that was missing before imputation; None for no gaps."""
     targets: Targets | None = None
     """[n, ...], what a task other than classification predicts; `labels` are then its strata."""
+    source_rows: Rows | None = None
+    """int64[n], the number of each row in its data set, if it comes from one."""
 
     def __post_init__(self) -> None:
         features, labels = self.features, self.labels.view()
@@ -83,9 +85,9 @@ class Samples:
         patients = None if self.patients is None else self.patients[rows]
         gaps = None if self.gaps is None else self.gaps[rows]
         targets = None if self.targets is None else self.targets[rows]
-        return Samples(
-            take_features(self.features, rows), self.labels[rows], patients, gaps, targets
-        )
+        source = None if self.source_rows is None else self.source_rows[rows]
+        features = take_features(self.features, rows)
+        return Samples(features, self.labels[rows], patients, gaps, targets, source)
 
 
 def concatenate_samples(sets: Sequence[Samples]) -> Samples:
@@ -197,7 +199,7 @@ class Dataset:
         """Return some rows as samples, given their preprocessed features."""
         patients = None if self.patients is None else self.patients[rows]
         targets = None if self.targets is None else self.targets[rows]
-        return Samples(features, self.labels[rows], patients, gaps, targets)
+        return Samples(features, self.labels[rows], patients, gaps, targets, rows)
 
     @property
     def row_counts(self) -> RowCounts:

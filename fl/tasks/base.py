@@ -20,6 +20,9 @@ Targets: TypeAlias = NDArray[Any]
 Tallies: TypeAlias = NDArray[np.float64]
 """[n, k]: the few numbers of each row that a score needs."""
 
+Counts: TypeAlias = NDArray[np.intp]
+"""[resamples, n]: how often each row occurs in each resample."""
+
 
 class Task(ABC):
     """A kind of prediction.
@@ -79,6 +82,14 @@ class Task(ABC):
         if not np.isfinite(tallies).all():
             return 0
         return int(math.exp(-max(0.0, float(tallies.mean()))) * MILLION)
+
+    def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
+        """Return `score` for each resample, NaN for none. An override only does this faster."""
+        scores = (
+            self.score(name, tallies.repeat(each, axis=0)) if each.any() else None
+            for each in counts
+        )
+        return np.array([math.nan if each is None else each for each in scores], np.float64)
 
     def corrupt(
         self,

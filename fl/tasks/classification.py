@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from .base import MILLION, Tallies, Targets, Task
-from .ranking import mean_auroc
+from .base import MILLION, Counts, Tallies, Targets, Task
+from .ranking import in_millionths, mean_auroc, resampled_auroc
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -71,6 +71,14 @@ class Classification(Task):
             return min(map(_likelihood, by_class))
         recalls = [Fraction(int(each.sum()), len(each)) for each in by_class]
         return int(sum(recalls) * MILLION / len(recalls))
+
+    def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
+        labels, values = tallies[:, :1], tallies[:, 1:]
+        if name == "accuracy":
+            return in_millionths(counts[:, values[:, 0] > 0].sum(axis=1), counts.sum(axis=1))
+        if name == "auroc" and np.isfinite(values).all():
+            return resampled_auroc(values, labels == np.arange(values.shape[1]), counts)
+        return super().score_resamples(name, tallies, counts)
 
     def corrupt(
         self,

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from .base import Tallies, Targets, Task, as_array, check_columns, check_values
-from .ranking import mean_auroc
+from .base import Counts, Tallies, Targets, Task, as_array, check_columns, check_values
+from .ranking import mean_auroc, resampled_auroc
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -52,6 +52,12 @@ class MultiLabel(Task):
             return super().score(name, tallies)
         logits, truth = np.hsplit(tallies, 2)
         return mean_auroc(logits, truth > 0)
+
+    def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
+        if name != "auroc" or not np.isfinite(tallies).all():
+            return super().score_resamples(name, tallies, counts)
+        logits, truth = np.hsplit(tallies, 2)
+        return resampled_auroc(logits, truth > 0, counts)
 
     def corrupt(
         self,

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from ..errors import DataError
 from .base import (
     MILLION,
+    Counts,
     Tallies,
     Targets,
     Task,
@@ -20,7 +21,7 @@ from .base import (
     check_values,
     opposite_rows,
 )
-from .ranking import concordance
+from .ranking import concordance, in_millionths, resampled_concordance
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -72,6 +73,13 @@ class Survival(Task):
         if pairs < PAIRS_MIN:
             return None
         return halves * MILLION // (2 * pairs) if np.isfinite(risks).all() else 0
+
+    def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
+        if not np.isfinite(tallies).all():
+            return super().score_resamples(name, tallies, counts)
+        risks, times, events = tallies.T
+        halves, pairs = resampled_concordance(risks, times, events > 0, counts)
+        return in_millionths(halves, np.where(pairs < PAIRS_MIN, 0, 2 * pairs))
 
     def corrupt(
         self,

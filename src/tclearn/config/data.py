@@ -258,6 +258,8 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
     dataset = load_dataset(scenario, seed)
     division = divide_dataset(scenario, dataset, seed)
     first = first_block(division, assign_blocks(scenario, dataset, division, seed))
+    if dataset.targets is not None:
+        dataset = replace(dataset, task=dataset.task.fit(dataset.targets[first.global_rows]))
     return fit_on_division(dataset, first, _preparation(scenario.data))
 
 

@@ -13,6 +13,7 @@ from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.fl.errors import FlError
 from tclearn.fl.model import Weights, from_bytes, read_model_spec, to_bytes
 from tclearn.fl.pipeline import preprocessing
+from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.watermarking.alignment import align_units
 from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
@@ -116,6 +117,8 @@ def embed_mark(
     """Train an owner's watermark into a model, and register it."""
     check_new(path)
     scenario, source = read_run_scenario(run), recorded_model(run)
+    if scenario.task != CLASSIFICATION.name:
+        raise MarkError(f"watermark embed needs classes, found task '{Path(scenario.task).name}'")
     node = _require_member(owner, source)
     verify_card(model, source.chain)
     unmarked = load(model)

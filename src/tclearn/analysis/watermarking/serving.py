@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tclearn.config.data import fit_scenario_preprocessing, split_cohort
-from tclearn.config.models import CnnModel, ModuleModel
+from tclearn.config.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
@@ -69,7 +69,7 @@ def as_onnx(
 
 def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
     """The architecture; that of a module depends on the shape of the data."""
-    if not isinstance(scenario.model, CnnModel | ModuleModel):
+    if isinstance(scenario.model, LogisticModel | MlpModel):
         return read_model_spec(file)
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:

@@ -65,7 +65,10 @@ def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]
         if shape
         else f"{count} columns"
     )
+    classes, outputs = preprocessing["classes"], preprocessing["outputs"]
+    size = " x ".join(map(str, outputs["shape"]))
+    output = f"{outputs['task']}, {size} per row: {outputs['meaning']}"
     return [
         ("input", f"{columns}; the card and --json give order and preprocessing"),
-        ("output", f"scores for {', '.join(preprocessing['classes'])}"),
+        ("output", f"scores for {', '.join(classes)}" if classes else output),
     ]

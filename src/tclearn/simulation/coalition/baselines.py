@@ -11,6 +11,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import Digest, digest
 
 if TYPE_CHECKING:
+    from tclearn.fl.baselines import BaselineModels
     from tclearn.fl.validate import Score
 
     from .bootstrap import Coalition
@@ -38,35 +39,42 @@ def watching_baselines(progress: Progress) -> Iterator[None]:
 
 def measure_baselines(
     scenario: Scenario, coalition: "Coalition", score: "Score"
-) -> Mapping[str, int]:
-    """Return the scores on T without a coalition; none with `baselines: none`.
+) -> tuple[Mapping[str, int], "BaselineModels | None"]:
+    """Return the scores on T without a coalition, and the models if they were trained for this.
 
-    They are cached for the replications of a study. With a user's code they are not: it may read
-    any file.
+    The scores are cached for the replications of a study. With a user's code they are not: it may
+    read any file.
     """
+    from tclearn.fl.baselines import mean_scores
+
     if scenario.training.baselines == "none":
-        return {}
+        return {}, {}
     files = iter_files(scenario)
-    if any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files):
-        return _train(scenario, coalition, score)
-    key = _digest_inputs(scenario, coalition, score)
-    if key not in _CACHE:
+    has_code = any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files)
+    key = None if has_code else _digest_inputs(scenario, coalition, score)
+    if key is not None and key in _CACHE:
+        return _CACHE[key], None
+    models = train_run_baselines(scenario, coalition, score)
+    scores = mean_scores(coalition.plan.model, models, coalition.cohort.test_set, score)
+    if key is not None:
         if len(_CACHE) >= _CACHE_SIZE_MAX:
             _CACHE.clear()
-        _CACHE[key] = _train(scenario, coalition, score)
-    return _CACHE[key]
+        _CACHE[key] = scores
+    return scores, models
 
 
-def _train(scenario: Scenario, coalition: "Coalition", score: "Score") -> Mapping[str, int]:
+def train_run_baselines(
+    scenario: Scenario, coalition: "Coalition", score: "Score"
+) -> "BaselineModels":
     """Train for as many rounds as a hospital does in the coalition."""
-    from tclearn.fl.baselines import score_baselines
+    from tclearn.fl.baselines import train_baselines
     from tclearn.fl.model import from_bytes
 
     plan, count = coalition.plan, len(scenario.hospitals)
     authors = scenario.training.sample_size(count) if scenario.training.scheme == "fedavg" else 1
     turns = -(-scenario.rounds * authors // count)
     start = from_bytes(plan.model, coalition.first_model.file)
-    return score_baselines(
+    return train_baselines(
         plan.model, start, coalition.cohort, plan.training, turns, score, _PROGRESS.get()
     )
 

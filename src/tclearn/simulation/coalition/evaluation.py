@@ -4,12 +4,13 @@ An observer measures this. No hospital has T, and nothing of it is in a message 
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.attack import Target, apply_trigger
+from tclearn.fl.baselines import BaselineModels
 from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
@@ -37,6 +38,8 @@ class HeldOutScores:
     without: Mapping[str, int]
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`."""
+    baseline_models: BaselineModels | None = field(default=None, compare=False, repr=False)
+    """Their models; None if the scores came from the cache."""
 
 
 def evaluate_on_test(
@@ -61,7 +64,7 @@ def evaluate_on_test(
         },
         trigger_success(coalition, weights),
         _certify(coalition, weights, updates),
-        measure_baselines(
+        *measure_baselines(
             scenario, coalition, reported_score(plan.model.task, plan.thresholds.score)
         ),
     )

@@ -34,8 +34,11 @@ def with_units(table: pd.DataFrame) -> pd.DataFrame:
     return table.assign(**more)
 
 
-def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
-    """Read a table; every column of ours must be there and hold what it should."""
+def read_table(path: Path, columns: Mapping[str, Kind], others: Kind | None = None) -> pd.DataFrame:
+    """Read a table; every column of ours must be there and hold what it should.
+
+    With `others`, the file decides which columns there are, and those not named have that kind.
+    """
     try:
         if path.stat().st_size > TABLE_SIZE_MAX:
             raise ReportError(f"{path} is larger than {TABLE_SIZE_MAX} bytes")
@@ -45,6 +48,9 @@ def read_table(path: Path, columns: Mapping[str, Kind]) -> pd.DataFrame:
         raise ReportError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, csv.Error):
         raise _damage_error(path, "it is not a CSV table") from None
+    if others is not None:
+        names = list(map(unescape_cell, header))
+        header, columns = names, {name: columns.get(name, others) for name in names}
     missing = [name for name in columns if name not in header]
     if missing:
         what = f"it has no column {missing[0]}; another version of tclearn may have written it"

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.permission import code_allowed, code_is_allowed
+from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.markup import Displayable
@@ -18,6 +20,7 @@ from tclearn.ledger.storage.durability import open_regular
 from ..engine.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
 from ..engine.findings import WHOLE
 from .errors import ReportError
+from .performance import PREDICTION_COLUMNS, PREDICTIONS_FILE, SCORE_COLUMNS, SCORES_FILE
 from .recorded import read_run_scenario
 from .summary import Summary, parse_summary, read_summary_json
 from .summary_text import overview
@@ -48,6 +51,8 @@ class RunResult(Displayable):
         scenario: Scenario | None = None,
         stopped_by: int | None = None,
         anchor: Path | None = None,
+        *,
+        allow_code: bool = False,
     ) -> None:
         self.path = path
         """The run directory."""
@@ -59,6 +64,7 @@ class RunResult(Displayable):
         """The signal that interrupted it, as far as this process knows."""
         self.anchor = anchor
         """Where it left its anchor, as far as this process knows."""
+        self._allows_code = allow_code
         self._read_scenario = scenario
         self._tables: dict[str, pd.DataFrame] = {}
 
@@ -121,6 +127,20 @@ class RunResult(Displayable):
         """One row per hospital and stage: computing time, or messages and bytes sent."""
         return self._table("stages")
 
+    @property
+    def test_scores(self) -> "pd.DataFrame":
+        """One row per metric and site on T, with its interval and the baselines."""
+        from .frames import read_table, with_units
+
+        return with_units(read_table(self._locate_test_file(SCORES_FILE), SCORE_COLUMNS))
+
+    @property
+    def predictions(self) -> "pd.DataFrame":
+        """One row per row of T: the truth, and the prediction of the final model."""
+        from .frames import read_table
+
+        return read_table(self._locate_test_file(PREDICTIONS_FILE), PREDICTION_COLUMNS, "number")
+
     def scores(self, on: Literal["global", "local"]) -> "pd.DataFrame":
         """The measured scores in millionths: a row per validated round, a column per hospital.
 
@@ -135,20 +155,31 @@ class RunResult(Displayable):
         hospitals = sorted(verdicts["hospital"].unique(), key=natural_sort_key)
         return table.reindex(columns=hospitals).astype("Int64").rename_axis("round")
 
-    def model(self, height: int | None = None) -> "PreprocessingModel":
+    def model(self, height: int | None = None, *, allow_code: bool = False) -> "PreprocessingModel":
         """Return the model that was last accepted: a `torch.nn.Module` with its preparation.
 
         It takes patients as they were measured; `model.tensor(frame)` makes its input.
 
         Args:
             height: Up to which block of the ledger; the last one if None.
+            allow_code: Whether the Python files of a stored run may run. The result of
+                `tclearn.run` keeps the permission that the run had.
 
         Raises:
             ReportError: The data of the run have moved, or the ledger does not reach the height.
+            ScenarioError: The model or the task is code that is not allowed to run.
         """
         from .models import trained_model
 
-        return trained_model(self.path, self.scenario, height)
+        is_allowed = allow_code or self._allows_code or code_is_allowed()
+        try:
+            with code_allowed(is_allowed):
+                return trained_model(self.path, self.scenario, height)
+        except PluginError as error:
+            if is_allowed:
+                raise
+            refusal = str(error).replace("--allow-code", "model(allow_code=True)")
+            raise PluginError(refusal) from None
 
     def events(self) -> Iterator[dict[str, Any]]:
         """Yield the lines of the trace; one that was cut off by a kill ends them.
@@ -167,6 +198,14 @@ class RunResult(Displayable):
                     yield _parse_event(line, path, number)
         except OSError as error:
             raise ReportError(f"cannot read {path}: {error.strerror}") from None
+
+    def _locate_test_file(self, name: str) -> Path:
+        if self.facts.performance is None:
+            raise ReportError(
+                f"{self.path} has no {name}: a run writes it at its end, if it has a test set and "
+                "learns no dosing policy; releases up to 0.2.0 wrote none"
+            )
+        return self.path / name
 
     def _table(self, name: str) -> "pd.DataFrame":
         from .frames import read_table, with_units  # pandas takes half a second to load

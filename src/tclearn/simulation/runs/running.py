@@ -16,6 +16,7 @@ from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from tclearn.config.permission import code_is_allowed
 from tclearn.config.provenance import provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.algorithm import Algorithm
@@ -213,6 +214,7 @@ def _execute(
     from ..coalition.run import simulate
     from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
+    from .performance_files import write_performance
     from .record_scores import measure_records, published_row_counts
     from .wire_meter import make_wire_meter
 
@@ -230,6 +232,8 @@ def _execute(
         if outcome.stopped_by is None:
             summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
             summary = replace(summary, rows=published_row_counts(scenario, coalition))
+            performance = write_performance(directory, scenario, coalition, outcome)
+            summary = replace(summary, performance=performance)
         if scenario.recall is not None and outcome.stopped_by is None:
             summary = replace(summary, drill=measure_drill(directory, coalition, outcome))
         if scenario.protocol.read_only_after_us is not None:
@@ -241,7 +245,9 @@ def _execute(
             directory.forget_barriers()
     anchor = write_run_anchor(directory.path, summary) if has_ended else None
     stored = directory.path, summary.as_json(), summary
-    return RunResult(*stored, stopped_by=outcome.stopped_by, anchor=anchor)
+    return RunResult(
+        *stored, stopped_by=outcome.stopped_by, anchor=anchor, allow_code=code_is_allowed()
+    )
 
 
 def _with_measurements(

@@ -22,6 +22,7 @@ from .defences import SearchResult
 from .dosing import DosingBaselines
 from .errors import ReportError
 from .norm_proofs import NormProofs
+from .performance import Performance
 from .recall_metrics import Drill, ReadOnlyPeriod
 from .records import RecordsResult
 
@@ -181,6 +182,8 @@ class Summary:
     """The hospitals whose L has no score, and which therefore judged on G alone."""
     test_recalls: Mapping[str, int] | None = None
     """The model's recall of each class on T, in millionths."""
+    performance: Performance | None = None
+    """The scores on T by site, with their intervals and the baselines."""
     certified: Mapping[str, int] | None = None
     """By number of hospitals, the share of T that is correct for any last updates of theirs."""
     trigger_success: int | None = None

@@ -14,6 +14,7 @@ from ..engine.findings import Ending
 from .defences import defence_rows
 from .dosing import dosing_rows
 from .norm_proofs import proof_rows
+from .performance import performance_rows
 from .recall_metrics import drill_rows, read_only_words
 from .records import record_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
@@ -80,6 +81,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "on T", f"{scores.get('coalition', '-')} ({details})"
         baselines = (f"{data} {scores[key]}" for key, data in _BASELINES.items() if key in scores)
         yield "baselines", ", ".join(baselines) or "not trained"
+    if facts.performance is not None:
+        yield from performance_rows(facts.performance)
     if facts.rows is not None:
         yield "rows", facts.rows.describe(rounded=True)
     if facts.records is not None:

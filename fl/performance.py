@@ -1,0 +1,128 @@
+"""What a paper reports of a model on a test set: scores by site, and each prediction."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from .data import Cohort, Samples
+from .model import ModelSpec, Weights
+from .resampling import draw_resamples, percentile_interval
+from .scoring import Score, predict
+from .tasks import CLASSIFICATION, MILLION, Tallies, Task
+
+PREDICTION_WIDTH_MAX: Final = 1000
+"""Of larger predictions, and of masks, the table has each row's score instead."""
+
+
+@dataclass(frozen=True, slots=True)
+class Metric:
+    """A task's score, on all rows or on those of one class."""
+
+    name: str
+    score: Score
+    label: int | None = None
+
+    def select(self, samples: Samples, rows: NDArray[np.intp]) -> NDArray[np.bool_]:
+        """Which of some rows count."""
+        if self.label is None:
+            return np.ones(len(rows), np.bool_)
+        return np.asarray(samples.labels[rows] == self.label)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Evaluation:
+    """A model's results on each row of a set, from which any selection of rows is scored."""
+
+    task: Task
+    samples: Samples
+    tallies: Mapping[Score, Tallies]
+    predictions: NDArray[np.float64] | None
+    """[n, k], as `Task.predict` gives them; None if they are too large for a table."""
+
+    def score(self, metric: Metric, rows: NDArray[np.intp]) -> int | None:
+        """Return a metric of some rows, in millionths; None if they do not define it."""
+        rows = rows[metric.select(self.samples, rows)]
+        tallies = self.tallies[metric.score][rows]
+        return self.task.score(metric.score, tallies) if len(rows) else None
+
+    def intervals(
+        self,
+        metrics: Sequence[Metric],
+        rows: NDArray[np.intp],
+        resample_count: int,
+        rng: np.random.Generator,
+    ) -> list[tuple[int, int] | None]:
+        """Return the 95 % interval of each metric on some rows, all from the same resamples."""
+        patients = rows if self.samples.patients is None else self.samples.patients[rows]
+        scores: list[list[NDArray[np.float64]]] = [[] for _ in metrics]
+        for counts in draw_resamples(patients, resample_count, rng):
+            for metric, own in zip(metrics, scores, strict=True):
+                chosen = metric.select(self.samples, rows)
+                tallies = self.tallies[metric.score][rows[chosen]]
+                own.append(self.task.score_resamples(metric.score, tallies, counts[:, chosen]))
+        return [percentile_interval(np.concatenate(own)) for own in scores]
+
+
+def list_metrics(spec: ModelSpec, reported: Score) -> list[Metric]:
+    """The reported score, then those of a classifier. Of two classes, the second is positive."""
+    if spec.task is not CLASSIFICATION:
+        return [Metric(reported, reported)]
+    metrics = [Metric(name, name) for name in dict.fromkeys((reported, "auroc"))]
+    if spec.class_count == 2:
+        metrics += [Metric("sensitivity", "accuracy", 1), Metric("specificity", "accuracy", 0)]
+    return metrics
+
+
+def evaluate_rows(
+    spec: ModelSpec, weights: Weights, samples: Samples, metrics: Sequence[Metric]
+) -> Evaluation:
+    """Evaluate a model in one pass over the samples."""
+    task, tallies = spec.task, {metric.score: list[Tallies]() for metric in metrics}
+    fits_table = len(spec.output_shape) == 1 and spec.class_count <= PREDICTION_WIDTH_MAX
+    predictions = []
+    for outputs, truth in predict(spec, weights, samples):
+        for score, batches in tallies.items():
+            batches.append(task.tally(score, outputs, truth))
+        if fits_table:
+            predictions.append(task.predict(outputs).reshape(len(outputs), -1))
+    return Evaluation(
+        task,
+        samples,
+        {score: np.concatenate(batches) for score, batches in tallies.items()},
+        torch.cat(predictions).double().numpy() if fits_table else None,
+    )
+
+
+def prediction_columns(
+    evaluation: Evaluation, cohort: Cohort, reported: Metric
+) -> Iterator[tuple[str, Sequence[object]]]:
+    """Yield the columns of the table of predictions: the truth, then the model's answer."""
+    samples, predictions = evaluation.samples, evaluation.predictions
+    if predictions is None:
+        scores = (evaluation.score(reported, row) for row in np.arange(len(samples))[:, None])
+        yield reported.name, [None if each is None else each / MILLION for each in scores]
+    elif samples.targets is None:
+        classes = cohort.class_names
+        yield "label", [classes[each] for each in samples.labels]
+        yield "predicted", [classes[each] for each in predictions.argmax(axis=1)]
+        yield from _name_columns("probability", predictions, classes)
+    else:
+        targets = samples.targets.reshape(len(samples), -1)
+        if targets.shape[1] <= PREDICTION_WIDTH_MAX:
+            yield from _name_columns("true", targets, cohort.target_names)
+        yield from _name_columns("prediction", predictions, cohort.target_names)
+
+
+def _name_columns(
+    prefix: str, values: NDArray[np.float64], names: Sequence[str]
+) -> Iterator[tuple[str, Sequence[object]]]:
+    width = values.shape[1]
+    if len(names) != width:
+        names = [""] if width == 1 else [str(number + 1) for number in range(width)]
+    for name, column in zip(names, values.T, strict=True):
+        rounded = [None if np.isnan(each) else float(f"{each:.8g}") for each in column.tolist()]
+        yield f"{prefix}_{name}" if name else prefix, rounded

@@ -1,0 +1,87 @@
+"""The scores on T by site with their intervals, as a run's summary and its terminal show them."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.formatting.humanize import percent
+
+from .tables import Kind
+
+SCORES_FILE: Final = "test-set/scores.csv"
+PREDICTIONS_FILE: Final = "test-set/predictions.csv"
+
+BASELINES: Final = ("global", "local", "local_with_global", "pooled")
+SCORE_COLUMNS: Final[Mapping[str, Kind]] = {
+    "site": "text",
+    "metric": "text",
+    "row_count": "whole",
+    "coalition_score": "whole",
+    "low_score": "whole",
+    "high_score": "whole",
+    **{f"baseline_{name}_score": "whole" for name in BASELINES},
+}
+PREDICTION_COLUMNS: Final[Mapping[str, Kind]] = {
+    "row": "whole",
+    **dict.fromkeys(("site", "label", "predicted"), "text"),
+}
+"""The columns of the predictions that are no real numbers."""
+
+_SHOWN_SITES_MAX: Final = 8
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SiteScore:
+    """One metric on the rows of T from one site, in millionths."""
+
+    site: str | None
+    """None for all of T."""
+    metric: str
+    row_count: int | None
+    """The rows that it counts; None with arrivals or withdrawals, which it would reveal."""
+    score: int | None
+    """Of the coalition's model; None if these rows do not define it."""
+    interval: tuple[int, int] | None
+    """Its 95 % bootstrap interval; None if the rows are too few or too alike."""
+    baselines: Mapping[str, int]
+    """Of the baselines, on the same rows."""
+
+    @property
+    def cells(self) -> tuple[object, ...]:
+        """Its values in the order of `SCORE_COLUMNS`."""
+        own = self.site, self.metric, self.row_count, self.score, *(self.interval or (None, None))
+        return (*own, *map(self.baselines.get, BASELINES))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Performance:
+    """The final model on T."""
+
+    positive: str | None
+    """The class that the sensitivity counts, if there are two."""
+    resamples: int
+    scores: tuple[SiteScore, ...]
+    """All of T first, then each site; the run's reported score leads each group."""
+
+
+def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
+    """The metrics on all of T, and the first one by site."""
+    pooled = [each for each in performance.scores if each.site is None]
+    names = {"auroc": "AUROC", "sensitivity": f"sensitivity for {performance.positive}"}
+    metrics = (f"{names.get(each.metric, each.metric)} {_describe(each)}" for each in pooled)
+    if pooled:
+        yield "95 % CI", ", ".join(metrics)
+    first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
+    if sites := [f"{each.site} {_describe(each)}" for each in first if each.site is not None]:
+        hidden = len(sites) - _SHOWN_SITES_MAX
+        more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
+        yield "by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more
+
+
+def _describe(score: SiteScore) -> str:
+    if score.score is None:
+        return "undefined"
+    if score.interval is None:
+        return f"{percent(score.score)} (no interval)"
+    low, high = (percent(each).removesuffix(" %") for each in score.interval)
+    return f"{percent(score.score)} ({low} to {high})"
