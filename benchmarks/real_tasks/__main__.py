@@ -1,0 +1,64 @@
+"""Real medical tasks through SCP, ML-DSA and norm proofs, each run audited at L5.
+
+    python -m benchmarks.real_tasks DATA [--tasks …] [--cases …] [--seeds …] [--set KEY=VALUE]
+
+DATA holds flamby/heart.csv, flamby/tcga-brca.csv and hippocampus/. The scenarios of these names in
+`examples/` say where to get them. A task runs honestly, and with one hospital that flips the sign
+of its updates, with and without votes. Choose settings by the score on G, never by that on T.
+"""
+
+import argparse
+import sys
+from collections.abc import Mapping
+from itertools import product
+from pathlib import Path
+from typing import Final
+
+from tclearn import Error
+
+from ..checkout import existing_folder
+from . import hippocampus, tabular
+
+PLACES: Final[Mapping[str, Path]] = {
+    **{task: Path("flamby", table.file) for task, table in tabular.TABLES.items()},
+    "hippocampus": Path("hippocampus"),
+}
+"""The data of each task, within DATA."""
+
+
+def main() -> None:
+    """Print each result as it comes, and then the tables."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("data", type=existing_folder)
+    parser.add_argument("--tasks", nargs="+", choices=PLACES, default=[*PLACES])
+    parser.add_argument("--cases", nargs="+", choices=tabular.CASES, default=tabular.CASES)
+    parser.add_argument("--seeds", nargs="+", type=int, help="by default 1 to 5; for images 1 to 3")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
+    options = parser.parse_args()
+    paths = {task: options.data / PLACES[task] for task in options.tasks}
+    if missing := [task for task, path in paths.items() if not path.exists()]:
+        parser.error(f"{paths[missing[0]]} is missing; see examples/{missing[0]}.yaml")
+    tables, images = list[tabular.Result](), list[hippocampus.Result]()
+    tasks = [task for task in paths if task in tabular.TABLES]
+    for seed, task, case in product(options.seeds or range(1, 6), tasks, options.cases):
+        tables.append(tabular.measure(paths[task].parent, task, case, seed, options.set))
+        print(tables[-1], flush=True)
+    if "hippocampus" in paths:
+        for seed, case in product(options.seeds or range(1, 4), ("plain", *options.cases)):
+            images.append(hippocampus.measure(paths["hippocampus"], case, seed, options.set))
+            print(images[-1], flush=True)
+    if tables:
+        print("", *tabular.format_results(tables), sep="\n")
+    if images:
+        print("", *hippocampus.format_results(images), sep="\n")
+    if any(each.judgement != "VALID" for each in tables):
+        sys.exit("not every run is VALID")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except Error as error:
+        sys.exit(str(error))
