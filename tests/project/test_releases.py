@@ -45,15 +45,15 @@ RECOMPUTING = {
 }
 """Commands that simulate again, which only the sources that wrote a result must repeat; the status
 with which other sources say so."""
-KERNELS = {"a3abdcc": "COMPATIBLE", "2fae1ed4": "AVX2"}
-"""The value of `MKL_CBWR` that gives the bits of the machine on which a release was recorded."""
-AUDIT_ALL = """
-import json, sys
-from tests.support.program import called
-for run in sys.argv[1:]:
-    for level in "L3", "L4", "L5":
-        out = called("audit", run, "--level", level, "--allow-code", "--json")[1]
-        print(json.dumps(json.loads(out)))
+REPLICA = "runs/fedavg/ledger/hospital-1"
+RUN_ALL = """
+import sys
+from contextlib import suppress
+from scenarios.cli.main import main
+for line in sys.argv[1:]:
+    sys.argv = ["tclearn", *line.split()]
+    with suppress(SystemExit):
+        main()
 """
 CHANGED = {
     # A page audits its run.
@@ -140,7 +140,7 @@ def written_today(tmp_path_factory):
 def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     then, differing = recorded(stored.name, "read"), {}
     for line, found in read_today(stored)[0].items():
-        # The next test has the levels L4 and L5, with the kernels of the record.
+        # The next test has the levels L4 and L5, which depend on the processor.
         if found["status"] == refusal_of(line) or fnmatchcase(line, "audit * --level L[45]"):
             continue
         for key, value in then[line].items():
@@ -149,35 +149,56 @@ def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     assert not differing, "\n".join(map(str, differing.items()))
 
 
-def test_every_verdict_and_update_of_a_release_is_reproduced(stored):
+def find_unreproduced(folder):
+    """Audit the runs of a folder at L4 and L5, which add no finding; what was not reproduced."""
+    runs, sentences = sorted(each.parent for each in folder.glob("runs/*/run.json")), []
+    assert len(runs) >= 7
+    for run in runs:
+        lower, *higher = (
+            json.loads(called("audit", run, "--level", level, "--allow-code", "--json")[1])
+            for level in ("L3", "L4", "L5")
+        )
+        for report in higher:
+            missed = [each for each in report["not_ruled_out"] if "Not reproduced" in each]
+            sound = "INCOMPLETE" if missed else "VALID"
+            assert report["verdict"] == ("INVALID" if run.name == "fork" else sound), report
+            assert report["findings"] == lower["findings"]
+            assert report["replayed"]["verdicts"] > 0
+            sentences += missed
+        assert higher[1]["replayed"]["trainings"] > 0
+    return sentences
+
+
+def run_with_release(stored, folder):
+    """Let the release's own sources repeat its runs on this processor."""
+    archive = subprocess.run(["git", "archive", stored.name], cwd=ROOT, capture_output=True)
+    if archive.returncode:
+        pytest.skip("the record is of another processor, and this checkout lacks its commit")
+    (folder / "release").mkdir()
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder / "release", check=True)
+    for path in filter(Path.is_file, stored.iterdir()):
+        shutil.copy(path, folder)
+    lines = [line for line in recorded(stored.name, "write") if line.startswith("run ")]
+    subprocess.run(
+        [sys.executable, "-P", "-c", RUN_ALL, *lines],
+        cwd=folder,
+        env=environment(PYTHONPATH=str(folder / "release")),
+        capture_output=True,
+        check=True,
+    )
+
+
+def test_every_verdict_and_update_of_a_release_is_reproduced(stored, tmp_path):
     """A change that fails here is undone, or raises `SEMANTICS` and keeps the old branch."""
     if stored.name == "3c210e3":  # format 1
         done = tclearn("audit", stored / "runs/fedavg", "--level", "L4")
         assert (done.returncode, "only its own release" in done.stdout) == (3, True)
-        return
-    kernels, processor = KERNELS.get(stored.name, "AVX2"), Path("/proc/cpuinfo")
-    needed = " avx2 " if kernels == "COMPATIBLE" else "GenuineIntel"
-    if not processor.exists() or needed not in processor.read_text("utf-8"):
-        pytest.skip("this processor cannot run the kernels of the record")
-    runs = sorted(each.parent for each in stored.glob("runs/*/run.json"))
-    done = subprocess.run(  # MKL chooses its kernels as it loads
-        [sys.executable, "-c", AUDIT_ALL, *runs],
-        cwd=ROOT,
-        env=environment(MKL_CBWR=kernels),
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    reports = [json.loads(line) for line in done.stdout.splitlines()]
-    assert len(reports) == 3 * len(runs) >= 21
-    for number, run in enumerate(runs):
-        lower, *higher = reports[3 * number : 3 * number + 3]
-        for report in higher:
-            assert report["verdict"] == ("INVALID" if run.name == "fork" else "VALID"), report
-            assert report["findings"] == lower["findings"]
-            assert not [each for each in report["not_ruled_out"] if "Not reproduced" in each]
-            assert report["replayed"]["verdicts"] > 0
-        assert higher[1]["replayed"]["trainings"] > 0
+    elif unreproduced := find_unreproduced(stored):  # processors of two makers round differently
+        assert all("ENVIRONMENT_DIFFERS" in each for each in unreproduced), unreproduced
+        run_with_release(stored, tmp_path)
+        block, _ = decode_block(next(iter(read_records(tmp_path / REPLICA))).payload)
+        assert block.core.format is not versions.CURRENT  # the release wrote them
+        assert find_unreproduced(tmp_path) == []
 
 
 def test_commands_that_a_release_did_not_have_open_its_runs(stored):
