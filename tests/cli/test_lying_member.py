@@ -42,7 +42,7 @@ def an_accusation_after_the_end(case):
 
 def a_larger_coalition(case):
     """More invented members than real ones have folders, and their chain has a model."""
-    forge = Forge(count=7)
+    forge = Forge(count=7, round_count=1)
     blocks = forge.blocks()
     for name in (case.liar, *forge.nodes):
         case.write(blocks, name)
