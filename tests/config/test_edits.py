@@ -13,13 +13,15 @@ from tclearn.studies.plan import plan
 from tclearn.studies.source import parse as parse_study
 
 NEEDS_ITS_HOSPITALS = {
+    "federated-trust": "unknown hospital 'brussels'",
+    "survival": "unknown hospital 'south'",
     "scp-hierarchical": "unknown hospital 'aachen'",
     "scp-stellar-core": "unknown hospital 'blockdaemon-1'",
     "unsafe-join": "unknown hospital 'hospital-4'",
     "peer-review": "expected at most 1: 1 may review the data",
     "table-review": "expected at most 2: 2 may review the data",
 }
-"""What declares quorum sets or reviews by name, and what is said of it."""
+"""What declares quorum sets, reviews or a site by name, and what is said of it."""
 
 
 def loaded(*settings: str, text: str | None = None, name: str = "x") -> tuple[Scenario, list[str]]:

@@ -231,8 +231,9 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     (
         poison(attack="sign-flop"),
         (
-            "faults.0.attack: expected one of a-little, backdoor, gaussian, inner-product, "
-            "label-flip, mimic, min-max, missed-class, nan, scaling, scanner, sign-flip, within, "
+            "faults.0.attack: expected one of a-little, backdoor, bit-flip, gaussian, "
+            "inner-product, label-flip, mimic, min-max, missed-class, nan, scaling, scanner, "
+            "sign-flip, stale-model, within, wrong-preprocessing, "
             "or a Python file of your own, found 'sign-flop'; did you mean 'sign-flip'?"
         ),
     ),
