@@ -91,7 +91,8 @@ def test_an_attack_is_decided_by_its_seed_and_leaves_its_inputs_and_the_other_ta
     kind: str,
 ) -> None:
     target = Target(0, 1, ((0, -1.0),)) if kind in ("missed-class", "backdoor") else None
-    attack = Attack(kind, 0.5, target)  # type: ignore[arg-type] # a key of ATTACKS
+    strength = 1 if kind == "bit-flip" else 0.5  # a number of bits
+    attack = Attack(kind, strength, target)  # type: ignore[arg-type] # a key of ATTACKS
     delta = DELTA.clone()
     one, two = (poison_delta(attack, delta, 3) for _ in range(2))
     assert one.numpy().tobytes() == two.numpy().tobytes()
@@ -106,7 +107,7 @@ def test_an_attack_is_decided_by_its_seed_and_leaves_its_inputs_and_the_other_ta
             assert bytes_of(first) != bytes_of(SAMPLES)
         case ModelPoisoning():
             assert first is SAMPLES
-            assert not torch.equal(one, delta)
+            assert torch.equal(one, delta) is (kind == "stale-model")  # which changes the base
         case CollusionAttack(turned=turned):
             assert one is delta
             assert (first is SAMPLES) is not turned
