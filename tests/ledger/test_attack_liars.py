@@ -48,6 +48,7 @@ def check(case: Case) -> None:
     level = case.chance.choice((Level.L2, Level.L3))
     report = audit_run(case.run, AuditOptions(level=level, anchor=anchor))
     named = {each.node for each in list_proven_faults(report.findings, report.recorded)}
+    named |= {each.node for each in report.excluded}  # by a quorum, if the evidence file is gone
     assert not named & {*case.honest}
     fled = set() if anchor else {each for each in case.liars if case.begins_anew(each)}
     assert case.world.culprits - fled <= named

@@ -93,6 +93,14 @@ EQUIVALENT: Mapping[str, str] = {
     ' one of {max(sizes.values())}. Later checkpoints may have been removed."': (
         "no case has the journal of a witness: tests.cli.test_ledger cuts a run that has them"
     ),
+    "ledger/audit/compare:_drop_invalid_votes: (each for each in block.seal.votes"
+    " if each.node in valid) without each.node in valid": (
+        "no case has a fork with a false vote: tests.ledger.test_audit has one"
+    ),
+    "ledger/audit/onchain_evidence:judge: yield FaultOnChain(chain_id,"
+    " Exclusion(node, code, height, replica))": (
+        "the cases are judged without exclusions: tests.ledger.test_attack_liars requires them"
+    ),
     "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
         "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
     ),

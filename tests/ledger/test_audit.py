@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -197,6 +198,18 @@ def test_a_fork_names_the_voters_that_signed_both(
     assert "h2, h3" in str(finding)
     # Somebody proposed both; it voted for one of them alone.
     assert (leader.code, leader.culprits) == ("EQUIVOCATION", ("h1",))
+
+
+def test_a_culprit_cannot_spoil_the_evidence_of_a_fork_with_a_false_vote(
+    tmp_path: Path, forge: Forge, blocks: list[Block]
+) -> None:
+    forge.write(tmp_path, blocks)
+    *common, forked = _fork(forge, blocks, [H2, H3, H4])
+    votes = (blocks[1].seal.votes[0], *forked.seal.votes)  # h1 signed it for the other block
+    spoiled = Block(forked.core, replace(forked.seal, votes=votes))
+    forge.write_replica(tmp_path, "h4", [*common, spoiled])
+    forks = [each for each in audit_run(tmp_path).findings if each.code == "FORK"]
+    assert [each.culprits for each in forks] == [("h2", "h3")]
 
 
 def test_models_must_be_there_and_be_what_the_chain_says(
