@@ -26,7 +26,6 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 
 from ..coalition.costs import load_profile
-from ..coalition.learning.scorable import find_unscored, reported_score
 from ..engine.directory import SCENARIO_FILE, RunDirectory, replica_name
 from ..engine.findings import Ending
 from ..engine.resume_point import Barrier
@@ -254,6 +253,7 @@ def _with_measurements(
     summary: Summary, scenario: Scenario, coalition: "Coalition", outcome: "Outcome"
 ) -> Summary:
     """Add what only runs with proofs, a dosing policy or a joint key measure."""
+    from ..coalition.learning.scorable import find_unscored, reported_score
     from .threshold_he_attacks import try_cheats
 
     norm = coalition.plan.norm
