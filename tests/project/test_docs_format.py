@@ -810,7 +810,7 @@ def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
         for text in texts(ROOT / folder):
             used.update(re.findall(rf"^{CODE}$", text))
     listed = set(re.findall(rf"`({CODE})`", AUDITING.split("## Finding codes")[1]))
-    used -= {"RUNS_FOLDER"}  # a name of Python in an __all__
+    used -= {"RUNS_FOLDER", "AUROC"}  # a name of Python in an __all__, and the name of a score
     used -= {each.value for each in Judgement}
     assert used - listed == set(), "codes that docs/auditing.md does not explain"
     assert listed - used == set(), "codes that the ledger does not have"
