@@ -32,7 +32,7 @@ GUIDES = sorted((ROOT / "docs" / "guides").glob("*.md"))
 SHOWN = (
     README,
     *GUIDES,
-    *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "quorums", "vault")),
+    *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "quorums", "screening")),
 )
 """The documents whose commands are run."""
 COLUMN_COUNT = 100
