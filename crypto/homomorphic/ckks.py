@@ -11,8 +11,8 @@ scale, so that sums across levels are as exact as any (Kim, Papadimitriou and Po
 The exact result of a decryption leaks information about the key (Li and Micciancio, Eurocrypt
 2021), so results are rounded before they are shared.
 
-Source: Cheon, Kim, Kim and Song, Asiacrypt 2017; the security of the parameters is that of the
-Homomorphic Encryption Standard's table for 128 bits, which SEAL checks.
+Source: Cheon, Kim, Kim and Song, Asiacrypt 2017; the limits on the modulus are those of "Security
+Guidelines for Implementing Homomorphic Encryption" (ePrint 2024/463), and below those of SEAL.
 """
 
 from collections.abc import Sequence
@@ -36,8 +36,8 @@ from .seal import (
     sealapi,
 )
 
-MODULUS_BITS_MAX: Final = {4096: 109, 8192: 218, 16384: 438, 32768: 881}
-"""The most bits of all primes together for 128 bits of security, by degree."""
+MODULUS_BITS_MAX: Final = {4096: 106, 8192: 214, 16384: 430, 32768: 868}
+"""The most bits of all primes together for 128 bits of classical security, by degree."""
 
 PRIME_BITS_MAX: Final = 60
 """Bits of the largest prime that SEAL takes."""

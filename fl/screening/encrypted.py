@@ -24,8 +24,8 @@ from ..data.dataset import Features
 from ..errors import SpecError
 from .scorer import LIMIT, Scorer, clip_and_add_bias
 
-LINEAR: Final = CkksParameters(degree=4096, depth=1, scale_bits=30, integer_bits=9)
-"""For a weighted sum: results below 256."""
+LINEAR: Final = CkksParameters(degree=4096, depth=1, scale_bits=30, integer_bits=8)
+"""For a weighted sum: results below 128."""
 SQUARES: Final = CkksParameters(degree=8192, depth=2, scale_bits=35, integer_bits=20)
 """For sums of squares: results below 524,288."""
 

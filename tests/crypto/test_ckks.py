@@ -65,7 +65,7 @@ def test_a_model_that_is_too_deep_is_refused_with_the_depth_that_is_there(owner:
         vector = evaluator.multiply(vector, vector)
     with pytest.raises(HomomorphicError, match="at most 2 levels of multiplication"):
         evaluator.multiply(vector, vector)
-    with pytest.raises(HomomorphicError, match=r"at most 19 levels of multiplication.* found 20"):
+    with pytest.raises(HomomorphicError, match=r"at most 18 levels of multiplication.* found 20"):
         ckks_parameters(20)
 
 

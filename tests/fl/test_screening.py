@@ -8,6 +8,8 @@ from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import (
+    LINEAR,
+    SQUARES,
     decrypt_score,
     describe_scorer,
     encrypt_model,
@@ -17,6 +19,7 @@ from tclearn.fl.screening.encrypted import (
 )
 from tclearn.fl.screening.knowledge import find_exposed
 from tclearn.fl.screening.scorer import LIMIT, Scorer, build_scorer, clip_and_add_bias, scores
+from tclearn.fl.screening.vault import PARAMETERS
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -54,6 +57,12 @@ def test_what_the_patient_opens_is_what_the_model_says(hidden: tuple[int, ...]) 
     beside = key.decrypt(result)[1:]
     assert np.abs(beside).mean() > 2.0 ** (form.parameters.integer_bits - 4)
     assert abs(decrypt_score(form, CkksKey(form.parameters), result) - expected) > 1
+
+
+@pytest.mark.parametrize("parameters", [LINEAR, SQUARES, PARAMETERS])
+def test_the_modulus_is_within_the_guidelines_for_128_bits(parameters) -> None:
+    """ePrint 2024/463, ternary secrets against a classical attacker."""
+    assert sum(parameters.prime_bits) <= {4096: 106, 8192: 214}[parameters.degree]
 
 
 def test_a_model_that_is_too_deep_or_wide_is_refused_with_what_it_needs() -> None:
