@@ -76,6 +76,17 @@ def copy(world, tmp_path):
     return Path(shutil.copytree(world, tmp_path / "copy"))
 
 
+def test_a_key_that_the_cloud_put_in_the_vault_has_another_fingerprint(copy):
+    own = vault(copy, "new cloud/eve --key eve/key")
+    shutil.copy(copy / "cloud/ben/public.key", copy / "cloud/eve/public.key")
+    from_owner = vault(copy, f"model lab/run --for {own['copy_for_researchers']} --out a")
+    from_cloud = vault(copy, "model lab/run --for cloud/eve/public.key --out b")
+    assert from_owner["fingerprint"] == own["fingerprint"] != from_cloud["fingerprint"]
+    assert len(bytes.fromhex(own["fingerprint"])) == 16
+    added = vault(copy, "add cloud/ben anna/b.csv --key ben/key --category sex=F,M")
+    assert added["fingerprint"] == from_cloud["fingerprint"]
+
+
 def test_a_later_model_scores_old_visits_as_it_would_in_plaintext(copy):
     model = tclearn.load_run(copy / "lab/run").model()
     outputs = model(model.tensor(VISITS)).detach()

@@ -22,7 +22,7 @@ commands = group(
     "Keep a person's visits encrypted for years, and screen them with later models.",
     "vault new cloud/anna --key anna/secret.key",
     "vault add cloud/anna anna/visit.csv --key anna/secret.key",
-    "vault model lab/run --for cloud/anna/public.key --out cloud/anna.model",
+    "vault model lab/run --for anna/secret.key.pub --out cloud/anna.model",
     "vault screen cloud/anna cloud/anna.model --out anna/result",
     "vault open anna/result --key anna/secret.key",
 )
@@ -31,12 +31,19 @@ commands = group(
 @command(commands, "vault new cloud/anna --key anna/secret.key")
 def new(vault: VaultArgument, key: KeyOption) -> Output:
     """Owner: create an empty vault and its secret key."""
-    from tclearn.simulation.screening.vault.owner import create_vault
+    from tclearn.simulation.screening.vault.files import fingerprint
+    from tclearn.simulation.screening.vault.owner import create_vault, own_public_key
     from tclearn.simulation.screening.vault.store import PUBLIC_KEY
 
-    create_vault(vault, key)
+    store = create_vault(vault, key)
     return _facts(
-        {"vault": vault, "public_key": vault / PUBLIC_KEY, "secret_key": key},
+        {
+            "vault": vault,
+            "public_key": vault / PUBLIC_KEY,
+            "copy_for_researchers": own_public_key(key),
+            "fingerprint": fingerprint(store.public_key.owner),
+            "secret_key": key,
+        },
         "Back up the secret key: nothing else opens the vault.",
     )
 
@@ -64,7 +71,7 @@ def add(
 ) -> Output:
     """Owner: encrypt visits into a vault."""
     from tclearn.fl.text import normalise_text
-    from tclearn.simulation.screening.vault.files import ModelFile, read
+    from tclearn.simulation.screening.vault.files import ModelFile, fingerprint, read
     from tclearn.simulation.screening.vault.owner import VaultOwner
     from tclearn.simulation.screening.vault.store import Vault
     from tclearn.simulation.screening.vault.visits import read_visits
@@ -87,28 +94,41 @@ def add(
             bar.step("encrypting visits", done, len(visits))
             owner.add(store, visit)
     return _facts(
-        {"added": len(visits), "visits": store.visit_count(), "columns": list(visits[0].cells)}
+        {
+            "added": len(visits),
+            "visits": store.visit_count(),
+            "columns": list(visits[0].cells),
+            "fingerprint": fingerprint(store.public_key.owner),  # `add` compared it with the key
+        }
     )
 
 
-@command(commands, "vault model runs/screening --for public.key --out anna.model")
+@command(commands, "vault model runs/screening --for secret.key.pub --out anna.model")
 def model(
     run: Annotated[Path, typer.Argument(metavar="RUN", help="A run with a logistic model.")],
     public_key: Annotated[
-        Path, typer.Option("--for", metavar="FILE", help="The public.key of the vault.")
+        Path, typer.Option("--for", metavar="FILE", help="The public key, from its owner.")
     ],
     out: OutOption,
 ) -> Output:
     """Researcher: encrypt the model of a run for one vault."""
     from tclearn.osutil.files import write_new
     from tclearn.simulation.runs.vault_model import encrypt_run_model
-    from tclearn.simulation.screening.vault.files import PublicKeyFile, read, to_bytes
+    from tclearn.simulation.screening.vault.files import PublicKeyFile, fingerprint, read, to_bytes
 
     with progress_bar() as bar:
         bar.step("loading and encrypting the model")
         encrypted = encrypt_run_model(run, read(PublicKeyFile, public_key))
     write_new({out: to_bytes(encrypted)}, parents=True)
-    return _facts({"model": out, "estimates": encrypted.positive, "readable_by": _MODEL_READERS})
+    return _facts(
+        {
+            "model": out,
+            "estimates": encrypted.positive,
+            "readable_by": _MODEL_READERS,
+            "fingerprint": fingerprint(encrypted.owner),
+        },
+        "Compare the fingerprint with the owner's: whoever made this key can read the model.",
+    )
 
 
 @command(commands, "vault screen cloud/anna anna.model --out result")
@@ -124,7 +144,7 @@ def screen(
 ) -> Output:
     """Cloud: apply an encrypted model to all visits, without a secret key."""
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.screening.vault.files import ModelFile, read, to_bytes
+    from tclearn.simulation.screening.vault.files import ModelFile, fingerprint, read, to_bytes
     from tclearn.simulation.screening.vault.store import Vault
 
     store = Vault(vault)
@@ -138,7 +158,14 @@ def screen(
             encrypted, readers = read(ModelFile, model), _MODEL_READERS
         result = store.screen(encrypted, advance)
     write_new({out: to_bytes(result)}, parents=True)
-    return _facts({"result": out, "visits": len(result.absent), "model_readable_by": readers})
+    return _facts(
+        {
+            "result": out,
+            "visits": len(result.absent),
+            "model_readable_by": readers,
+            "fingerprint": fingerprint(result.owner),
+        }
+    )
 
 
 @command(commands, "vault open result --key secret.key", name="open")

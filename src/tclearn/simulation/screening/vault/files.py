@@ -97,6 +97,11 @@ VaultFile = SecretKeyFile | PublicKeyFile | VisitFile | ModelFile | ResultFile
 _File = TypeVar("_File", bound=VaultFile)
 
 
+def fingerprint(owner: bytes) -> str:
+    """The first 128 bits of a vault's `PublicKeyFile.owner`, in groups that can be read aloud."""
+    return owner[:16].hex(" ", 2)
+
+
 def to_bytes(file: VaultFile) -> bytes:
     """Return the content of a file."""
     fields = asdict(file)

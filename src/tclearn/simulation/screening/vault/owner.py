@@ -34,11 +34,17 @@ class Visit:
     """The same as numbers for a model."""
 
 
+def own_public_key(key_path: Path) -> Path:
+    """The owner's copy of the public key: the cloud could replace the one in the vault."""
+    return key_path.with_name(f"{key_path.name}.pub")
+
+
 def create_vault(folder: Path, key_path: Path) -> Vault:
-    """Create an empty vault and its secret key."""
+    """Create an empty vault, its secret key, and the owner's copy of its public key."""
     if key_path.resolve().is_relative_to(folder.resolve()):
         raise VaultError(f"{key_path} would be handed over with the vault; give another --key")
     check_new(key_path, "--key")
+    check_new(own_public_key(key_path), "--key")
     if (folder / PUBLIC_KEY).exists() or any(folder.glob("*.visit")):
         raise VaultError(f"{folder} already holds a vault; give another folder")
     key = CkksKey(PARAMETERS)
@@ -47,6 +53,7 @@ def create_vault(folder: Path, key_path: Path) -> Vault:
         parent.mkdir(parents=True, exist_ok=True)
     # The key comes first: after a crash there must be no vault without one.
     replace_file(key_path, to_bytes(SecretKeyFile(public.owner, key.secret())), mode=0o600)
+    replace_file(own_public_key(key_path), to_bytes(public))
     write_new({folder / PUBLIC_KEY: to_bytes(public)}, "VAULT")
     return Vault(folder)
 
