@@ -33,7 +33,7 @@ sweep:
       question.of: termination
       question.spare_timeouts: 8
     naysayers:
-      faulty.fault: {kind: bias, verdict: reject}
+      faulty: {fault: {kind: bias, verdict: reject}, count: theory}
       question.of: judgement
 
 faulty:

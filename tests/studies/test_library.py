@@ -74,7 +74,7 @@ def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
         "hospitals": (*range(4, 14), 16, 31, 64),
         "adversary": ("two-faced", "silent", "silent at random", "naysayers"),
     }
-    assert study.families[-1].counts == tuple(range(64))
+    assert study.families[-1].counts == (0, 21, 22)
     assert {each.size: each.replications for each in study.families if each.size > 13} == {
         16: 300,
         31: 60,
