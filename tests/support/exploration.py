@@ -1,8 +1,10 @@
 """Small systems to explore, and searches over them."""
 
 from collections.abc import Callable, Mapping
+from itertools import islice
 
 from tclearn.analysis.exploration.limits import Limit
+from tclearn.analysis.exploration.schedules.execution import execute
 from tclearn.analysis.exploration.schedules.guided import GuidedSearch
 from tclearn.analysis.exploration.system import System
 from tclearn.analysis.exploration.twins.configurations import RoundTiming
@@ -19,12 +21,10 @@ from tclearn.simulation.engine.nodes import agreement
 
 
 def attacked(testbed, faulty, runs, seed=42):
-    """The first run with a violation, or else the last one; and the coverage."""
+    """The run of the first violation, if there is one; and the coverage."""
     search = GuidedSearch(testbed, faulty, seed)
-    for _ in range(runs):
-        if (run := search.attack()).violation:
-            break
-    return run, search.coverage
+    found = next((each for each in islice(search.runs(), runs) if each.violation), None)
+    return found and execute(testbed, found.schedule), search.coverage
 
 
 Rule = Callable[[list[NodeId]], QuorumSet]

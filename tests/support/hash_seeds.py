@@ -120,7 +120,7 @@ def exploration() -> object:
     _, sound = explored(system("scp", 4), 1, 2, Limit(cases=10))
     assert "Property.AGREEMENT" in repr(broken.found)
     counts = [(each.coverage.size, each.coverage.explored) for each in (broken, sound)]
-    run, coverage = attacked(prepare_testbed(system("scp", 4)), 1, 15)
+    run, coverage = attacked(prepare_testbed(system("scp", 4)), 2, 200)
     return [repr(broken.found), counts, str(run.schedule()), repr(coverage)]
 
 

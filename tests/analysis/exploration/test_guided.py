@@ -2,14 +2,16 @@
 
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.analysis.exploration.schedules.attacks import count_reversals
 from tclearn.analysis.exploration.schedules.execution import execute
-from tclearn.analysis.exploration.schedules.guided import GuidedSearch, count_reversals
+from tclearn.analysis.exploration.schedules.guided import GuidedSearch
 from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule, trace
 from tclearn.analysis.exploration.system import ExplorationError, build_system
@@ -36,7 +38,7 @@ def own(folder, example, old="", new=""):
 def test_a_sound_protocol_withstands_runs_that_differ_and_change_views(protocol, count, faulty):
     runs = 20_000 if CAMPAIGN else 40
     run, coverage = attacked(prepare_testbed(system(protocol, count)), faulty, runs)
-    assert run.violation is None
+    assert run is None
     assert min(coverage.distinct, coverage.later_rounds) > runs / 3
     assert coverage.blocked == (runs if faulty == 2 else 0)
 
@@ -46,7 +48,7 @@ def test_equal_runs_count_once_and_a_seed_gives_the_same_runs():
         attacked(prepare_testbed(system("majority", 4)), 1, 100, seed) for seed in (1, 1, 2)
     )
     assert first[1].distinct < 70
-    assert (first[0].moves, first[1]) == (second[0].moves, second[1]) != (other[0].moves, other[1])
+    assert first == second != other
 
 
 @pytest.mark.parametrize("protocol", ["majority", "pbft", "scp"])
@@ -100,10 +102,11 @@ def test_a_value_that_returns_after_its_rival_is_a_reversal():
 
 def test_liars_forge_no_honest_signature():
     testbed = prepare_testbed(system("pbft", 4))
-    search, received = GuidedSearch(testbed, 1, 7), []
-    for _ in range(30):
+    found = (each for run in GuidedSearch(testbed, 1, 7).runs() for each in run.discoveries)
+    received = []
+    for schedule in islice(filter(None, (each.schedule for each in found)), 30):
         received.clear()
-        run = execute(testbed, search.attack().schedule(), lambda _, got, __: received.extend(got))
+        run = execute(testbed, schedule, lambda _, got, __: received.extend(got))
         signed = {Receive(e.hospital, s.statement) for e in run.replicas.values() for s in e.signed}
         honest = {e for e in received if isinstance(e, Receive) and e.sender not in run.liars.names}
         assert honest <= signed
@@ -122,7 +125,7 @@ def test_a_fault_in_the_file_of_a_user_is_found(example, old, new, tmp_path):
         run, _ = attacked(own(tmp_path, example, old, new), 1, 1000)
     assert run.violation.property is Property.AGREEMENT
     with allowed():
-        assert attacked(own(tmp_path, example), 1, 5000 if CAMPAIGN else 10)[0].violation is None
+        assert attacked(own(tmp_path, example), 1, 5000 if CAMPAIGN else 10)[0] is None
 
 
 def test_an_exception_in_the_file_of_a_user_comes_with_its_schedule(tmp_path):

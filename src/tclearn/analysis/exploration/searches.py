@@ -1,6 +1,7 @@
 """Runs the searches of `tclearn explore` within their limits, and collects the results."""
 
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -17,11 +18,17 @@ from .twins.case import Case
 from .twins.lockstep import Lockstep
 from .twins.search import BATCH, CaseCount, search
 from .twins.space import Space
+from .workers import HERE, Workers
 
 TWINS_CASES: Final = 30_000
 """The default limit of the twins search."""
 GUIDED_RUNS: Final = 5_000
 """The default limit of the guided search, for four hospitals."""
+
+
+def count_default_runs(hospital_count: int) -> int:
+    """The default limit of the guided search."""
+    return scale_run_count(GUIDED_RUNS, hospital_count, power=2)
 
 
 @dataclass(slots=True)
@@ -32,6 +39,8 @@ class Exploration:
     """Says whether the user has interrupted."""
     show: Callable[[str, int, int | None], None]
     """Receives the progress: a description, the work done, and the total if it is known."""
+    workers: Workers = HERE
+    """They play the guided and the twins search."""
     twins: CaseCount | None = None
     guided: Coverage | None = None
     systematic: ClassCoverage | None = None
@@ -85,7 +94,9 @@ class Exploration:
         def show(count: CaseCount) -> None:
             self.show(f"{count.explored:,} of {count.size:,} cases", count.explored, total)
 
-        report = search(lockstep, space, limit, live=live, stop=self.stop, show=show)
+        report = search(
+            lockstep, space, limit, live=live, stop=self.stop, show=show, workers=self.workers
+        )
         self.twins, self.found = report.coverage, report.found
 
     def search_guided(self, testbed: Testbed, faulty: int, limit: Limit) -> None:
@@ -93,17 +104,17 @@ class Exploration:
         if self.found or self.stop():
             return
         if limit == Limit():
-            limit = Limit(scale_run_count(GUIDED_RUNS, len(testbed.hospitals), power=2))
+            limit = Limit(count_default_runs(len(testbed.hospitals)))
         guided, time_is_up = GuidedSearch(testbed, faulty, testbed.system.seed), limit.timer()
         coverage = self.guided = guided.coverage
-        while not (self.found or coverage.runs == limit.cases or time_is_up() or self.stop()):
-            run = guided.attack()
-            self.show(
-                f"{coverage.runs:,} runs, {coverage.states:,} states", coverage.runs, limit.cases
-            )
-            if run.violation is not None:
-                self.show("minimising the counterexample", coverage.runs, limit.cases)
-                self.found = minimise_schedule(testbed, run.schedule(), run.violation, self.stop)
+        with closing(guided.runs(self.workers)) as runs:
+            while not (self.found or coverage.runs == limit.cases or time_is_up() or self.stop()):
+                run = next(runs)
+                done = coverage.runs, limit.cases
+                self.show(f"{coverage.runs:,} runs, {coverage.states:,} states", *done)
+                if run.violation is not None and run.schedule is not None:
+                    self.show("minimising the counterexample", *done)
+                    self.found = minimise_schedule(testbed, run.schedule, run.violation, self.stop)
 
     def search_systematic(self, systematic: SystematicSearch, limit: Limit) -> None:
         """Run the systematic search; a limit on cases counts its states."""

@@ -9,6 +9,7 @@ from tclearn.config.faults import Twin
 from tclearn.config.load import check_code
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection
 from tclearn.consensus.messages import Begin, Restorable
 from tclearn.consensus.protocols.scp.leaders import LeaderWeights
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
@@ -76,16 +77,31 @@ def build_system(scenario: Scenario) -> System:
     check_code(scenario)
     section = scenario.protocol
     quorum_sets = declared_quorum_sets(section, scenario.hospitals)
-    trust = CompiledQuorumSets(quorum_sets)
-    kind = protocol_kind(section.name)  # one for all: their states are compared
     return System(
         quorum_sets,
         section.name,
         section.round_timeout_us,
-        lambda node: kind.make(configure_node(section, node, trust), section.arguments),
+        _NodeFactory(section, quorum_sets),
         section.authority,
         scenario.seed,
     )
+
+
+class _NodeFactory:
+    """Makes the nodes of a system. A worker that unpickles it loads a user's file itself."""
+
+    def __init__(self, section: ProtocolSection, quorum_sets: Mapping[NodeId, QuorumSet]) -> None:
+        self._section = section
+        self._quorum_sets = dict(quorum_sets)
+        self._trust = CompiledQuorumSets(quorum_sets)
+        self._kind = protocol_kind(section.name)  # one for all: their states are compared
+
+    def __call__(self, node: NodeId) -> Restorable:
+        section = self._section
+        return self._kind.make(configure_node(section, node, self._trust), section.arguments)
+
+    def __reduce__(self) -> tuple[type["_NodeFactory"], tuple[object, ...]]:
+        return _NodeFactory, (self._section, self._quorum_sets)
 
 
 def check_small(system: System) -> None:

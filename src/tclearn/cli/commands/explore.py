@@ -1,8 +1,8 @@
 """``tclearn explore``."""
 
+from contextlib import closing
 from enum import StrEnum
 from functools import partial
-from time import process_time
 from typing import Annotated
 
 import typer
@@ -29,7 +29,7 @@ class SearchName(StrEnum):
     commands,
     "explore majority-twin",
     "explore two-thirds-twin --limit 30s",
-    "explore mine.yaml --set hospitals=4 --search guided --limit 5min",
+    "explore mine.yaml --set hospitals=4 --search guided --limit 5min --workers 4",
     "explore mine.yaml --set hospitals=4 --search systematic",
     "explore majority-twin --case l0/t1/AAABBB/000111",
     runs_code=True,
@@ -57,6 +57,10 @@ def explore(
     termination: Annotated[
         bool, typer.Option("--termination", help="Also report runs without a decision.")
     ] = False,
+    workers: Annotated[
+        int,
+        typer.Option(metavar="N", help="Guided and twins: processes; any number finds the same."),
+    ] = 1,
     no_symmetry: Annotated[
         bool,
         typer.Option("--no-symmetry", help="Also try cases that differ only in hospital names."),
@@ -111,6 +115,7 @@ def explore(
     from tclearn.analysis.exploration.twins.lockstep import Lockstep
     from tclearn.analysis.exploration.twins.search import decision_rounds
     from tclearn.analysis.exploration.twins.space import Bounds, Space
+    from tclearn.analysis.exploration.workers import Workers
     from tclearn.config.load import load
     from tclearn.config.plugins import PluginError
     from tclearn.reports.console.explore import ExplorationView
@@ -138,9 +143,10 @@ def explore(
     )
     if case is not None:
         return view.case(case)
-    liars, bounds, began = faulty_count(loaded, faulty), None, process_time()
-    with stop_on_signal("stopping; covered so far:") as stop, progress_bar() as bar:
-        done = Exploration(stop.asked, bar.step)
+    liars, bounds, pool = faulty_count(loaded, faulty), None, Workers(workers)
+    began_s = pool.cpu_s()
+    with stop_on_signal("stopping; covered so far:") as stop, progress_bar() as bar, closing(pool):
+        done = Exploration(stop.asked, bar.step, pool)
         try:
             if search is SearchName.GUIDED:
                 done.search_guided(testbed, liars, budget)
@@ -165,7 +171,7 @@ def explore(
             if error.case:
                 error.add_note(f"to reproduce: {view.command(error.case)}")
             raise
-    return view.search(done, liars, bounds, process_time() - began, stop.signal())
+    return view.search(done, liars, bounds, pool.cpu_s() - began_s, stop.signal())
 
 
 def _select_search(

@@ -4,7 +4,7 @@ from dataclasses import asdict
 from typing import Any, Final
 
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
-from tclearn.analysis.exploration.schedules.execution import Execution
+from tclearn.analysis.exploration.schedules.attacks import AttackResult
 from tclearn.analysis.exploration.schedules.guided import Coverage, GuidedSearch, scale_run_count
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule
 from tclearn.analysis.exploration.system import build_system
@@ -96,13 +96,11 @@ class GuidedAdversary:
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
         """The options of `tclearn explore` that replay the violation, or else the search."""
         last, _ = self._search(seed)
-        if last.violation is None:
+        if last.violation is None or last.schedule is None:
             return "--search", self.name, "--faulty", str(self._faulty), "--limit", str(self._runs)
-        return "--case", str(minimise_schedule(self._testbed, last.schedule(), last.violation).case)
+        return "--case", str(minimise_schedule(self._testbed, last.schedule, last.violation).case)
 
-    def _search(self, seed: int) -> tuple[Execution, Coverage]:
+    def _search(self, seed: int) -> tuple[AttackResult, Coverage]:
         search = GuidedSearch(self._testbed, self._faulty, seed)
-        while True:
-            run = search.attack()
-            if run.violation is not None or search.coverage.runs == self._runs:
-                return run, search.coverage
+        last = next(e for e in search.runs() if e.violation or search.coverage.runs == self._runs)
+        return last, search.coverage

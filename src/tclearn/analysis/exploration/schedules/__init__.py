@@ -6,6 +6,7 @@ lies         the statements that liars can sign
 replica      one honest hospital
 execution    plays moves and checks the properties
 attacker     draws moves at random
+attacks      plays one run of the guided search
 guided       the coverage-guided search
 steps        the lockstep class of each built-in protocol
 systematic   the complete search of that class

@@ -50,6 +50,11 @@ class Testbed:
         self.table = FeatureTable()
         self.opening = cache(partial(open_slot, system))
         self.lies = cache(lambda slot: Lies(system.protocol, slot, samples))
+        self._samples = samples
+
+    def __reduce__(self) -> tuple[Callable[..., "Testbed"], tuple[object, ...]]:
+        """Pickle it without its caches."""
+        return partial(Testbed, live=self.live), (self.system, self._samples)
 
 
 class Execution:

@@ -15,7 +15,7 @@ from tclearn.consensus.statements import (
     kind_of,
     values_of,
 )
-from tclearn.crypto.digest import Digest
+from tclearn.crypto.digest import Digest, sha256
 
 Milestone = tuple[str, Digest]
 """A stage of the protocol that a value has reached."""
@@ -32,6 +32,8 @@ class Features:
     """The values that it supports."""
     milestones: frozenset[Milestone]
     """How far these values have come at its signer."""
+    key: int
+    """A hash of the statement that is equal in all processes."""
     _contradictions: dict["Features", str | None] = field(default_factory=dict)
 
     def contradicts(self, earlier: "Features") -> str | None:
@@ -46,7 +48,8 @@ class FeatureTable(dict[Statement, Features]):
 
     def __missing__(self, statement: Statement) -> Features:
         milestones = frozenset(_milestones(statement))
-        features = Features(statement, _round(statement), values_of(statement), milestones)
+        key = int.from_bytes(sha256(repr(statement).encode())[:7])
+        features = Features(statement, _round(statement), values_of(statement), milestones, key)
         self[statement] = features
         return features
 

@@ -2,25 +2,27 @@
 
 A protocol state is the set of milestones that honest hospitals have reached in each round, with
 their decisions. The corpus keeps one schedule for each state. Most runs replay one of them, add
-episodes, and then heal the network. The same seed gives the same runs.
+episodes, and then heal the network.
+
+A run is drawn from the corpus as it was a fixed number of runs earlier. Workers can therefore play
+the runs in between at once, and a seed gives the same runs with any number of workers.
 """
 
-from collections import Counter
-from collections.abc import Hashable, Iterable
+from collections import Counter, deque
+from collections.abc import Generator, Hashable, Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
-from itertools import pairwise
 from random import Random
 from typing import Final
 
-from tclearn.config.plugins import PluginError
 from tclearn.config.rng import stream_seed
 
-from .attacker import Episode, draw_setup
-from .execution import Execution, Testbed
+from ..workers import HERE, Workers
+from .attacker import draw_setup
+from .attacks import Attack, AttackPlayer, AttackResult, Discovery, State
+from .execution import Testbed
 from .features import Milestone
-from .replica import Replica
 from .schedule import Schedule
-from .witness import minimise_error
 
 _TOURNAMENT: Final = 6
 """Niches that are drawn for a run; the one with the most weight per visit is continued."""
@@ -33,6 +35,10 @@ _ROUND_KEPT_MAX: Final = 3
 A state with reversals may go one round further."""
 _CORPUS_SIZE_MAX: Final = 50_000
 """The most schedules in the corpus."""
+_BATCH: Final = 4
+"""Runs that a worker plays at once."""
+_AHEAD_MAX: Final = 16
+"""The most batches that are drawn before an earlier one has added to the corpus."""
 
 
 @dataclass(slots=True)
@@ -75,30 +81,34 @@ class GuidedSearch:
         self._rng = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
         self._niches: dict[Hashable, _Niche] = {}
         self._corpus: dict[int, list[_Niche]] = {}
-        self._states: set[Hashable] = set()
+        self._untested: deque[Schedule] = deque()
+        """Schedules without a decision, after which the network has yet to heal."""
+        self._states: set[State] = set()
         self._transitions: set[Hashable] = set()
         self._histories: set[Hashable] = set()
 
-    def attack(self) -> Execution:
-        """Play one more run.
+    def runs(self, workers: Workers = HERE) -> Generator[AttackResult, None, None]:
+        """Play run after run, without end.
 
         Raises:
             OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
         """
-        start = self._draw_start()
-        run = Execution(self._testbed, start.setup)
-        try:
-            run.play(start)
-            for _ in range(_EPISODES):
-                Episode(run, self._rng).play()
-                self._keep(run)
-                if run.over:
-                    break
-            run.heal()
-        except PluginError as error:
-            raise minimise_error(self._testbed, run.schedule(), error) from None
-        self._count(run)
-        return run
+        player = AttackPlayer(self._testbed)
+        with closing(workers.play(player, self._draw_batches(), _count_ahead)) as results:
+            for result in results:
+                for each in result.discoveries:
+                    self._keep(each)
+                self._count(result)
+                yield result
+
+    def _draw_batches(self) -> Iterator[list[Attack]]:
+        while True:
+            yield [self._draw_attack() for _ in range(_BATCH)]
+
+    def _draw_attack(self) -> Attack:
+        if self._untested:
+            return Attack(self._untested.popleft(), 0, 0)
+        return Attack(self._draw_start(), _EPISODES, self._rng.getrandbits(64))
 
     def _draw_start(self) -> Schedule:
         rng = self._rng
@@ -110,35 +120,35 @@ class GuidedSearch:
         niche.visits += 1
         return min(rng.choices(niche.schedules, k=3), key=lambda each: len(each.moves))
 
-    def _keep(self, run: Execution) -> None:
-        """Add the run to the corpus if it reached something new and can still go wrong."""
-        replicas = run.replicas.values()
-        signed = {each for replica in replicas for each in replica.signed}
-        reached = frozenset((each.round, stage) for each in signed for stage in each.milestones)
-        decisions = tuple(run.decisions)
-        if (reached, decisions) in self._states and run.transitions <= self._transitions:
+    def _keep(self, found: Discovery) -> None:
+        """Add a schedule to the corpus if it reached something new and can still go wrong."""
+        if found.state in self._states and found.transitions <= self._transitions:
             return
-        self._states.add((reached, decisions))
-        self._transitions |= run.transitions
-        top = max(each.round for each in replicas)
-        reversals = count_reversals(replicas)
+        self._states.add(found.state)
+        self._transitions |= found.transitions
+        schedule, (reached, decisions) = found.schedule, found.state
         if (
-            top > _ROUND_KEPT_MAX + bool(reversals)
-            or run.over
+            schedule is None
+            or found.round > _ROUND_KEPT_MAX + bool(found.reversals)
             or len(self._states) > _CORPUS_SIZE_MAX
         ):
             return
         milestones = frozenset(stage for _, stage in reached)
-        key = (top, len(decisions), reversals, None if run.setup.judged else milestones)
+        progress = None if schedule.setup.judged else milestones
+        key = (found.round, len(decisions), found.reversals, progress)
         if key not in self._niches:
-            self._niches[key] = _Niche(_rate_niche(milestones, len(decisions), reversals))
-            self._corpus.setdefault(top, []).append(self._niches[key])
-        self._niches[key].schedules.append(run.schedule())
+            self._niches[key] = _Niche(_rate_niche(milestones, len(decisions), found.reversals))
+            self._corpus.setdefault(found.round, []).append(self._niches[key])
+        niche = self._niches[key]
+        niche.schedules.append(schedule)
+        # Further episodes often lead out of a stall, so some states are healed as they are.
+        if self._testbed.live and not decisions and len(niche.schedules).bit_count() == 1:
+            self._untested.append(schedule)
 
-    def _count(self, run: Execution) -> None:
-        coverage, replicas = self.coverage, run.replicas.values()
+    def _count(self, run: AttackResult) -> None:
+        coverage = self.coverage
         self._transitions |= run.transitions
-        self._histories.add(tuple((each.signed, each.decided) for each in replicas))
+        self._histories.add(run.history)
         coverage.runs += 1
         coverage.distinct = len(self._histories)
         reached = len(self._states), len(self._transitions)
@@ -147,30 +157,19 @@ class GuidedSearch:
             coverage.novel += 1
             coverage.last_novel = coverage.runs
         first = 1 if self._testbed.system.protocol == "scp" else 0
-        coverage.later_rounds += any(each.round > first for each in replicas)
+        coverage.later_rounds += run.round > first
         coverage.blocked += run.blocked
-        coverage.undecided += not run.decisions
+        coverage.undecided += not run.decided
+
+
+def _count_ahead(finished: int) -> int:
+    """The first runs change the corpus most, so few batches are drawn ahead of them."""
+    return min(_AHEAD_MAX, 1 + finished // 4)
 
 
 def scale_run_count(runs: int, hospital_count: int, *, power: int) -> int:
     """Reduce a number of runs for more than four hospitals; a run costs their number squared."""
     return max(1, int(runs * 4**power // max(4, hospital_count) ** power))
-
-
-def count_reversals(replicas: Iterable[Replica]) -> int:
-    """How often a stage returns to a value that a rival had replaced in an earlier round."""
-    gained = {
-        (after.round, *milestone)
-        for replica in replicas
-        for before, after in pairwise(replica.signed)
-        for milestone in after.milestones - before.milestones
-    }
-    chains: dict[str, list[tuple[int, bytes, int]]] = {}
-    for number, stage, value in sorted(gained):
-        earlier = chains.setdefault(stage, [])
-        rivals = (length for then, other, length in earlier if then < number and other != value)
-        earlier.append((number, value, 1 + max(rivals, default=0)))
-    return sum(max(2, *(length for _, _, length in each)) - 2 for each in chains.values())
 
 
 def _rate_niche(milestones: frozenset[Milestone], decided: int, reversals: int) -> int:

@@ -51,6 +51,10 @@ class Lockstep:
         self._begins: dict[int | None, Begin] = {}
         self._forget()
 
+    def __reduce__(self) -> tuple[type["Lockstep"], tuple[System, RoundTiming]]:
+        """Pickle it without its caches."""
+        return Lockstep, (self.system, self._pace)
+
     def play(self, case: Case, watch: Watch | None = None) -> Configuration:
         """Play a case; its last configuration.
 

@@ -1,8 +1,9 @@
 """Plays cases in order or at random, until a violation or a limit."""
 
-import time
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from contextlib import closing
+from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 
 from tclearn.config.plugins import PluginError
@@ -13,6 +14,7 @@ from tclearn.simulation.consensus_only.shrinking import shrink
 
 from ..findings import Counterexample
 from ..limits import Limit
+from ..workers import HERE, Workers
 from .case import SPAN_MAX, Case, smaller_cases
 from .configurations import Configuration
 from .lockstep import Lockstep
@@ -23,6 +25,8 @@ BATCH = 4096
 FAIR_BATCH = 32
 """The batch size under a time limit. The limit is checked only between batches, because a part of
 a sorted batch would be a biased sample."""
+_SHARE = 256
+"""Cases that a worker plays at once."""
 _PROGRESS_EVERY = 64
 """The number of cases between two progress reports."""
 
@@ -74,6 +78,7 @@ def search(
     live: bool = False,
     stop: Callable[[], bool] = lambda: False,
     show: Callable[[CaseCount], None] = lambda _: None,
+    workers: Workers = HERE,
 ) -> TwinsResult:
     """Play the cases of a space until one shows a violation, or a limit is reached.
 
@@ -83,34 +88,42 @@ def search(
     Raises:
         OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
     """
-    coverage = CaseCount(space.size)
     time_is_up = limit.timer()
-    began, explored, undecided = time.process_time(), 0, 0
-    counterexample: Counterexample[Case] | None = None
+    began_s, explored, undecided = workers.cpu_s(), 0, 0
 
     def reached() -> CaseCount:
-        spent = time.process_time() - began
-        return replace(coverage, explored=explored, undecided=undecided, seconds=spent)
+        return CaseCount(space.size, explored, undecided, workers.cpu_s() - began_s)
 
-    with without_collector():
-        for case in _cases(space, lockstep.system.seed, limit):
-            late = explored % FAIR_BATCH == 0 and time_is_up()
-            if stop() or late:
+    shares = _share_cases(space, lockstep.system.seed, limit)
+    player = partial(_play_case, lockstep, live=live)
+    results = workers.play(player, shares, lambda _: 2 * workers.count - 1)
+    with without_collector(), closing(results):
+        while not (stop() or (explored % FAIR_BATCH == 0 and time_is_up())):
+            if (result := next(results, None)) is None:
                 break
-            try:
-                configuration = lockstep.play(case)
-            except PluginError as error:
-                raise _minimise_error(case, error, lockstep) from None
             explored += 1
-            violation = find_case_violation(configuration, case, lockstep, live=live)
-            if violation is not None:
-                coverage = reached()
-                counterexample = _minimise_case(case, violation, lockstep, live=live)
-                return TwinsResult(coverage, counterexample)
-            undecided += bool(configuration.undecided)
+            if result.found is not None:
+                return TwinsResult(reached(), _minimise_case(*result.found, lockstep, live=live))
+            undecided += result.undecided
             if explored % _PROGRESS_EVERY == 0:
                 show(reached())
     return TwinsResult(reached(), None)
+
+
+@dataclass(frozen=True, slots=True)
+class _CaseResult:
+    found: tuple[Case, Violation] | None
+    undecided: bool
+
+
+def _play_case(lockstep: Lockstep, case: Case, *, live: bool) -> _CaseResult:
+    try:
+        configuration = lockstep.play(case)
+    except PluginError as error:
+        raise _minimise_error(case, error, lockstep) from None
+    violation = find_case_violation(configuration, case, lockstep, live=live)
+    found = None if violation is None else (case, violation)
+    return _CaseResult(found, bool(configuration.undecided))
 
 
 def _minimise_error(case: Case, error: PluginError, lockstep: Lockstep) -> PluginError:
@@ -143,13 +156,14 @@ def _minimise_case(
     return Counterexample(reason or violation, least, case)
 
 
-def _cases(space: Space, seed: int, limit: Limit) -> Iterator[Case]:
+def _share_cases(space: Space, seed: int, limit: Limit) -> Iterator[list[Case]]:
     """The cases to play: all of them in order, or a random sample as large as the limit."""
     whole = limit.seconds is None and (limit.cases is None or limit.cases >= space.size)
     numbers = iter(range(space.size)) if whole else _draw_numbers(space.size, seed, limit.cases)
     size = BATCH if limit.seconds is None else FAIR_BATCH
     while batch := [space.case(number) for number in islice(numbers, size)]:
-        yield from sorted(batch, key=_locality_key)
+        batch.sort(key=_locality_key)
+        yield from (batch[first : first + _SHARE] for first in range(0, len(batch), _SHARE))
 
 
 def _locality_key(case: Case) -> tuple[object, ...]:

@@ -1,0 +1,140 @@
+"""Plays one run of the guided search, and reports what it has reached in plain values."""
+
+from collections.abc import Hashable, Iterable
+from dataclasses import dataclass
+from itertools import pairwise
+from random import Random
+
+from tclearn.config.plugins import PluginError
+from tclearn.crypto.digest import Digest
+from tclearn.simulation.consensus_only.properties import Violation
+
+from .attacker import Episode
+from .execution import Execution, Testbed
+from .features import Milestone
+from .replica import Replica
+from .schedule import Schedule
+from .witness import minimise_error
+
+State = tuple[frozenset[tuple[int, Milestone]], tuple[Digest, ...]]
+"""The milestones that honest hospitals have reached in each round, and their decisions."""
+
+
+@dataclass(frozen=True, slots=True)
+class Attack:
+    """A run: a schedule, random episodes after it, and a healed network."""
+
+    start: Schedule
+    episodes: int
+    seed: int
+    """Of the episodes."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Discovery:
+    """The end of an episode that may have reached something new."""
+
+    state: State
+    transitions: frozenset[Hashable]
+    """Those that its player had not reported before."""
+    round: int
+    """The highest round of an honest hospital."""
+    reversals: int
+    schedule: Schedule | None
+    """The moves up to here; None if the run is over."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AttackResult:
+    """The outcome of a run."""
+
+    violation: Violation | None
+    schedule: Schedule | None
+    """The schedule that shows the violation."""
+    discoveries: tuple[Discovery, ...]
+    transitions: frozenset[Hashable]
+    """Those of the healed network that its player had not reported before."""
+    history: Hashable
+    """Equal for runs in which honest hospitals signed and decided the same."""
+    round: int
+    """The highest round of an honest hospital."""
+    blocked: bool
+    decided: bool
+    """Whether an honest hospital decided."""
+
+
+class AttackPlayer:
+    """Plays attacks in the order of their search, and omits what it has reported before."""
+
+    def __init__(self, testbed: Testbed) -> None:
+        self._testbed = testbed
+        self._states: set[State] = set()
+        self._transitions: set[Hashable] = set()
+
+    def __call__(self, attack: Attack) -> AttackResult:
+        """Play an attack.
+
+        Raises:
+            OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
+        """
+        run = Execution(self._testbed, attack.start.setup)
+        rng = Random(attack.seed)  # noqa: S311 (no secret)
+        discoveries = []
+        try:
+            run.play(attack.start)
+            for _ in range(attack.episodes):
+                Episode(run, rng).play()
+                discoveries.append(self._discover(run))
+                if run.over:
+                    break
+            run.heal()
+        except PluginError as error:
+            raise minimise_error(self._testbed, run.schedule(), error) from None
+        replicas = run.replicas.values()
+        return AttackResult(
+            violation=run.violation,
+            schedule=None if run.violation is None else run.schedule(),
+            discoveries=tuple(filter(None, discoveries)),
+            transitions=self._take_transitions(run),
+            history=tuple((hash(tuple(s.key for s in e.signed)), e.decided) for e in replicas),
+            round=max(each.round for each in replicas),
+            blocked=run.blocked,
+            decided=bool(run.decisions),
+        )
+
+    def _discover(self, run: Execution) -> Discovery | None:
+        replicas = run.replicas.values()
+        signed = {each for replica in replicas for each in replica.signed}
+        reached = frozenset((each.round, stage) for each in signed for stage in each.milestones)
+        state, transitions = (reached, tuple(run.decisions)), self._take_transitions(run)
+        if state in self._states and not transitions:
+            return None
+        self._states.add(state)
+        return Discovery(
+            state=state,
+            transitions=transitions,
+            round=max(each.round for each in replicas),
+            reversals=count_reversals(replicas),
+            schedule=None if run.over else run.schedule(),
+        )
+
+    def _take_transitions(self, run: Execution) -> frozenset[Hashable]:
+        new = frozenset(run.transitions - self._transitions)
+        self._transitions |= new
+        return new
+
+
+def count_reversals(replicas: Iterable[Replica]) -> int:
+    """How often a stage returns to a value that a rival had replaced in an earlier round."""
+    gained = {
+        (after.round, *milestone)
+        for replica in replicas
+        for before, after in pairwise(replica.signed)
+        for milestone in after.milestones - before.milestones
+    }
+    chains: dict[str, list[tuple[int, bytes, int]]] = {}
+    for number, stage, value in sorted(gained):
+        earlier = chains.setdefault(stage, [])
+        rivals = (length for then, other, length in earlier if then < number and other != value)
+        earlier.append((number, value, 1 + max(rivals, default=0)))
+    return sum(max(2, *(length for _, _, length in each)) - 2 for each in chains.values())
