@@ -157,6 +157,7 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         yield _OPERATOR_KEYS
     if any(each.protocol == OWN for each in founded):
         yield _OWN_PROTOCOL
+    yield from _report_few_witnesses(scan.ours)
     if options.anchor is None:
         yield _NO_ANCHOR
     if options.level in _NOT_CHECKED:
@@ -183,6 +184,18 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         yield (
             f"There is no end block after height {height} in {', '.join(names)}. The run is"
             " unfinished, or the ledger was truncated."
+        )
+
+
+def _report_few_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
+    """Yield a sentence if the longest replica has members that are no witnesses."""
+    states = (each.state for each in replicas if each.state is not None)
+    state = max(states, key=lambda each: each.height, default=None)
+    if state is not None and len(state.witnesses) < len(state.members.nodes):
+        yield (
+            f"The genesis limits the witnesses to {len(state.witnesses)} of "
+            f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
+            "hospital could have shown different logs, or removed checkpoints."
         )
 
 

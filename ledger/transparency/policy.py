@@ -100,7 +100,7 @@ class Policy:
 
 
 def default_policy(state: ChainState) -> Policy:
-    """The policy of a coalition: any member's log, and more than two thirds of the members.
+    """The policy of a coalition: any member's log, and more than two thirds of the witnesses.
 
     Args:
         state: A chain state, which names the nodes and their checkpoint keys.
@@ -113,7 +113,7 @@ def default_policy(state: ChainState) -> Policy:
     # A policy that names logs cannot match a node that signs under another name than that of its
     # log.
     logs = [each for node, each in keys.items() if each.name == log_origin(state.chain_id, node)]
-    members = [node for node in keys if node in state.members.nodes]
+    members = sorted(state.witnesses)
     witnesses = tuple(Witness(f"witness-{node}", keys[node]) for node in members)
     threshold = two_thirds_of(members).threshold
     names = tuple(witness.name for witness in witnesses)

@@ -187,6 +187,7 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
     [
         (5, {"body_semantics": 1}, "without features of format 6"),
         (5, {"body_frozen": bytes(32)}, "without features of format 6"),
+        (5, {"body_witnesses": 2}, "without features of format 6"),
         (5, {"body_data": {"blocks": {"sets": bytes(32)}}}, "without features of format 6"),
         (5, {"version": 6, "body_semantics": 1}, "without environment"),
         (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),

@@ -4,6 +4,7 @@ launch            none: signatures cover the chain id, which covers sources and 
 semantics         always 1
 commitments       none to frozen weights, withdrawal lists or later records
 record digests    not keyed
+witnesses         all members
 verdicts          without thresholds, and with at most 16 scores
 norm              proofs of the second edition, without bounds for layers
 """
@@ -25,7 +26,7 @@ def _upgrade(core: Map) -> Map:
     body = core.get("body")
     if type(body) is not dict or "nodes" not in body:
         return core
-    later = body.keys() & {"semantics", "frozen"}
+    later = body.keys() & {"semantics", "frozen", "witnesses"}
     if type(data := body.get("data")) is dict and type(blocks := data.get("blocks")) is dict:
         later |= blocks.keys() & {"withdrawals", "sets"}
     if type(norm := body.get("norm")) is dict:

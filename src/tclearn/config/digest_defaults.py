@@ -10,7 +10,7 @@ from .learning_sections import CLASSIFICATION, TrainingSection, ValidationSectio
 from .notices import Opinion
 from .reviews import ReviewSection
 from .scenario import Scenario
-from .sections import Expectations, ProofSection, ProtectionSection, ProtocolSection
+from .sections import Expectations, LedgerSection, ProofSection, ProtectionSection, ProtocolSection
 
 LaterKeys: TypeAlias = Mapping[type[Section], Mapping[str, object]]
 """By section, each key as a file spells it, with the value that means that it is unused."""
@@ -60,6 +60,7 @@ _LATER: Final = later_keys(
         ProtocolSection: {"read_only_after": None},
         ProofSection: {"adaptive": None, "layers": []},
         ProtectionSection: {"search": None},
+        LedgerSection: {"witnesses": None},
         ReviewSection: {"images": "records"},
         Poison: {"evades": None, "stolen_key": False},
         Opinion: {"answers": None},

@@ -246,6 +246,10 @@ class LedgerSection(Section):
     checkpoint_every: Annotated[int, Field(ge=1, le=1_000_000)] = 5
     """The blocks between cosigned checkpoints; the last block always has one."""
 
+    witnesses: Annotated[int, Field(ge=1, le=1000)] | None = None
+    """The most hospitals that cosign the logs; by default all do. Fewer are faster, and easier to
+    corrupt."""
+
     barrier_every: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
     """The blocks between barriers, at which all hospitals restart from disk. `tclearn run RUN
     --resume` continues from the last one."""

@@ -215,7 +215,7 @@ def verify_proof(
     genesis: GenesisOption,
     policy: Annotated[
         Path | None,
-        typer.Option(help="A witness policy; by default more than two thirds of the hospitals."),
+        typer.Option(help="A witness policy; by default more than two thirds of the witnesses."),
     ] = None,
 ) -> Output:
     """Verify an inclusion proof against its cosigned checkpoint, without the ledger."""

@@ -277,6 +277,7 @@ def _make_genesis(
         epochs=_epoch_rule(scenario),
         review=_review_rule(scenario, cohort),
         frozen=frozen_digest(plan.model),
+        witness_count_max=scenario.ledger.witnesses,
     )
 
 

@@ -19,7 +19,7 @@ HEADS: Final = "heads"
 
 
 class CosigningExchange:
-    """Asks the others to cosign this hospital's checkpoints, and cosigns theirs."""
+    """Asks the witnesses to cosign this hospital's checkpoints, and cosigns those of others."""
 
     def __init__(self, mine: Incarnation) -> None:
         self._mine = mine
@@ -31,7 +31,8 @@ class CosigningExchange:
         due = state.ended or state.height % mine.shared.scenario.ledger.checkpoint_every == 0
         if not due or mine.node not in state.logs:
             return ()
-        self._cosigner.sign_head(mine.replica.log, mine.shared.now())
+        witnesses = None if state.genesis.witness_count_max is None else state.witnesses
+        self._cosigner.sign_head(mine.replica.log, mine.shared.now(), witnesses)
         return (Compute(mine.signing, HEADS, None),)
 
     def ask(self, peers: Sequence[str] | None = None) -> Effects:

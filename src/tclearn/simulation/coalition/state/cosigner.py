@@ -5,7 +5,7 @@ As a witness, it cosigns only a checkpoint that extends the last cosigned one, a
 disk before it sends the cosignature. Source: C2SP tlog-witness.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 
 from tclearn.crypto.digest import Digest
@@ -65,6 +65,8 @@ class Cosigner:
         self._seen = WitnessState(store.guard(WITNESS_STATE_FILE), durable=False)
         self._acknowledged: dict[NodeId, int] = {}
         self._head: Checkpoint | None = None
+        self._asked: frozenset[NodeId] = frozenset()
+        """The witnesses of the head."""
         self._cosignatures: dict[NodeId, Cosignature] = {}
         self._requests: dict[int, HeadMessage] = {}
         """The requests to cosign the head, by the size that the witness has cosigned."""
@@ -88,8 +90,12 @@ class Cosigner:
 
     # As the owner of a log
 
-    def sign_head(self, log: MerkleLog, time_us: int) -> None:
+    def sign_head(
+        self, log: MerkleLog, time_us: int, witnesses: Iterable[NodeId] | None = None
+    ) -> None:
         """Sign the checkpoint of this log, and store it next to the ledger.
+
+        Only `witnesses` will be asked to cosign it; by default all hospitals.
 
         Raises:
             StoreError: When it cannot be written.
@@ -98,6 +104,7 @@ class Cosigner:
         origin = log_origin(self._chain_id, self._node)
         self._head = Checkpoint(origin, log.size, log.root())
         self._cosignatures = {self._node: self._cosign(self._head, time_us)}
+        self._asked = frozenset(self._witnesses if witnesses is None else witnesses)
         self._requests = {}
         self._written_count = 0
         self._store.mark_head(format_note(Note(self._head, (self._cosignatures[self._node],))))
@@ -124,7 +131,8 @@ class Cosigner:
         twin's, or this hospital's before a crash.
         """
         head, old_size = self._head, self._acknowledged.get(witness, 0)
-        if head is None or witness in self._cosignatures or not 0 <= old_size <= head.size:
+        is_missing = witness in self._asked and witness not in self._cosignatures
+        if head is None or not is_missing or not 0 <= old_size <= head.size:
             return None
         if old_size not in self._requests:
             proof = log.consistency_proof(old_size, head.size) if old_size else ()
@@ -152,7 +160,7 @@ class Cosigner:
         name = log_origin(self._chain_id, witness)
         verify_cosignature(self._witnesses[witness], name, head, answer.cosignature)
         self._cosignatures[witness] = answer.cosignature
-        if len(self._cosignatures) == len(self._witnesses):
+        if self._cosignatures.keys() >= self._asked:
             self.keep_head()
         return False
 
