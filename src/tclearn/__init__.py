@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from tclearn.ledger.errors import StoreError
     from tclearn.reports.data_dictionary import DataDictionary
     from tclearn.simulation.runs.errors import ReportError
+    from tclearn.simulation.runs.packing import PackedRun
     from tclearn.simulation.runs.results import RunResult
     from tclearn.simulation.runs.sharing import SharedCopy
     from tclearn.studies.errors import StudyError
@@ -51,6 +52,7 @@ __all__ = [
     "compare",
     "load_run",
     "load_study",
+    "pack",
     "quorums",
     "run",
     "share",
@@ -217,10 +219,11 @@ def threshold(
 
 
 def load_run(directory: str | Path) -> "RunResult":
-    """Open a run as tables.
+    """Open a run as tables, from its directory or its archive.
 
     Raises:
         ReportError: The directory is not a run, or its summary cannot be read.
+        StoreError: The archive is damaged, or exceeds a limit.
     """
     from tclearn.simulation.runs.results import load_run as load
 
@@ -242,7 +245,7 @@ def audit(directory: "RunResult | str | Path") -> "AuditReport":
     """Audit a run as far as its files allow: levels L0 to L3.
 
     Args:
-        directory: The directory of a run, or what `run` returned.
+        directory: The directory or archive of a run, or what `run` returned.
 
     Raises:
         StoreError: There is no ledger.
@@ -276,6 +279,22 @@ def share(
     from tclearn.api.analyses import share_directory
 
     return share_directory(directory, Path(out), consent=consent, files_key=files_key, force=force)
+
+
+def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> "PackedRun":
+    """Compress a run into one archive, which is as sensitive as the run.
+
+    Args:
+        directory: The directory of a run or of a shared copy, or what `run` returned.
+        out: The file to write; by default ``directory`` plus ``.tar.zst``.
+
+    Raises:
+        ReportError: The directory is not a run.
+        StoreError: The run has links or exceeds a limit; the file exists or cannot be written.
+    """
+    from tclearn.api.analyses import pack_directory
+
+    return pack_directory(directory, None if out is None else Path(out))
 
 
 def compare(*runs: "RunResult | str | Path") -> "Comparison":

@@ -20,9 +20,12 @@ from tclearn.config.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.ledger.audit import AuditReport, audit_run
+from tclearn.osutil.unpacked import Unpacked, packed_path
 from tclearn.reports.console.compare import comparison_output
+from tclearn.reports.console.pack import pack_output
 from tclearn.reports.console.quorums import analysis_output
 from tclearn.reports.console.share import share_output
+from tclearn.simulation.runs.packing import PackedRun, pack_run
 from tclearn.simulation.runs.results import RunResult, load_run
 from tclearn.simulation.runs.sharing import SharedCopy, share_run
 
@@ -58,6 +61,14 @@ class PrintedCopy(Displayable, SharedCopy):
         return share_output(self).parts
 
 
+class PrintedArchive(Displayable, PackedRun):
+    """An archive of a run."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn pack`` prints."""
+        return pack_output(self).parts
+
+
 class PrintedComparison(Displayable, Comparison):
     """Runs side by side."""
 
@@ -76,13 +87,23 @@ class PrintedQuorums(Displayable, QuorumAnalysis):
 
 def audit_directory(run: "RunResult | str | Path") -> PrintedAudit:
     """Audit a run, levels L0 to L3."""
-    return _convert(PrintedAudit, audit_run(run.path if isinstance(run, RunResult) else Path(run)))
+    with Unpacked() as unpacked:
+        return _convert(PrintedAudit, audit_run(unpacked.open(_path_of(run))))
 
 
 def share_directory(run: "RunResult | str | Path", out: Path, **options: bool) -> PrintedCopy:
     """Copy the public files of a run."""
-    path = run.path if isinstance(run, RunResult) else Path(run)
-    return _convert(PrintedCopy, share_run(path, out, **options))
+    with Unpacked() as unpacked:
+        return _convert(PrintedCopy, share_run(unpacked.open(_path_of(run)), out, **options))
+
+
+def pack_directory(run: "RunResult | str | Path", out: Path | None) -> PrintedArchive:
+    """Write a run to an archive."""
+    return _convert(PrintedArchive, pack_run(packed_path(_path_of(run)), out))
+
+
+def _path_of(run: "RunResult | str | Path") -> Path:
+    return run.path if isinstance(run, RunResult) else Path(run)
 
 
 def compare_results(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:

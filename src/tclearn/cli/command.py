@@ -12,6 +12,7 @@ from typer.core import TyperCommand, TyperGroup
 from tclearn.config.permission import code_allowed
 from tclearn.formatting.parts import Output
 
+from .archives import open_archives
 from .groups import COMMAND_GROUPS
 from .hints import hint_for_command, hint_for_setting
 from .output import reserve_stdout, show
@@ -97,9 +98,13 @@ def command(
     def register(function: _Function) -> _Function:
         @wraps(function)
         def invoke(*, json: bool = False, allow_code: bool = False, **options: Any) -> None:
-            with code_allowed(allow_code), _eof_is_a_bug():
+            with (
+                code_allowed(allow_code),
+                _eof_is_a_bug(),
+                open_archives(function, options) as call,
+            ):
                 with reserve_stdout() if json else nullcontext():
-                    output = function(**options)
+                    output = call()
                 raise typer.Exit(show(output, as_json=json))
 
         parameters = [*inspect.signature(function).parameters.values(), *flags]

@@ -13,7 +13,7 @@ USES: Final = (
 COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
     "Start here": ("run", "audit", "threshold", "study", "report", "list"),
     "Scenarios and data": ("show", "data", "examples", "schema", "calibrate", "doctor"),
-    "Ledgers": ("ledger", "replay", "compare", "share", "anchor", "evidence", "principles"),
+    "Ledgers": ("ledger", "replay", "compare", "share", "pack", "anchor", "evidence", "principles"),
     "Agreement": ("quorums", "explore"),
     "Models": ("export-model", "check-model", "watermark", "unlearning"),
     "Privacy": ("sees", "proof", "screen", "vault", "classical"),

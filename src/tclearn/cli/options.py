@@ -8,6 +8,7 @@ import typer
 
 from tclearn.config.library import SCENARIOS, STUDIES
 
+from .archives import MAY_BE_PACKED
 from .newest import newest_run
 
 
@@ -56,21 +57,26 @@ DataOption = Annotated[
     Path | None,
     typer.Option(metavar="FILE", help="The data file, if it has moved."),
 ]
-RunArgument = Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")]
+RunArgument = Annotated[
+    Path, typer.Argument(metavar="RUN", help="The directory or archive of a run."), MAY_BE_PACKED
+]
 NewestRunArgument = Annotated[
     Path,
     typer.Argument(
         metavar="RUN",
-        help="The directory of a run; by default the newest in ./runs.",
+        help="The directory or archive of a run; by default the newest in ./runs.",
         default_factory=newest_run,
         show_default=False,
     ),
+    MAY_BE_PACKED,
 ]
 
 
 SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --set seed=N.")]
 QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
-GenesisOption = Annotated[Path, typer.Option(help="The first segment of a replica that you trust.")]
+GenesisOption = Annotated[
+    Path, typer.Option(help="The first segment of a replica that you trust."), MAY_BE_PACKED
+]
 
 
 def with_seed(overrides: list[str] | None, seed: str | None) -> list[str]:

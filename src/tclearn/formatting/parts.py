@@ -4,8 +4,8 @@ Strings are always plain text. The writers (`terminal`, `markup`) escape them, s
 or a file can never act as markup or move the cursor.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import KW_ONLY, dataclass
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import KW_ONLY, dataclass, replace
 from typing import Literal, TypeAlias
 
 Role: TypeAlias = Literal[
@@ -130,6 +130,20 @@ def spans(text: Text) -> Iterator[Span]:
     """Yield the pieces of a line or cell."""
     for piece in text if isinstance(text, tuple) else (text,):
         yield Span(piece) if isinstance(piece, str) else piece
+
+
+def map_text(part: Part, change: Callable[[str], str]) -> Part:
+    """Return a part with its lines, headings and cells changed; the content of a file stays."""
+
+    def changed(text: Text) -> Text:
+        return tuple(replace(span, text=change(span.text)) for span in spans(text))
+
+    if isinstance(part, Table):
+        rows = [list(map(changed, row)) for row in part.rows]
+        return replace(part, columns=list(map(change, part.columns)), rows=rows)
+    if isinstance(part, Facts):
+        return Facts([(change(name), changed(value)) for name, value in part.rows])
+    return part if isinstance(part, Verbatim) else changed(part)
 
 
 def strip_styles(text: Text) -> str:

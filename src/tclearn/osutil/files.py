@@ -1,13 +1,24 @@
 """Files that a user names. They are written completely or not at all, and overwrite nothing."""
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
+from io import TextIOWrapper
 from pathlib import Path
-from typing import TextIO, TypeVar
+from typing import BinaryIO, TextIO, TypeVar
 
 from tclearn.formatting.markup import PAGE_BEGINNING
 from tclearn.ledger.errors import LedgerError, StoreError
-from tclearn.ledger.storage.durability import create_file, open_regular, read_regular, replace_file
+from tclearn.ledger.storage.durability import (
+    FILE_MODE,
+    create_file,
+    open_regular,
+    read_regular,
+    replace_file,
+)
+
+from .unpacked import ARCHIVE_SUFFIX, packed_path, restore_paths
 
 T = TypeVar("T")
 
@@ -65,14 +76,21 @@ def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool 
 
 @contextmanager
 def new_text(path: Path) -> Iterator[TextIO]:
-    """Open a new text file, which is removed if writing fails.
+    """Open a new text file, as `new_file` does."""
+    with new_file(path) as file, TextIOWrapper(file, encoding="utf-8", newline="") as text:
+        yield text
+
+
+@contextmanager
+def new_file(path: Path, *, private: bool = False) -> Iterator[BinaryIO]:
+    """Open a new file, which is removed if writing fails. Only its owner reads a private one.
 
     Raises:
         StoreError: The file exists or cannot be written.
     """
     check_new(path)
     try:
-        stream = path.open("x", encoding="utf-8", newline="")
+        stream = open(path, "xb", opener=partial(os.open, mode=0o600 if private else FILE_MODE))  # noqa: SIM115 (closed below)
     except OSError as error:
         raise cannot_write(path, error) from None
     try:
@@ -86,7 +104,9 @@ def new_text(path: Path) -> Iterator[TextIO]:
 
 
 def sibling_path(directory: Path, suffix: str) -> Path:
-    """Return the sibling path named after a directory, plus a suffix. Also works for `.`."""
+    """Return the sibling path named after a directory or its archive, plus a suffix."""
+    if (archive := packed_path(directory)) != directory:
+        directory = archive.parent / archive.name.removesuffix(ARCHIVE_SUFFIX)
     if directory.name in ("", ".."):
         directory = directory.resolve()
     return directory.parent / f"{directory.name}{suffix}"
@@ -110,7 +130,7 @@ def write_page(path: Path, html: str, option: str = "--out") -> int:
     """
     check_page(path, option)
     # A folder name may contain bytes that are not text; they are escaped as in all output.
-    content = html.encode(errors="backslashreplace")
+    content = restore_paths(html).encode(errors="backslashreplace")
     try:
         replace_file(path, content)
     except OSError as error:

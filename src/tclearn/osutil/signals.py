@@ -10,13 +10,15 @@ from types import FrameType
 from tclearn.config.permission import code_is_allowed
 from tclearn.formatting.humanize import printable
 
+from .unpacked import restore_paths
+
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 """The signals that request a stop."""
 
 
 def write_stderr(message: str) -> None:
     """Write to stderr unbuffered: a signal may have interrupted a buffered write."""
-    lines = "".join(f"tclearn: {printable(line)}\n" for line in message.split("\n"))
+    lines = "".join(f"tclearn: {printable(each)}\n" for each in restore_paths(message).split("\n"))
     with suppress(OSError):
         os.write(2, lines.encode(errors="backslashreplace"))
 

@@ -30,6 +30,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.osutil.files import check_new, check_page, write_new, write_page
+from tclearn.osutil.unpacked import restore_paths
 from tclearn.simulation.runs.norm_proofs import rule_words
 
 _NAMES_MAX: Final = 5
@@ -268,4 +269,7 @@ def write_report(path: Path, report: AuditReport, place: ReportPaths) -> None:
     if path.suffix == ".html":
         write_page(path, html(report, place), "--report")
     else:
-        write_new({path: markdown(report, place).encode(errors="backslashreplace")}, "--report")
+        write_new(
+            {path: restore_paths(markdown(report, place)).encode(errors="backslashreplace")},
+            "--report",
+        )

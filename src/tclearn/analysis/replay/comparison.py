@@ -14,6 +14,7 @@ import pandas as pd
 from tclearn.config.load import resolve_scenario
 from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
+from tclearn.osutil.unpacked import packed_path
 from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
@@ -93,7 +94,7 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
         "sending": tuple(_compare_stages(runs, "sending", "size_bytes", "bytes")),
     }
     parting = _find_divergence(runs[0].path, runs[1].path) if len(runs) == 2 else None
-    return Comparison(tuple(str(each.path) for each in runs), sections, parting)
+    return Comparison(tuple(str(packed_path(each.path)) for each in runs), sections, parting)
 
 
 def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:

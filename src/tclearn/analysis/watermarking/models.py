@@ -20,6 +20,7 @@ from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
 from tclearn.fl.watermarking.ownership import MARKING, OwnerMark, embed, extract
 from tclearn.fl.watermarking.signs import ALPHA, Match
 from tclearn.osutil.files import check_new, write_new
+from tclearn.osutil.unpacked import check_changeable
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.models import RecordedModel, recorded_model
 from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
@@ -78,6 +79,8 @@ def export_model(
     run: Path, path: Path, *, member: str | None, height: int | None, onnx: bool
 ) -> Export:
     """Write the recorded model of a run and its signed card; a member's copy is marked."""
+    if member is not None:
+        check_changeable(run)
     scenario, source = read_run_scenario(run), recorded_model(run, height)
     check_new(path)
     if onnx and path.suffix == ".onnx":
@@ -115,6 +118,7 @@ def embed_mark(
     model: Path, path: Path, *, run: Path, owner: str, key: Path, bits: int
 ) -> Registration:
     """Train an owner's watermark into a model, and register it."""
+    check_changeable(run)
     check_new(path)
     scenario, source = read_run_scenario(run), recorded_model(run)
     if scenario.task != CLASSIFICATION.name:

@@ -1,4 +1,4 @@
-"""``tclearn audit``, ``share``, ``anchor`` and ``evidence``."""
+"""``tclearn audit``, ``share``, ``pack``, ``anchor`` and ``evidence``."""
 
 from dataclasses import replace
 from functools import partial
@@ -10,10 +10,11 @@ import typer
 from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import command_line
 
+from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
 from ..command import command
 from ..newest import newer_run_note, newest_run
-from ..options import DataOption, GenesisOption
+from ..options import DataOption, GenesisOption, RunArgument
 
 commands = typer.Typer()
 
@@ -24,10 +25,11 @@ def audit(
         Path,
         typer.Argument(
             metavar="RUN",
-            help="The directory of a run, or of one replica; by default the newest run in ./runs.",
+            help="A run, its archive, or one replica; by default the newest run in ./runs.",
             default_factory=newest_run,
             show_default=False,
         ),
+        MAY_BE_PACKED,
     ],
     level: Annotated[
         str,
@@ -40,6 +42,7 @@ def audit(
     replica: Annotated[
         list[Path] | None,
         typer.Option(help="A replica kept elsewhere, to compare with; repeatable."),
+        MAY_BE_PACKED,
     ] = None,
     policy: Annotated[
         Path | None, typer.Option(help="A witness policy (C2SP tlog-policy) to satisfy.")
@@ -121,7 +124,7 @@ def audit(
 
 @command(commands, "share runs/quickstart --out for-the-auditor")
 def share(
-    directory: Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")],
+    directory: RunArgument,
     out: Annotated[Path, typer.Option(metavar="DIR", help="The new directory.")],
     consent: Annotated[
         bool,
@@ -150,9 +153,32 @@ def share(
     return share_output(copy)
 
 
+@command(commands, "pack runs/quickstart", "pack for-the-auditor --out for-the-auditor.tar.zst")
+def pack(
+    directory: Annotated[
+        Path, typer.Argument(metavar="RUN", help="The directory of a run or of a shared copy.")
+    ],
+    out: Annotated[
+        Path | None, typer.Option(metavar="FILE", help="The new file; by default RUN.tar.zst.")
+    ] = None,
+) -> Output:
+    """Compress a run into one archive, which the other commands read like its directory.
+
+    The archive is as sensitive as the run. The directory stays as it is.
+
+    Exit status: 0 written, 2 usage or I/O.
+    """
+    from tclearn.reports.console.pack import pack_output
+    from tclearn.simulation.runs.packing import pack_run
+
+    with progress_bar() as bar:
+        packed = pack_run(directory, out, partial(bar.step, "packing"))
+    return pack_output(packed)
+
+
 @command(commands, "anchor runs/quickstart --out kept/quickstart.anchor.json")
 def anchor(
-    directory: Annotated[Path, typer.Argument(metavar="RUN", help="The directory of a run.")],
+    directory: RunArgument,
     out: Annotated[Path | None, typer.Option(help="The file; by default next to the run.")] = None,
 ) -> Output:
     """Write the signed checkpoints of a run to a file, to be kept outside the run.
@@ -170,7 +196,7 @@ def anchor(
 
 @command(commands, "evidence FILE --genesis runs/x/ledger/hospital-1/00000000.seg")
 def evidence(
-    file: Annotated[Path, typer.Argument(metavar="FILE", help="An evidence file.")],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="An evidence file."), MAY_BE_PACKED],
     genesis: GenesisOption,
 ) -> Output:
     """Verify an evidence file, and name the hospitals that it proves faulty.

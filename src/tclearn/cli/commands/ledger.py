@@ -9,6 +9,7 @@ import typer
 from tclearn.formatting.parts import Facts, Output, Verbatim, bad
 from tclearn.formatting.shell import quote_word
 
+from ..archives import MAY_BE_PACKED
 from ..command import command, group
 from ..options import GenesisOption, RunArgument
 
@@ -129,9 +130,11 @@ def export(
 
 @command(commands, "ledger diff RUN/ledger/hospital-1 RUN/ledger/hospital-3")
 def diff(
-    first: Annotated[Path, typer.Argument(metavar="A", help="A run, or the folder of a replica.")],
+    first: Annotated[
+        Path, typer.Argument(metavar="A", help="A run, or the folder of a replica."), MAY_BE_PACKED
+    ],
     second: Annotated[
-        Path, typer.Argument(metavar="B", help="The run or replica to compare with.")
+        Path, typer.Argument(metavar="B", help="The run or replica to compare with."), MAY_BE_PACKED
     ],
 ) -> Output:
     """Show where two replicas diverge; for two runs, compare replicas of the same name.

@@ -8,7 +8,9 @@ import typer
 
 from tclearn.formatting.parts import Facts, Output, Part, Table, bad, good
 from tclearn.formatting.shell import quote_word
+from tclearn.osutil.unpacked import ARCHIVE_SUFFIX
 
+from ..archives import MAY_BE_PACKED
 from ..command import command, group
 from ..options import GenesisOption, RunArgument
 
@@ -21,7 +23,9 @@ watermark = group(
 commands.add_typer(watermark, name="watermark")
 
 ModelArgument = Annotated[Path, typer.Argument(metavar="MODEL", help="A safetensors file.")]
-RunOption = Annotated[Path, typer.Option(metavar="RUN", help="The directory of the run.")]
+RunOption = Annotated[
+    Path, typer.Option(metavar="RUN", help="The directory of the run."), MAY_BE_PACKED
+]
 BitsOption = Annotated[int, typer.Option(metavar="N", help="Watermark length in bits.")]
 
 
@@ -47,7 +51,8 @@ def export_model(
     from tclearn.analysis.watermarking.cards import card_path
     from tclearn.reports.console.marks import input_facts
 
-    path = out or Path(f"{run.resolve().name}{f'-{member}' if member else ''}.safetensors")
+    name = run.resolve().name.removesuffix(ARCHIVE_SUFFIX)
+    path = out or Path(f"{name}{f'-{member}' if member else ''}.safetensors")
     export = models.export_model(run, path, member=member, height=height, onnx=onnx)
     data = {
         "model": str(path),
@@ -140,7 +145,9 @@ def extract(
         typer.Option(metavar="N", help="Length in bits; by default the key's."),
     ] = None,
     run: Annotated[
-        Path | None, typer.Option(metavar="RUN", help="The run whose register settles claims.")
+        Path | None,
+        typer.Option(metavar="RUN", help="The run whose register settles claims."),
+        MAY_BE_PACKED,
     ] = None,
     original: Annotated[
         Path | None,

@@ -8,6 +8,7 @@ import typer
 
 from tclearn.formatting.parts import Output
 
+from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
 from ..command import command
 from ..newest import newest_run, newest_runs
@@ -34,10 +35,11 @@ def report(
         Path,
         typer.Argument(
             metavar="RUN|STUDY",
-            help="The directory of a run or of a study; by default the newest run in ./runs.",
+            help="A run, its archive, or a study; by default the newest run in ./runs.",
             default_factory=newest_run,
             show_default=False,
         ),
+        MAY_BE_PACKED,
     ],
     out: Annotated[
         Path | None,
@@ -107,8 +109,9 @@ def compare(
         list[Path] | None,
         typer.Argument(
             metavar="RUN",
-            help="The directories of 2 to 10 runs; by default the newest in ./runs.",
+            help="The directories or archives of 2 to 10 runs; by default the newest in ./runs.",
         ),
+        MAY_BE_PACKED,
     ] = None,
 ) -> Output:
     """Compare runs: their settings, results, costs and measures of security.

@@ -17,6 +17,7 @@ from tclearn.formatting.parts import Output, unsure
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr
 
+from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
 from ..command import command
 from ..newest import numbered_run_note
@@ -130,6 +131,7 @@ def screen(
     directory: Annotated[
         Path | None,
         typer.Argument(metavar="[RUN]", help="Screen the test set of a run with its model."),
+        MAY_BE_PACKED,
     ] = None,
     cohort: Annotated[
         str | None,

@@ -8,6 +8,7 @@ import typer
 
 from tclearn.formatting.parts import Facts, Output, Table, dim, unsure
 
+from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
 from ..command import command, group
 from ..options import DecimalOption
@@ -105,7 +106,9 @@ def add(
 
 @command(commands, "vault model runs/screening --for secret.key.pub --out anna.model")
 def model(
-    run: Annotated[Path, typer.Argument(metavar="RUN", help="A run with a logistic model.")],
+    run: Annotated[
+        Path, typer.Argument(metavar="RUN", help="A run with a logistic model."), MAY_BE_PACKED
+    ],
     public_key: Annotated[
         Path, typer.Option("--for", metavar="FILE", help="The public key, from its owner.")
     ],

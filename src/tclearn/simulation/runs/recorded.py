@@ -31,6 +31,7 @@ from tclearn.config.yaml_loader import as_yaml, dotted
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
+from tclearn.osutil.unpacked import packed_path
 
 from ..engine.directory import INPUTS_FOLDER, SCENARIO_FILE
 
@@ -172,7 +173,9 @@ def _locate_file(
 
 def _candidate_paths(file: Path, run: Path) -> Iterator[Path]:
     yield file
-    yield run.absolute().parent / file.name
+    if (packed := packed_path(file)) != file:  # from the archive, as it was from the folder
+        yield packed.parent.resolve() / file.name
+    yield packed_path(run).absolute().parent / file.name
     yield Path(file.name)
 
 

@@ -4,7 +4,9 @@ The tables are the run's own claims. `tclearn audit` verifies the ledgers.
 """
 
 import json
+import weakref
 from collections.abc import Iterator, Mapping
+from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -16,6 +18,7 @@ from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.ledger.storage.durability import open_regular
+from tclearn.osutil.unpacked import Unpacked, packed_path
 
 from ..engine.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
 from ..engine.findings import WHOLE
@@ -55,7 +58,7 @@ class RunResult(Displayable):
         allow_code: bool = False,
     ) -> None:
         self.path = path
-        """The run directory."""
+        """The run directory; a temporary one if the run is packed."""
         self.summary = summary
         """``run.json``: what the run says of itself."""
         self.facts = facts
@@ -70,7 +73,7 @@ class RunResult(Displayable):
 
     def parts(self) -> list[Part]:
         """Return the run in a few lines."""
-        return overview(self.path, self.facts)
+        return overview(packed_path(self.path), self.facts)
 
     @property
     def scenario(self) -> Scenario:
@@ -227,12 +230,19 @@ RunResults = RunResult
 
 
 def load_run(directory: str | Path) -> RunResult:
-    """Open a run directory.
+    """Open the directory of a run, or its archive, which stays unpacked while the result lives.
 
     Raises:
-        ReportError: It is not a run directory, or its summary cannot be read.
+        ReportError: It is not a run, or its summary cannot be read.
+        StoreError: The archive is refused.
     """
-    path = Path(directory)
+    with ExitStack() as stack:
+        result = _read_run(stack.enter_context(Unpacked()).open(Path(directory)))
+        weakref.finalize(result, stack.pop_all().close)
+    return result
+
+
+def _read_run(path: Path) -> RunResult:
     stated = read_summary_json(path)
     facts = parse_summary(stated, path)
     if facts.shared:

@@ -8,6 +8,7 @@ from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
+from tclearn.osutil.unpacked import check_changeable
 
 from ..adversaries import expand_faults
 from ..engine.directory import replica_name
@@ -25,6 +26,7 @@ def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
         ScenarioError: `data` is not the data set of the run.
         StoreError: It cannot: the run has ended, has no barrier, or other versions made it.
     """
+    check_changeable(run)
     if read_summary(run).status == Ending.FINISHED:
         raise StoreError(f"{run} has finished; there is nothing to resume")
     genesis = read_genesis_file(segment_path(undisputed_replica(run), 0))

@@ -1,0 +1,279 @@
+"""A folder as one file: a tar archive (POSIX pax) in a single zstd frame (RFC 8878).
+
+Replicas repeat each other's signatures megabytes apart, so the window is long. An archive may come
+from a stranger: it is unpacked member by member, within limits, and only into new files.
+"""
+
+import os
+import shutil
+import stat
+import tarfile
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import IO, Final, TypeAlias, cast
+
+import zstandard
+
+from tclearn.formatting.humanize import size
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.note_fields import quote_untrusted
+from tclearn.ledger.storage.durability import open_regular
+
+UNPACKED_SIZE_MAX: Final = 64 * 10**9
+"""Bytes of the tar archive."""
+RATIO_MAX: Final = 1000
+"""The most times that an archive may grow, beyond `SMALL_SIZE`; a run grows about tenfold."""
+SMALL_SIZE: Final = 256 * 10**6
+"""Bytes to which any archive may grow."""
+ENTRIES_MAX: Final = 500_000
+"""Files and folders."""
+PATH_SIZE_MAX: Final = 512
+"""Bytes of a path."""
+HEADER_SIZE_MAX: Final = 16 * 1024
+"""Bytes of the headers of one member."""
+WINDOW_LOG: Final = 27
+"""128 MiB, two segments of a ledger, and the most that `zstd` reads without an option."""
+
+_TOP: Final = "run"
+"""The folder of all members; the name of the packed one would change the bytes."""
+_BLOCK: Final = tarfile.BLOCKSIZE
+_END: Final = bytes(2 * _BLOCK)
+_COPY_SIZE: Final = 1024 * 1024
+_FEED_SIZE: Final = 4096
+"""Bytes decompressed at once; they can grow to 128 MiB."""
+_FOREIGN: Final = "is damaged, or no archive of tclearn pack; unpack another kind yourself"
+
+Progress: TypeAlias = Callable[[int, int], None]
+"""Takes the bytes done so far, and those of the whole work."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """What an archive holds."""
+
+    file_count: int
+    size_bytes: int
+    """Of its files together."""
+
+
+class _RefusedError(Exception):
+    """The reason why a folder or an archive is refused, as a predicate of its name."""
+
+
+def write_archive(folder: Path, file: IO[bytes], progress: Progress) -> Contents:
+    """Pack a folder. The bytes depend only on its names and contents, and on the version of zstd.
+
+    Raises:
+        StoreError: The folder cannot be read, has a link, exceeds a limit, or is changing.
+        OSError: `file` cannot be written.
+    """
+    try:
+        # Files of one name are neighbours: the same segment of all replicas shares a window.
+        members = sorted(_list_members(folder), key=_place_in_archive)
+        total = sum(len(each.tobuf()) + _padded(each.size) for each in members) + len(_END)
+        _check_size(total)
+        parameters = zstandard.ZstdCompressionParameters.from_level(
+            1, window_log=WINDOW_LOG, enable_ldm=True, write_checksum=True, write_content_size=True
+        )
+        compressor, done = zstandard.ZstdCompressor(compression_params=parameters), 0
+        stream = compressor.compressobj(size=total)
+        for chunk in _tar_chunks(folder, members):
+            file.write(stream.compress(chunk))
+            done += len(chunk)
+            progress(done, total)
+        file.write(stream.flush())
+        _check_size(total, file.tell())
+    except _RefusedError as reason:
+        raise StoreError(f"{folder} cannot be packed: it {reason}") from None
+    except OSError as error:
+        if error.filename is None:
+            raise
+        raise StoreError(f"cannot read {error.filename}: {error.strerror}") from None
+    return Contents(sum(each.isreg() for each in members), sum(each.size for each in members))
+
+
+def _list_members(folder: Path) -> Iterator[tarfile.TarInfo]:
+    """Yield a header for everything in a folder: without times and owners, and private."""
+    pending, count = [folder], 0
+    while pending:
+        path = pending.pop()
+        status = path.stat() if path is folder else path.lstat()
+        member = tarfile.TarInfo(str(_TOP / path.relative_to(folder)))
+        _check_path(member.name)
+        _check_count(count := count + 1)
+        if stat.S_ISDIR(status.st_mode):
+            member.type, member.mode = tarfile.DIRTYPE, 0o700
+            pending += path.iterdir()
+        elif stat.S_ISREG(status.st_mode):
+            member.size, member.mode = status.st_size, 0o600
+        else:
+            raise _RefusedError(f"has a link or a special file, {path}; replace that by a copy")
+        yield member
+
+
+def _place_in_archive(member: tarfile.TarInfo) -> tuple[str, str]:
+    return "" if member.isdir() else PurePosixPath(member.name).name, member.name
+
+
+def _tar_chunks(folder: Path, members: list[tarfile.TarInfo]) -> Iterator[bytes]:
+    for member in members:
+        yield member.tobuf()
+        if member.isreg():
+            path, left = folder / Path(member.name).relative_to(_TOP), member.size
+            with open_regular(path) as content:
+                while left and (chunk := content.read(min(left, _COPY_SIZE))):
+                    left -= len(chunk)
+                    yield chunk
+                if left or content.read(1):
+                    raise _RefusedError(f"is being written ({path}); wait for its end")
+            yield bytes(_padded(member.size) - member.size)
+    yield _END
+
+
+def unpack_archive(archive: Path, folder: Path, progress: Progress) -> None:
+    """Unpack an archive into an empty folder. After an error, the caller removes what is there.
+
+    Raises:
+        StoreError: The archive is foreign, cut or damaged, exceeds a limit, or has a member that
+            is no plain file or folder inside it.
+        OSError: It cannot be read, or the folder cannot be written.
+    """
+    with open_regular(archive) as file:
+        try:
+            _unpack_members(_TarStream(file, shutil.disk_usage(folder).free, progress), folder)
+        except _RefusedError as reason:
+            raise StoreError(f"{archive} {reason}") from None
+        except zstandard.ZstdError as error:
+            raise StoreError(f"{archive} is damaged ({error}); copy it again") from None
+
+
+class _TarStream:
+    """The content of a zstd frame, read once from the front."""
+
+    def __init__(self, file: IO[bytes], free_bytes: int, progress: Progress) -> None:
+        self._file, self._free_bytes, self._progress = file, free_bytes, progress
+        self._packed_size = os.fstat(file.fileno()).st_size
+        self._frame = zstandard.ZstdDecompressor(max_window_size=2**WINDOW_LOG).decompressobj()
+        self._ready, self._position = memoryview(b""), 0
+        head = os.pread(file.fileno(), _BLOCK, 0)
+        if not zstandard.FRAME_HEADER.startswith(head[: len(zstandard.FRAME_HEADER)]):
+            raise _RefusedError(_FOREIGN)
+        if len(head) == _BLOCK:  # a shorter file may end inside the header, and is small anyway
+            self._admit(zstandard.frame_content_size(head))
+
+    def take(self, count: int) -> Iterator[memoryview]:
+        """Yield exactly so many bytes, in pieces."""
+        self._position += count
+        self._admit(self._position)
+        while count:
+            if not self._fill():
+                raise _RefusedError(_FOREIGN)
+            piece, self._ready = self._ready[:count], self._ready[count:]
+            count -= len(piece)
+            yield piece
+
+    def finish(self) -> None:
+        """Read to the end of the frame, whose checksum covers all that was taken."""
+        while self._fill():
+            if any(map(any, self.take(len(self._ready)))):
+                raise _RefusedError("has data after its last member")
+        if self._frame.unused_data or self._file.read(1):
+            raise _RefusedError("has data after its end")
+
+    def _fill(self) -> bool:
+        """Decompress until there are bytes to take; False at the end of the frame."""
+        while not self._ready and not self._frame.eof:
+            if not (packed := self._file.read(_FEED_SIZE)):
+                raise _RefusedError(f"is cut off after {self._packed_size:,} bytes; copy it again")
+            self._ready = memoryview(self._frame.decompress(packed))
+            if self._file.tell() % _COPY_SIZE == 0:
+                self._progress(self._file.tell(), self._packed_size)
+        return bool(self._ready)
+
+    def _admit(self, size_bytes: int) -> None:
+        _check_size(size_bytes, self._packed_size)
+        if size_bytes > self._free_bytes:
+            raise _RefusedError(
+                f"needs {size(size_bytes)} or more to be unpacked, and the folder for temporary "
+                f"files has {size(self._free_bytes)}; name another in TMPDIR"
+            )
+
+
+class _Headers:
+    """The stream as `tarfile` may see it: the headers of one member, which could have any size."""
+
+    def __init__(self, stream: _TarStream) -> None:
+        self._stream, self._position = stream, 0
+
+    def tell(self) -> int:
+        return self._position
+
+    def read(self, count: int) -> bytes:
+        if not 0 <= count <= HEADER_SIZE_MAX - self._position:
+            raise _RefusedError(f"has a header of more than {HEADER_SIZE_MAX:,} bytes")
+        self._position += count
+        return b"".join(self._stream.take(count))
+
+
+def _read_member(stream: _TarStream) -> tarfile.TarInfo | None:
+    """The next header; None at the end. One reader for all would keep every header in memory."""
+    try:
+        return tarfile.TarFile(fileobj=cast("IO[bytes]", _Headers(stream))).next()
+    except (tarfile.TarError, ValueError, IndexError, OverflowError):
+        raise _RefusedError(_FOREIGN) from None
+
+
+def _unpack_members(stream: _TarStream, folder: Path) -> None:
+    named: set[PurePosixPath] = set()
+    entries: set[PurePosixPath] = set()  # also the folders that paths only imply
+    while member := _read_member(stream):
+        path, name = PurePosixPath(member.name), quote_untrusted(member.name)
+        _check_path(member.name)
+        entries.update((path, *path.parents[:-1]))
+        _check_count(len(entries))
+        if path.is_absolute() or ".." in path.parts or "\0" in member.name:
+            raise _RefusedError(f"has a path that leads out of it: {name}")
+        if not (member.isdir() or member.isreg()) or member.issparse() or member.size < 0:
+            raise _RefusedError(f"has a link or a special file: {name}")
+        twice = _RefusedError(f"has a path twice: {name}")
+        if path in named:
+            raise twice
+        named.add(path)
+        try:
+            _write_member(stream, member, folder / path)
+        except (FileExistsError, NotADirectoryError):
+            raise twice from None
+    stream.finish()
+
+
+def _write_member(stream: _TarStream, member: tarfile.TarInfo, target: Path) -> None:
+    (target if member.isdir() else target.parent).mkdir(parents=True, exist_ok=True)
+    if member.isreg():
+        target.touch(0o600, exist_ok=False)
+        with target.open("wb") as file:
+            file.writelines(stream.take(member.size))
+        b"".join(stream.take(_padded(member.size) - member.size))
+
+
+def _check_size(unpacked: int, packed: int = UNPACKED_SIZE_MAX) -> None:
+    limit = min(UNPACKED_SIZE_MAX, max(SMALL_SIZE, RATIO_MAX * packed))
+    if unpacked > limit:
+        raise _RefusedError(
+            f"holds {size(unpacked)} or more; an archive may hold {size(UNPACKED_SIZE_MAX)}, and "
+            f"{RATIO_MAX:,} times its own size"
+        )
+
+
+def _check_count(count: int) -> None:
+    if count > ENTRIES_MAX:
+        raise _RefusedError(f"has more than {ENTRIES_MAX:,} files and folders")
+
+
+def _check_path(name: str) -> None:
+    if len(os.fsencode(name)) > PATH_SIZE_MAX:
+        raise _RefusedError(f"has a path of over {PATH_SIZE_MAX} bytes: {quote_untrusted(name)}")
+
+
+def _padded(size_bytes: int) -> int:
+    return -(-size_bytes // _BLOCK) * _BLOCK

@@ -1,0 +1,143 @@
+"""Archives from strangers: each is unpacked as it was packed, or refused with its reason."""
+
+import io
+import random
+import shutil
+import tarfile
+import tempfile
+from contextlib import suppress
+
+import pytest
+import zstandard
+
+from tclearn.ledger.errors import StoreError
+from tclearn.osutil import archive
+from tclearn.osutil.unpacked import Unpacked
+from tests.support.places import CAMPAIGN
+
+
+def member(name, kind=tarfile.REGTYPE, content=b"", **fields):
+    header = tarfile.TarInfo(name)
+    header.type, header.size = kind, len(content)
+    for key, value in fields.items():
+        setattr(header, key, value)
+    return header.tobuf() + content + bytes(-len(content) % 512)
+
+
+def packed(*members):
+    compressor = zstandard.ZstdCompressor(write_checksum=True, write_content_size=False)
+    return compressor.compress(b"".join(members) + bytes(1024))
+
+
+@pytest.fixture
+def unpack(tmp_path, monkeypatch):
+    """Returns the files of an archive; nothing may be left, inside or outside."""
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    file = tmp_path / "a.tar.zst"
+
+    def files(content):
+        file.write_bytes(content)
+        try:
+            with Unpacked() as unpacked:
+                folder = unpacked.open(file)
+                paths = (path for path in folder.rglob("*") if path.is_file())
+                return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+        finally:
+            assert list(tmp_path.iterdir()) == [file]
+
+    return files
+
+
+LONG = f"inputs/{'é' * 100}.py"
+SOUND = member("run/run.json", content=b"{}"), member(f"run/{LONG}", content=b"pass")
+REFUSED = {
+    "parent": (packed(member("../../outside")), "leads out of it"),
+    "parent inside": (packed(member("run/../x")), "leads out of it"),
+    "absolute": (packed(member("/dev/null/outside")), "leads out of it"),
+    "symbolic link": (packed(member("a", tarfile.SYMTYPE, linkname="..")), "a link"),
+    "hard link": (packed(member("a"), member("b", tarfile.LNKTYPE, linkname="a")), "a link"),
+    "pipe": (packed(member("a", tarfile.FIFOTYPE)), "a special file"),
+    "sparse": (packed(member("a", pax_headers={"GNU.sparse.map": "0,1"})), "a special file"),
+    "file twice": (packed(member("a"), member("./a")), "a path twice"),
+    "folder twice": (packed(*[member("a", tarfile.DIRTYPE)] * 2), "a path twice"),
+    "file as folder": (packed(member("a"), member("a/b/c")), "a path twice"),
+    "folder as file": (packed(member("a/b"), member("a")), "a path twice"),
+    "long path": (packed(member("a/" * 256 + "a")), "a path of over 512 bytes"),
+    "long header": (packed(member("a", pax_headers={"comment": "a" * 20_000})), "a header of"),
+    "large file": (packed(member("a", size=10**9)), "1,000 times its own size"),
+    "short file": (packed(member("a", size=10**4)), "is damaged, or no archive"),
+    "hidden member": (packed(member("a"), bytes(512), member("b")), "after its last member"),
+    "second frame": (packed(*SOUND) * 2, "data after its end"),
+    "checksum": (packed(*SOUND)[:-4] + bytes(4), "is damaged"),
+    "no tar": (packed(b"age,sex\n" * 100), "no archive of tclearn pack"),
+    "no zstd": (b"PK\3\4" + bytes(100), "no archive of tclearn pack"),
+}
+
+
+@pytest.mark.parametrize("case", REFUSED)
+def test_a_bad_archive_is_refused_with_its_reason(case, unpack):
+    content, reason = REFUSED[case]
+    with pytest.raises(StoreError, match=rf"a\.tar\.zst .*{reason}"):
+        unpack(content)
+
+
+def test_the_folders_above_a_run_are_skipped_as_tar_stores_them(unpack):
+    assert unpack(packed(*SOUND)) == {"run.json": b"{}", LONG: b"pass"}
+    typed = member("./", tarfile.DIRTYPE), member("./runs/a/ledger/h1/0.seg")
+    assert unpack(packed(*typed)) == {"ledger/h1/0.seg": b""}
+
+
+def test_an_archive_that_is_cut_anywhere_says_so(unpack):
+    whole = packed(*SOUND)
+    for size in (*range(12), len(whole) // 2, *range(len(whole) - 6, len(whole))):
+        with pytest.raises(StoreError, match=f"is cut off after {size} bytes"):
+            unpack(whole[:size])
+
+
+def test_changed_headers_with_right_checksums_cause_no_other_error(unpack):
+    rng = random.Random(0)
+    for _ in range(2000 if CAMPAIGN else 50):
+        tar = bytearray(b"".join(SOUND))
+        start = rng.choice([0, 1024, 1536, 2048])
+        for place in rng.sample([*range(12), *range(124, 136), 156], 2):
+            tar[start + place] = rng.choice(b"\0\x80\xff/.-0157 =xgLS")
+        if start != 1536:  # the records of a pax header
+            tar[start + 148 : start + 156] = b" " * 8
+            tar[start + 148 : start + 155] = b"%06o\0" % sum(tar[start : start + 512])
+        with suppress(StoreError):
+            assert sum(map(len, unpack(packed(tar)).values())) < len(tar)
+
+
+def test_folders_that_paths_only_imply_count_towards_the_limit(unpack, monkeypatch):
+    monkeypatch.setattr(archive, "ENTRIES_MAX", 3)
+    assert unpack(packed(member("a/b/c"))) == {"c": b""}
+    with pytest.raises(StoreError, match="more than 3 files and folders"):
+        unpack(packed(member("a/b/c/d")))
+
+
+def test_an_archive_that_cannot_fit_the_disk_is_refused_by_its_stated_size(unpack, monkeypatch):
+    usage = shutil.disk_usage(".")._replace(free=5000)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
+    whole = zstandard.compress(member("a", content=random.Random(0).randbytes(10**4)))
+    with pytest.raises(StoreError, match=r"needs 10\.8 kB .* TMPDIR"):
+        unpack(whole[:1000])
+
+
+def test_bytes_that_repeat_megabytes_later_are_stored_once_and_tar_reads_them(tmp_path):
+    content, file = random.Random(0).randbytes(9 * 10**6), io.BytesIO()
+    for name in "ab":
+        (tmp_path / name).write_bytes(content)
+    archive.write_archive(tmp_path, file, lambda *_: None)
+    assert file.tell() < 1.01 * len(content)
+    with tarfile.open(fileobj=io.BytesIO(zstandard.decompress(file.getvalue()))) as tar:
+        assert tar.getnames() == ["run", "run/a", "run/b"]
+        assert tar.extractfile("run/b").read() == content
+
+
+@pytest.mark.parametrize("later", [b"", b"longer"])
+def test_a_file_that_changes_meanwhile_is_noticed(later, tmp_path):
+    (tmp_path / "a").write_bytes(b"text")
+    with pytest.raises(StoreError, match="is being written"):
+        archive.write_archive(
+            tmp_path, io.BytesIO(), lambda *_: (tmp_path / "a").write_bytes(later)
+        )
