@@ -31,6 +31,9 @@ def main() -> None:
         run, archive = Path(name, "run"), Path(name, "run.tar.zst")
         scenario = write_scenario(Path(name), {"hospitals": options.hospitals, "rounds": 10})
         running = ("run", scenario, "--out", run, "--quiet")
+        for checkout in filter(None, (baseline, ROOT)):  # a first run compiles the sources
+            tclearn(checkout, *running, "--set", "hospitals=4", "--set", "rounds=1")
+            shutil.rmtree(run)
         print("| work | CPU seconds | memory, MB | files, MB |\n" + "|---" * 4 + "|")
         if baseline is not None:
             measure(f"run of {baseline.name}", baseline, *running, written=run)

@@ -102,7 +102,7 @@ def test_a_command_says_the_same_of_an_archive_as_of_its_folder(line, home):
 
 def test_the_commands_that_an_audit_prints_work_through_the_archive():
     (culprit,) = one_object(tclearn("audit", ARCHIVE, "--json").stdout)["culprits"]
-    assert f"'{ARCHIVE}/evidence/" in culprit["check"]
+    assert f"'{ARCHIVE}/blobs/" in culprit["check"]
     assert tclearn(*shlex.split(culprit["check"])[1:]).returncode == 0
 
 
