@@ -1,6 +1,7 @@
 """The rounds and the summary of a run as text and JSON."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.errors import SimulationError
@@ -29,6 +30,8 @@ from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
+from ..advice import Advice, advise
+
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow
 
@@ -45,7 +48,9 @@ def run_output(result: RunResult, repeat: str) -> Output:
     """Show the summary of a run; `repeat` is the command that reproduces it."""
     anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
     data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
-    return Output(_summary(result, repeat), data, exit_status(result))
+    if advice := advise(result):
+        data["advice"] = [asdict(each) for each in advice]
+    return Output(_summary(result, repeat, advice), data, exit_status(result))
 
 
 def exit_status(result: RunResult) -> int:
@@ -78,7 +83,7 @@ def round_line(row: "RoundRow", scenario: Scenario) -> Text:
     )
 
 
-def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
+def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterator[Part]:
     facts = result.facts
     rows = [
         (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
@@ -97,6 +102,10 @@ def _summary(result: RunResult, repeat: str) -> Iterator[Part]:
         yield unsure("warning"), f": {sentence}"
     if facts.reason:
         yield unsure(facts.reason)
+    for each in advice:
+        yield f"  - {each.why}"
+        if each.settings:
+            yield "    try ", Span(each.options, code=True)
     for node, count in (facts.accused or {}).items():
         yield f"{node}: {plural(count, 'violation')}, proven by its own signatures"
     for nodes, by in (facts.suspected or {}).items():

@@ -1,0 +1,183 @@
+"""The likely causes of a run that did not end as expected, and the settings to try.
+
+The causes are read from the scenario and from the run's verdicts. They are hints: nothing is run
+again to confirm them.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import format_duration
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.consensus.statements import REASON_DEADLINE
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names
+from tclearn.formatting.shell import command_line
+from tclearn.simulation.engine.findings import Ending, Invariant, Status
+from tclearn.simulation.runs.results import RunResult
+
+NAMES_MAX: Final = 6
+OUTAGE_US: Final = 10_000_000
+"""The proposed length of an outage that the scenario never ends."""
+
+
+@dataclass(frozen=True, slots=True)
+class Advice:
+    """A likely cause, and a change that removes it."""
+
+    why: str
+    """One sentence."""
+    settings: tuple[str, ...]
+    """The change, as ``--set`` takes it; empty if no setting is known to help."""
+
+    @property
+    def options(self) -> str:
+        """The change as options of the command."""
+        return command_line(word for each in self.settings for word in ("--set", each))
+
+
+def advise(run: RunResult) -> list[Advice]:
+    """Explain each invariant that surprised the scenario's author; end with how to expect it."""
+    unexpected = run.facts.unexpected
+    if not unexpected or run.status == Ending.INTERRUPTED:
+        return []
+    found: list[Advice] = []
+    for name, result in unexpected.items():
+        if result.verdict == Status.HELD:
+            why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
+            found.append(Advice(why, ()))
+        elif name == Invariant.TERMINATION or result.verdict == Status.VIOLATED:
+            found += _EXPLAIN.get(name, _explain_by_faults)(run)
+    expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
+    return [*dict.fromkeys(found), Advice("this may be what the scenario should show", expecting)]
+
+
+def _explain_stop(run: RunResult) -> list[Advice]:
+    scenario = run.scenario
+    if outages := [*_missing_quorum(scenario), *_lasting_network_faults(scenario)]:
+        return outages
+    if run.status == Ending.TIME_LIMIT:
+        why = "the simulated time ran out while hospitals were still at work"
+        return [Advice(why, (f"time_limit={format_duration(10 * scenario.time_limit_us)}",))]
+    if scenario.protocol.name == "majority":
+        why = "the protocol majority votes once, so a split vote is final; SCP and PBFT vote again"
+        return [Advice(why, ("protocol.name=scp",))]
+    return _explain_by_faults(run)
+
+
+def _missing_quorum(scenario: Scenario) -> Iterator[Advice]:
+    """Hospitals that stop for good, if they leave a running one without a quorum."""
+    stops = {index: each for index, each in enumerate(scenario.faults) if each.stops}
+    stopped = {node for each in stops.values() for node in each.subjects}
+    running = frozenset(scenario.founders) - stopped
+    sets = declared_quorum_sets(scenario.protocol, scenario.founders)
+    if not stopped or (running and greatest_quorum(running, sets) == running):
+        return
+    why = (
+        f"without {_list_names(stopped)}, the other {len(running)} of {len(scenario.founders)}"
+        " hospitals lack a quorum; tclearn quorums shows how many may fail"
+    )
+    recoveries = (
+        f"faults.{index}.recover={format_duration(each.at_us + OUTAGE_US)}"
+        for index, each in stops.items()
+        if isinstance(each, Crash)
+    )
+    yield Advice(why, tuple(recoveries))
+
+
+def _lasting_network_faults(scenario: Scenario) -> Iterator[Advice]:
+    for index, fault in enumerate(scenario.faults):
+        match fault:
+            case Partition(from_round=None, heal_us=None):
+                heal = f"faults.{index}.heal={format_duration(fault.start_us + OUTAGE_US)}"
+                yield Advice("a partition never heals, and a side may have no quorum", (heal,))
+            case Partition(from_round=int()) | Firewall():
+                why = (
+                    f"the {fault.kind} of faults.{index} is given in rounds, and a round ends only"
+                    " if a quorum can communicate; a partition with start and heal ends in any case"
+                )
+                yield Advice(why, ())
+            case _:
+                pass
+    if scenario.network.loss_ppm and scenario.network.retransmit_us is None:
+        yield Advice("lost messages are never sent again", ("network.retransmit=200 ms",))
+
+
+def _explain_fork(run: RunResult) -> list[Advice]:
+    if run.scenario.protocol.rule == "majority" and run.scenario.protocol.authority is None:
+        why = "two majorities may share a single hospital, which can vote on both sides"
+        return [Advice(why, ("protocol.rule=two-thirds",))]
+    why = "two quorums shared no honest hospital; tclearn quorums shows who can split the others"
+    return [Advice(why, ())]
+
+
+def _explain_accepted_poison(run: RunResult) -> list[Advice]:
+    scenario = run.scenario
+    if any(isinstance(each, Poison) and each.accepts for each in scenario.faults) or any(
+        isinstance(each, Collude) or (isinstance(each, Bias) and each.verdict == "accept")
+        for each in scenario.faults
+    ):
+        return [*_averaged_poison(scenario), *_explain_by_faults(run)]
+    why = "a poisoned model passes if it lowers the scores by less than the tolerances"
+    return [*_averaged_poison(scenario)] or [Advice(why, ("validation.length={}",))]
+
+
+def _explain_lost_rounds(run: RunResult) -> list[Advice]:
+    scenario = run.scenario
+    if averaged := [*_averaged_poison(scenario)]:
+        return averaged
+    reasons = run.verdicts.loc[~run.verdicts["accept"], "reason"].mode()
+    reason = reasons.iloc[0] if len(reasons) else ""
+    if reason in ("global-score", "local-score"):
+        key = f"validation.epsilon_{reason.removesuffix('-score')}"
+        why = f"most rejections say {reason}: candidates were poisoned, or {key} is too tight"
+        return [Advice(why, (f"{key}=auto",))]
+    if reason == REASON_DEADLINE:
+        longer = format_duration(10 * scenario.protocol.proposal_timeout_us)
+        why = "most rejections say that no candidate came in time: its leader was absent or slow"
+        return [Advice(why, (f"protocol.proposal_timeout={longer}",))]
+    return _explain_by_faults(run)
+
+
+def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
+    """A poisoner whose update enters every average unchecked."""
+    poisoners = {each.hospital for each in scenario.faults if isinstance(each, Poison)}
+    if not poisoners or scenario.training.scheme != "fedavg" or scenario.admission is not None:
+        return
+    why = (
+        f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and a vote"
+        " can only accept or reject the whole"
+    )
+    protection = scenario.protection
+    if protection is None or protection.aggregation == "clear":
+        unproven = () if scenario.proof is None else ("proof=none",)
+        yield Advice(f"{why}; admission checks each update", ("admission={}", *unproven))
+    elif scenario.hides_updates and protection.search is None:
+        yield Advice(f"{why}; a search can find its author", ("protection.search={}",))
+
+
+def _explain_by_faults(run: RunResult) -> list[Advice]:
+    faulty = {node for each in run.scenario.faults for node in each.subjects}
+    if not faulty:
+        return []
+    why = (
+        f"the faults of {_list_names(faulty)} may be more than this coalition tolerates;"
+        " tclearn threshold measures that"
+    )
+    return [Advice(why, ())]
+
+
+def _list_names(nodes: set[NodeId]) -> str:
+    return abbreviate_names(sorted(nodes, key=natural_sort_key), NAMES_MAX)
+
+
+_EXPLAIN: Final[Mapping[str, Callable[[RunResult], list[Advice]]]] = {
+    Invariant.AGREEMENT: _explain_fork,
+    Invariant.CONTAINMENT: _explain_accepted_poison,
+    Invariant.LEARNING: _explain_lost_rounds,
+    Invariant.TERMINATION: _explain_stop,
+}

@@ -1,0 +1,57 @@
+"""A run or an audit that ends badly says why, and the settings that it proposes help."""
+
+import pytest
+
+from tests.support.program import one_object, tclearn
+
+SMALL = ["signature=Ed25519", "training.baselines=none", "proof=none", "rounds=4"]
+CRASHES = (
+    "faults=[{kind: crash, hospital: last, at: 0 s}, {kind: crash, hospital: last-1, at: 0 s}]"
+)
+SIDES = "[[hospital-1, hospital-2], [hospital-3, hospital-4, hospital-5]]"
+NO_FAULT = ["faults=[]", "expect.learning=held"]
+
+
+def run(folder, scenario, settings, *words):
+    options = [word for each in settings for word in ("--set", each)]
+    return tclearn("run", scenario, *options, *words, cwd=folder)
+
+
+@pytest.mark.parametrize(
+    ("edits", "cause"),
+    [
+        (["training.scheme=fedavg", "faults.0.from_round=2"], "contains the update of hospital-5"),
+        ([CRASHES], "without hospital-4, hospital-5, the other 3 of 5 hospitals lack a quorum"),
+        ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], "never heals"),
+        ([*NO_FAULT, "time_limit=1 s"], "time ran out"),
+        (
+            [*NO_FAULT, "model.hidden=[512]", "network.bandwidth=50 kbit/s"],
+            "no candidate came in time",
+        ),
+    ],
+)
+def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause):
+    failed = run(tmp_path, "quickstart", SMALL + edits, "--json")
+    first = one_object(failed.stdout)["advice"][0]
+    assert failed.returncode in (1, 3)
+    assert cause in first["why"]
+    cured = run(tmp_path, "quickstart", SMALL + edits + first["settings"], "--json")
+    assert cured.returncode == 0
+    assert "advice" not in one_object(cured.stdout)
+
+
+def test_an_attack_that_was_edited_away_is_named_with_the_new_expectation(tmp_path):
+    settings = ["signature=Ed25519", "training.baselines=none", "protocol.name=scp"]
+    said = run(tmp_path, "two-faced-leader", settings).stdout
+    assert "expects termination to be violated, but nothing broke it" in said
+    assert "try --set expect.termination=held" in said
+
+
+def test_an_incomplete_audit_lists_its_causes_apart_from_its_usual_limits(tmp_path):
+    run(tmp_path, "two-faced-leader", ["signature=Ed25519", "training.baselines=none"])
+    done = tclearn("audit", "runs/two-faced-leader", cwd=tmp_path)
+    limits, causes = done.stdout.split("incomplete because:")
+    assert done.returncode == 3
+    assert "no end block after height 4" in causes
+    assert "no end block" not in limits
+    assert "anchor" not in causes
