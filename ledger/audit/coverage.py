@@ -160,7 +160,7 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
     yield from _report_few_witnesses(scan.ours)
     if options.anchor is None:
         yield _NO_ANCHOR
-    if options.level in _NOT_CHECKED:
+    if Level.L0 < options.level < Level.L3:
         yield _NOT_CHECKED[options.level]
     if options.level < Level.L4:
         yield _NOT_JUDGED
@@ -168,6 +168,12 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         yield _NOT_REPLAYED
     if subject.alone:
         yield _ALONE
+
+
+def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
+    """Why replicas are not known to reach their end block, in sentences."""
+    if level is Level.L0:
+        yield _NOT_CHECKED[level]
     stopped: dict[int, list[str]] = {}
     for replica in scan.replicas:
         if replica.torn is not None:

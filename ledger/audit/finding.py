@@ -255,6 +255,18 @@ class AuditReport:
     """The hospitals that evidence blocks exclude, and that no evidence at hand convicts."""
     replayed: Mapping[str, int] | None = None
     """The counts of repeated validations and replayed blocks, at levels L4 and L5."""
+    gaps: tuple[str, ...] = field(default=(), kw_only=True)
+    """Those of `not_ruled_out` that keep a run from being valid."""
+
+    @property
+    def incomplete_because(self) -> tuple[str, ...]:
+        """The causes of the exit status 3; empty with any other status."""
+        return () if self.judgement is Judgement.INVALID else self.gaps
+
+    @property
+    def limits(self) -> tuple[str, ...]:
+        """The rest of `not_ruled_out`."""
+        return tuple(each for each in self.not_ruled_out if each not in self.incomplete_because)
 
     @property
     def exit_status(self) -> int:

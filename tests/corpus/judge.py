@@ -42,6 +42,7 @@ def judged_with_doubts(case: Path) -> Judged:
     except StoreError:
         nothing: Judged = {"findings": [], "not_ruled_out": [], "recorded": []}
         return {"verdict": None, "exit_status": 2, **nothing}
+    assert bool(report.incomplete_because) is (report.exit_status == 3)
     findings = []
     for each in report.findings:
         node = None if each.node is None else each.node.removeprefix(f"{case}/")

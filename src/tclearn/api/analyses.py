@@ -49,7 +49,8 @@ class PrintedAudit(Displayable, AuditReport):
         rows += [("finding", str(each)) for each in self.findings[:FINDINGS_MAX]]
         if len(self.findings) > FINDINGS_MAX:
             rows.append(("", f"and {len(self.findings) - FINDINGS_MAX} more findings"))
-        rows += [("not ruled out", each) for each in self.not_ruled_out]
+        rows += [("incomplete", each) for each in self.incomplete_because]
+        rows += [("not ruled out", each) for each in self.limits]
         return [bold(f"Audit, level {self.level.name}: {self.judgement.value}"), Facts(rows)]
 
 

@@ -47,6 +47,9 @@ def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     if findings:
         yield Table(("",), findings, key="findings", title="Findings")
     yield Table(head, rows, key="coverage", title="Replicas")
-    if report.not_ruled_out:
-        rows_open = tuple((each,) for each in report.not_ruled_out)
-        yield Table(("",), rows_open, key="open", title="Not ruled out by this audit")
+    for key, title, sentences in (
+        ("gaps", "Incomplete because", report.incomplete_because),
+        ("open", "Not ruled out by this audit", report.limits),
+    ):
+        if sentences:
+            yield Table(("",), tuple((each,) for each in sentences), key=key, title=title)

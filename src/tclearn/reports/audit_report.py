@@ -205,7 +205,9 @@ def _sections(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, Se
     parts: list[Part] = [*describe_checks(report), *ignored_files(report), Table(head, rows)]
     yield "Checks", [f"Requested: {levels}.", *parts]
     yield "Findings", [_list(tuple(group_findings(report, place)))]
-    yield "Not ruled out by this audit", [_list(report.not_ruled_out)]
+    if report.incomplete_because:
+        yield "Incomplete because", [_list(report.incomplete_because)]
+    yield "Not ruled out by this audit", [_list(report.limits)]
     again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
     yield "Repeating this audit", [Span(again, code=True)]
 

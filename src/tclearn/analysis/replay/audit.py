@@ -192,4 +192,5 @@ def add_replay_findings(
         findings=(*report.findings, *replayed.findings),
         replayed=counts,
         not_ruled_out=(*open_points, *replayed.limits, *replayed.unchecked),
+        gaps=(*report.gaps, *replayed.unchecked),
     )

@@ -62,6 +62,7 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         "consent": None if report.consent is None else asdict(report.consent),
         "replayed": report.replayed,
         "not_ruled_out": list(report.not_ruled_out),
+        "incomplete_because": list(report.incomplete_because),
         "passed_over": list(report.passed_over),
     }
 
@@ -87,10 +88,12 @@ def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
             yield from ("", title)
         for sentence, command in charged:
             yield from (f"  - {sentence}", f"    {command}")
-    if report.not_ruled_out:
-        yield from ("", "not ruled out by this audit:")
-    for sentence in report.not_ruled_out:
-        yield f"  - {sentence}"
+    for title, sentences in (
+        ("not ruled out by this audit:", report.limits),
+        ("incomplete because:", report.incomplete_because),
+    ):
+        if sentences:
+            yield from ("", title, *(f"  - {each}" for each in sentences))
     yield from ("", _colour_judgement(report.judgement.value))
 
 
