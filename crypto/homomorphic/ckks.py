@@ -15,6 +15,7 @@ Source: Cheon, Kim, Kim and Song, Asiacrypt 2017; the limits on the modulus are 
 Guidelines for Implementing Homomorphic Encryption" (ePrint 2024/463), and below those of SEAL.
 """
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -218,6 +219,8 @@ class CkksEvaluator:
         seal, context = sealapi(), _context(parameters)
         size = _key_size(parameters, 2 * len(parameters.prime_bits))  # of one key
         self.parameters = parameters
+        self.operations = Counter[str]()
+        """How often each operation was carried out, by its name in SEAL."""
         self._evaluator = seal.Evaluator(context)
         body = decompress(keys.relinearisation, size)
         self._relinearisation = load(seal.RelinKeys(), context, body)
@@ -282,6 +285,7 @@ class CkksEvaluator:
         result = sealapi().Ciphertext()
         with seal_errors(operation.replace("_", " ")):
             getattr(self._evaluator, operation)(*operands, result)
+        self.operations[operation] += 1
         return Encrypted(self.parameters, result, levels)
 
     def _handle_at_level(self, vector: Encrypted, levels: int) -> Any:

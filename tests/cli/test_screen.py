@@ -28,6 +28,12 @@ def test_patients_are_told_what_the_model_says(cohort: str, model: str) -> None:
     assert found["same_class"] == 1
     assert found["same_as_learned"] >= 0.6
     assert found["worst_error"] < 0.02
+    made = found["arithmetic"]
+    # Sums over 16 slots; over 32 slots, and then over 32 blocks of squares. One more for the mask.
+    counts = {"logistic": (5, 1, 4), "mlp": (11, 2, 10)}[model]
+    assert (made["additions"], made["multiplications"], made["rotations"]) == counts
+    assert made["levels_left"] == 0
+    assert 0.5 <= found["worst_error"] * 2 ** made["precision_bits"] < 1
     assert found["sees"]["cloud"] == []
     assert found["sees"]["patient"] == ["record", "score"]
     assert ("vaults" in found) == (cohort == "ageing")

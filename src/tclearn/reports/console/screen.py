@@ -21,6 +21,7 @@ def screening_output(title: str, screening: Screening, more: Mapping[str, Any]) 
             f"{_area(screening.auc_learned)}, {_area(screening.auc_encrypted)}",
         ),
         ("largest error of a score", f"{screening.worst_error:.1e}"),
+        *(screening.arithmetic.rows() if screening.arithmetic else ()),
         ("patient, researcher, cloud", _ms(costs.patient_ms, costs.researcher_ms, costs.cloud_ms)),
         ("keys, once per patient", f"{_ms(costs.keys_ms)}, {size(costs.key_bytes)}"),
         ("record, model, score", ", ".join(map(size, sizes))),

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from tclearn.formatting.humanize import percent_of_one
+from tclearn.formatting.humanize import percent_of_one, plural
 
 
 @dataclass(slots=True)
@@ -27,6 +27,33 @@ class Costs:
     """The encrypted model."""
     score_bytes: float = 0.0
     """The encrypted score."""
+
+
+@dataclass(frozen=True, slots=True)
+class Arithmetic:
+    """The cloud's operations on ciphertexts for one patient, as counted, and what they leave."""
+
+    additions: int
+    """Subtractions and the addition of the mask included."""
+    multiplications: int
+    rotations: int
+    levels_left: int
+    """The multiplications that the result could still undergo."""
+    precision_bits: int
+    """The binary places after the point that the noise has left of the least exact score."""
+
+    def rows(self) -> tuple[tuple[str, str], ...]:
+        """The counts and the precision in words, each under its name."""
+        counts = (
+            plural(self.additions, "addition"),
+            plural(self.multiplications, "multiplication"),
+            plural(self.rotations, "rotation"),
+        )
+        left = f"{plural(self.precision_bits, 'bit')} after the point"
+        return (
+            ("encrypted, per patient", ", ".join(counts)),
+            ("precision left", f"{left}; {plural(self.levels_left, 'more multiplication')}"),
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +110,8 @@ class Screening:
     """The values of the first patient that each role can read, found by trial."""
     diagnoses: Diagnoses | None = None
     """How often the result was wrong; None in runs of versions that did not count it."""
+    arithmetic: Arithmetic | None = None
+    """What the cloud computed; None likewise."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the result as JSON values."""

@@ -7,6 +7,7 @@
 Times are processor times of this machine, which other work may share.
 """
 
+import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -42,7 +43,7 @@ from tclearn.fl.screening.encrypted import (
 from tclearn.fl.screening.knowledge import find_exposed
 from tclearn.fl.screening.scorer import Scorer, build_scorer, clip_and_add_bias, scores
 
-from .result import Costs, Diagnoses, Screening
+from .result import Arithmetic, Costs, Diagnoses, Screening
 
 
 def screen_test_set(
@@ -104,6 +105,7 @@ def screen_cohort(
     both = len(set(patients.labels.tolist())) > 1
     learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(decrypted)
     clear = scores(scorer, patients.features[:])
+    worst_error = float(np.abs(encrypted - clear).max())
     for name, total in asdict(costs).items():
         setattr(costs, name, round(total / len(patients), 3))
     return Screening(
@@ -112,10 +114,22 @@ def screen_cohort(
         auc_encrypted=auc(encrypted, patients.labels) if both else None,
         same_class=float(np.mean((clear > 0) == (encrypted > 0))),
         same_as_learned=float(np.mean((learned > 0) == (encrypted > 0))),
-        worst_error=float(np.abs(encrypted - clear).max()),
+        worst_error=worst_error,
         costs=costs,
         sees=sees,
         diagnoses=_diagnoses(encrypted > 0, patients.labels == 1, class_names),
+        arithmetic=_count_arithmetic(artefacts.evaluator, artefacts.score, worst_error),
+    )
+
+
+def _count_arithmetic(evaluator: CkksEvaluator, score: bytes, worst_error: float) -> Arithmetic:
+    made = evaluator.operations
+    return Arithmetic(
+        additions=made["add"] + made["sub"] + made["add_plain"],
+        multiplications=made["multiply"] + made["multiply_plain"],
+        rotations=made["apply_galois"],
+        levels_left=evaluator.read(score).levels,
+        precision_bits=max(0, -math.frexp(worst_error)[1]),
     )
 
 
@@ -150,7 +164,7 @@ def auc(predicted: NDArray[Any], labels: Labels) -> float:
 
 @dataclass(frozen=True, slots=True)
 class _Artefacts:
-    """All bytes of one patient's screening, by who made them."""
+    """All bytes of one patient's screening, by who made them; and the cloud's evaluator."""
 
     secret: bytes
     public: bytes
@@ -158,6 +172,7 @@ class _Artefacts:
     record: bytes
     model: bytes
     score: bytes
+    evaluator: CkksEvaluator
 
 
 def _screen_patient(
@@ -181,7 +196,7 @@ def _screen_patient(
     costs.model_bytes += len(model)
     costs.score_bytes += len(result)
     keys = evaluation.relinearisation + evaluation.rotations
-    return score, _Artefacts(key.secret(), public, keys, ciphertext, model, result)
+    return score, _Artefacts(key.secret(), public, keys, ciphertext, model, result, evaluator)
 
 
 def _probe_roles(
