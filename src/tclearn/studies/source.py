@@ -23,6 +23,7 @@ from tclearn.config.document import (
 )
 from tclearn.config.errors import ScenarioError
 from tclearn.config.fields import describe_value
+from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.config.library import (
     SCENARIOS,
     STUDIES,
@@ -59,9 +60,6 @@ _OWNED: Final[Mapping[str, str]] = {
 
 _LEFT_OUT: Final = (*_OWNED, "description", "expect")
 """Keys of a scenario that say nothing in a study."""
-
-_KINDS: Final = ("kind", "distribution")
-"""Discriminating keys: a mapping with another value of one of them replaces the old mapping."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,7 +238,7 @@ def _merge(below: Tree, above: Tree) -> Tree:
     """Lay a tree over another: keys of both from above, unless they make it another kind."""
     if not isinstance(below, dict) or not isinstance(above, dict):
         return above
-    if any(key in above and above[key] != below.get(key) for key in _KINDS):
+    if any(key in above and above[key] != below.get(key) for key in KIND_KEYS):
         return above
     merged = dict(below)
     for key, value in above.items():
