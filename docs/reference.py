@@ -1,4 +1,4 @@
-"""Generate the JSON Schemas, the two reference pages from them, and the page of the library.
+"""Generate the JSON Schemas, the two reference pages from them, and that of the Python API.
 
     python docs/reference.py
 
@@ -7,14 +7,14 @@ with what this script generates.
 """
 
 import json
+import runpy
 from collections import Counter
 from collections.abc import Iterator
 from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from tclearn.cli.groups import SCENARIO_GROUPS
-from tclearn.config.library import SCENARIOS, entries
+from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.config.load import json_schema as scenario_schema
 from tclearn.studies.schema import json_schema as study_schema
 
@@ -24,8 +24,6 @@ ROOT = Path(__file__).parents[1]
 HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
 TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
 QUANTITIES = {"ms": "duration", "%": "fraction", "Mbit/s": "bandwidth"}
-TAGS = ("kind", "attack", "distribution")
-"""The keys that select one variant of a section."""
 SHARED_MIN = 3
 """A key that this many variants describe in the same words is listed once."""
 
@@ -39,23 +37,8 @@ def generated() -> dict[Path, str]:
         ROOT / "scenarios/schema/study.schema.json": _json(study),
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
-        ROOT / "docs/library.md": _library(),
+        ROOT / "docs/python-reference.md": runpy.run_path(f"{ROOT}/docs/python_api.py")["page"](),
     }
-
-
-def _library() -> str:
-    """List the built-in scenarios by group."""
-    descriptions = {each.name: each.description for each in entries(SCENARIOS)}
-    lines = [
-        "# Built-in scenarios",
-        "",
-        "`tclearn run NAME` runs a scenario, and `tclearn show NAME` prints its file.",
-        "`tclearn list` prints this list and the built-in studies, which [results](results.md)",
-        "describes. `python docs/reference.py` generates this page.",
-    ]
-    for title, names in SCENARIO_GROUPS.items():
-        lines += ["", f"## {title}", "", *(f"- `{name}`: {descriptions[name]}" for name in names)]
-    return "\n".join(lines) + "\n"
 
 
 def _json(schema: Schema) -> str:
@@ -127,7 +110,7 @@ def _tables(variants: list[Schema], links: dict[str, str]) -> Iterator[str]:
     if len(variants) == 1:
         yield from (_description(variants[0]), "", *HEADER, *rows[0].values())
         return
-    counts = Counter(pair for each in rows for pair in each.items() if pair[0] not in TAGS)
+    counts = Counter(pair for each in rows for pair in each.items() if pair[0] not in KIND_KEYS)
     shared: dict[str, str] = {}
     for (key, row), count in counts.most_common():
         if count >= SHARED_MIN:
@@ -148,7 +131,7 @@ def _family(variants: list[tuple[Schema, dict[str, str]]], shared: dict[str, str
         yield _format_heading(_tags(variants[0][0])[0], "Needs one of the attacks below.", of_all)
     for (variant, rows), keys in zip(variants, common, strict=True):
         fields = variant["properties"]
-        tags = [key for key in TAGS if "const" in fields.get(key, {})]
+        tags = [key for key in KIND_KEYS if "const" in fields.get(key, {})]
         meaning = _description(fields[tags[-1]] if tags else variant) or _description(variant)
         title = _tags(variant)[-1] if tags else "mapping"
         yield _format_heading(title, meaning, [key for key in keys if key not in of_all])
@@ -158,7 +141,9 @@ def _family(variants: list[tuple[Schema, dict[str, str]]], shared: dict[str, str
 def _tags(variant: Schema) -> list[str]:
     """Return the settings that select a variant, such as `kind: poison` and `attack: nan`."""
     fields = variant["properties"]
-    return [f"`{key}: {fields[key]['const']}`" for key in TAGS if "const" in fields.get(key, {})]
+    return [
+        f"`{key}: {fields[key]['const']}`" for key in KIND_KEYS if "const" in fields.get(key, {})
+    ]
 
 
 def _format_heading(title: str, meaning: str, shared: list[str]) -> str:

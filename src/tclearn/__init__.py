@@ -234,7 +234,7 @@ def load_study(directory: str | Path) -> "StudyResults":
     """Open the results of a study as tables.
 
     Raises:
-        ReportError: The directory is not a run, or its summary cannot be read.
+        ReportError: The directory is not a study, or its results cannot be read.
     """
     from tclearn.studies.results import load_study as load
 

@@ -56,14 +56,14 @@ class _Record(messages.Record):
 
 @dataclass(frozen=True, slots=True)
 class Externalize(messages.Externalize):
-    """The slot is decided: `slot`, `value`."""
+    """The slot is decided."""
 
     line: int = field(default_factory=_line, repr=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
 class SetTimer(messages.SetTimer):
-    """Wake this hospital later: `slot`, `timer` (a name), `delay_us`."""
+    """Wake this hospital later, with a `TimerExpired` of this name."""
 
     line: int = field(default_factory=_line, repr=False, compare=False)
 

@@ -88,7 +88,7 @@ class RunResult(Displayable):
 
     @property
     def status(self) -> str:
-        """``running``, ``failed``, or why it stopped: `simulation.engine.findings.Ending`."""
+        """``running``, ``failed``, or why it stopped, such as ``finished`` or ``stalled``."""
         return self.facts.status
 
     @property
