@@ -30,6 +30,10 @@ ENTRIES_MAX: Final = 500_000
 """Files and folders."""
 PATH_SIZE_MAX: Final = 512
 """Bytes of a path."""
+PATH_DEPTH_MAX: Final = 32
+"""Names in a path."""
+PADDING_SIZE_MAX: Final = 1024 * 1024
+"""Zero bytes after the last member."""
 HEADER_SIZE_MAX: Final = 16 * 1024
 """Bytes of the headers of one member."""
 WINDOW_LOG: Final = 27
@@ -175,8 +179,10 @@ class _TarStream:
 
     def finish(self) -> None:
         """Read to the end of the frame, whose checksum covers all that was taken."""
+        end = self._position + PADDING_SIZE_MAX
         while self._fill():
-            if any(map(any, self.take(len(self._ready)))):
+            count = len(self._ready)
+            if self._position + count > end or any(map(any, self.take(count))):
                 raise _RefusedError("has data after its last member")
         if self._frame.unused_data or self._file.read(1):
             raise _RefusedError("has data after its end")
@@ -271,8 +277,9 @@ def _check_count(count: int) -> None:
 
 
 def _check_path(name: str) -> None:
-    if len(os.fsencode(name)) > PATH_SIZE_MAX:
-        raise _RefusedError(f"has a path of over {PATH_SIZE_MAX} bytes: {quote_untrusted(name)}")
+    if len(os.fsencode(name)) > PATH_SIZE_MAX or name.count("/") >= PATH_DEPTH_MAX:
+        limits = f"{PATH_SIZE_MAX} bytes or {PATH_DEPTH_MAX} levels"
+        raise _RefusedError(f"has a path of over {limits}: {quote_untrusted(name)}")
 
 
 def _padded(size_bytes: int) -> int:
