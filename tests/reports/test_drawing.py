@@ -20,7 +20,7 @@ from tclearn.reports.chart import (
     LineChart,
 )
 from tclearn.reports.drawing import Format, svg, write_figures
-from tclearn.reports.palette import KINDS, PALETTE, Role
+from tclearn.reports.palette import PALETTE, Role
 from tclearn.reports.vega.lines import line_chart
 from tests.support.reporting import HOSTILE
 
@@ -98,7 +98,6 @@ def test_a_logarithmic_axis_shows_the_values_themselves() -> None:
 
 def test_every_role_has_a_colour_on_light_and_on_dark_ground() -> None:
     assert set(PALETTE) == set(get_args(Role))
-    assert set(KINDS.values()) <= set(PALETTE)
     assert all(len(each) == 7 for pair in PALETTE.values() for each in pair)
     dark_of_light: dict[str, str] = {}
     for light, dark in PALETTE.values():  # a page replaces a light colour by its dark counterpart

@@ -4,11 +4,9 @@ import pytest
 
 import tclearn
 from tclearn.reports import blocks, run_charts
-from tclearn.reports.animation import ORDINARY_MAX, build_animation
 from tclearn.reports.branches import read_tree
 from tclearn.reports.chart import ChartAxis, HeatMap
 from tclearn.reports.vega.cells import heat_map
-from tests.support.traces import HOSPITALS, many
 
 
 @pytest.fixture(scope="module")
@@ -44,11 +42,6 @@ def test_a_shortened_chain_keeps_its_ends_and_its_rollback(contained):
     assert len(tree.choose_heights(6)) == 6
     assert {0, 8, count - 1} <= set(tree.choose_heights(6))
     assert tree.choose_heights(count) == tree.choose_heights(100) == list(range(count))
-
-
-def test_a_page_plays_few_ordinary_slots_and_all_special_ones():
-    part = build_animation(many(100), HOSPITALS, {90: "rejected"}, (70,))
-    assert [each.slot for each in part.slots] == [*range(1, ORDINARY_MAX + 1), 70, 90]
 
 
 @pytest.mark.parametrize(("count", "shown"), [(10, 10), (60, 12)])

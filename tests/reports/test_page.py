@@ -14,7 +14,6 @@ from tclearn.config.load import parse
 from tclearn.config.rng import stream
 from tclearn.consensus.quorums.analysis import never
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.reports.animation import build_animation
 from tclearn.reports.document import render
 from tclearn.reports.quorum_graph import render_quorum_page
 from tclearn.reports.run_report import run_page
@@ -108,7 +107,7 @@ def use_every_control(found: Opened) -> int:
                 control.fill("nothing like this")
                 control.fill("")
             case "range":
-                control.fill("500")
+                control.fill("1")
             case _:
                 control.evaluate("(element) => element.click()")
     return len(controls)
@@ -163,37 +162,6 @@ def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Ope
     point.scroll_into_view_if_needed()
     point.hover()
     assert "proposed by hospital-1" in page.page.locator(".hint").inner_text()
-
-
-def test_the_animation_steps_plays_and_pauses(page: Opened) -> None:
-    view = page.page.locator("#animation-view")
-    slider = view.locator("input[type=range]")
-    view.locator("#slot-choice").select_option(index=2)
-    assert slider.input_value() == "0"
-    page.page.get_by_role("button", name="One step forward").click()
-    here = int(slider.input_value())
-    page.page.get_by_role("button", name="Play").click()
-    script = "(here) => Number(document.querySelector('input[type=range]').value) > here"
-    page.page.wait_for_function(script, arg=here)
-    page.page.get_by_role("button", name="Pause").click()
-    slider.focus()
-    page.page.keyboard.press("End")
-    assert page.page.locator(".hospital[data-state=records][data-type=rejected]").count() == 4
-
-
-def test_messages_of_an_animation_are_read_as_they_were_written(page: Opened) -> None:
-    vote = {"kind": "vote", "by": "a", "slot": 1}
-    events = [
-        {"time_us": 5, "event": "send", "at": "a", "bytes": 300} | vote,
-        {"time_us": 9, "event": "deliver", "at": "b", "from": "a"} | vote,
-        {"time_us": 2_000_000_000_000, "event": "deliver", "at": "c", "from": "a"} | vote,
-    ]
-    part = build_animation(events, ("a", "b", "c"), {}, ())
-    assert part is not None
-    found = page.page.evaluate("(data) => tclearn.animation.unpack(data)", part.slots[0].messages)
-    ways = [(each["from"], each["to"], each["start"], each["end"]) for each in found["messages"]]
-    assert ways == [(0, 1, 0, 4), (0, 2, 0, 1_999_999_999_995)]
-    assert found["sendings"][0]["size"] == 300
 
 
 def test_the_policy_of_a_page_stops_scripts_and_requests(

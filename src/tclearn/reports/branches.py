@@ -42,6 +42,8 @@ class ChainTree:
     faults: tuple[ProvenFault, ...]
     forked: bool
     """Whether the audit proves a fork. Branches alone do not: a replica may be forged."""
+    drawn_slots: frozenset[int] | None = None
+    """The slots that have a sequence diagram in the page; None if there is no trace."""
 
     @property
     def norm(self) -> NormRule | None:

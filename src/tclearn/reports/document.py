@@ -14,14 +14,15 @@ from typing import Any, Final
 from tclearn.formatting.markup import PAGE_BEGINNING, Markup, html, join, tag
 from tclearn.formatting.parts import Table
 
-from .animation import AnimationPart
 from .branches import ChainTree
 from .chain_picture import draw_chain
 from .chart import BarChart, Chart, Graph, HeatMap, LineChart
 from .drawing import svg
 from .explorer import draw_explorer
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
-from .palette import KINDS, PALETTE
+from .palette import PALETTE
+from .sequence.diagram import Diagrams
+from .sequence.viewer import draw_diagrams
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
@@ -48,12 +49,12 @@ def render(page: Page) -> str:
         tag("meta", name="color-scheme", content="light dark"),
         tag("meta", name="referrer", content="no-referrer"),
         tag("title", f"{page.title}: {page.kicker}"),
-        tag("style", Markup(_file("style.css") + _colours())),
+        tag("style", Markup(_file("style.css") + _file("sequence.css") + _colours())),
     )
     body = (
         tag("a", "Skip to content", class_="skip", href="#content"),
         _header(page),
-        _navigation(page),
+        _navigation(page) if len(page.sections) > 1 else None,
         tag("main", *map(_section, page.sections), id="content"),
         _footer(page),
         *(_data(key, value) for key, value in played.items()),
@@ -90,15 +91,14 @@ def _collect_scripts(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
     scripts: list[str] = []
     data: dict[str, Any] = {}
     for part in (part for section in page.sections for part in section.parts):
-        if isinstance(part, AnimationPart):
-            scripts.append("animation.js")
-            data |= {"animation-data": part.data(), "kind-roles": dict(KINDS)}
+        if isinstance(part, Diagrams):
+            scripts.append("sequence.js")
         elif isinstance(part, TrustPart):
             scripts.append("trust.js")
             data["trust-data"] = part.data()
         elif isinstance(part, ChainTree):
             scripts.append("explorer.js")
-    return tuple(scripts), data
+    return tuple(dict.fromkeys(scripts)), data
 
 
 def _data(key: str, value: Any) -> Markup:
@@ -175,8 +175,8 @@ def _part(part: Part) -> Markup:
             return tag("p", f"{part.what}: {part.why}.", class_="absent")
         case Choice():
             return _choice(part)
-        case AnimationPart():
-            return _player(part)
+        case Diagrams():
+            return draw_diagrams(part)
         case ChainTree():
             return draw_explorer(part)
         case TrustPart():
@@ -245,22 +245,6 @@ def _table(table: Table) -> Markup:
         tag("div", tag("label", "Filter ", field), class_="controls") if table.filtered else None,
         html(table),
     )
-
-
-def _player(part: AnimationPart) -> Markup:
-    words = []
-    if part.left_out:
-        count, first = len(part.left_out), ", ".join(map(str, part.left_out[:12]))
-        more = " …" if count > 12 else ""
-        words.append(
-            f"The page has no room for the messages of {count} of {count + len(part.slots)} "
-            f"slots: {first}{more}. Include one with tclearn report --slot N."
-        )
-    if part.refused:
-        asked = ", ".join(map(str, part.refused))
-        words.append(f"Requested, but too large for a page: slot {asked}.")
-    note = tag("p", " ".join(words), class_="quiet") if words else None
-    return tag("div", tag("div", _without_scripts(), id="animation-view"), note)
 
 
 def _without_scripts() -> Markup:

@@ -15,6 +15,8 @@ from tclearn.ledger.storage.durability import replace_file
 from tclearn.simulation.runs.errors import ReportError
 
 from .chart import BarChart, Chart, HeatMap
+from .sequence.diagram import Diagram
+from .sequence.picture import draw_figure
 from .vega import specification
 
 Format = Literal["svg", "pdf", "png"]
@@ -53,7 +55,7 @@ def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
     return drawn
 
 
-def write_figures(charts: Sequence[Chart], folder: Path, form: Format) -> list[Path]:
+def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format) -> list[Path]:
     """Write each chart to a file named after it.
 
     Returns:
@@ -73,15 +75,19 @@ def write_figures(charts: Sequence[Chart], folder: Path, form: Format) -> list[P
     return written
 
 
-def _file(chart: Chart, form: Format) -> bytes:
-    drawn = svg(chart, _paper_width(chart), "white")
+def _file(chart: Chart | Diagram, form: Format) -> bytes:
+    if isinstance(chart, Diagram):
+        drawn = draw_figure(chart)
+    else:
+        drawn = svg(chart, _paper_width(chart), "white")
     match form:
         case "svg":
             return drawn.encode()
         case "pdf":
             return bytes(_vega().svg_to_pdf(drawn))
         case "png":
-            return bytes(_vega().svg_to_png(drawn, scale=PNG_DPI / 96, ppi=PNG_DPI))
+            # vl-convert takes a pixel for 1/72 inch; ours are those of CSS.
+            return bytes(_vega().svg_to_png(drawn, scale=72 / 96, ppi=PNG_DPI))
 
 
 def _drawable(value: Any) -> Any:

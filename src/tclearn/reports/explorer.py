@@ -5,7 +5,7 @@ from typing import Final
 
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import percent, plural, seconds, size
-from tclearn.formatting.markup import Markup, html, tag
+from tclearn.formatting.markup import Markup, html, join, tag
 from tclearn.formatting.parts import Span, Table, Text
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -22,11 +22,17 @@ SIGNERS_MAX: Final = 3000
 """With many hospitals the list is shorter, so that its blocks have about this many signers."""
 
 
-def draw_explorer(tree: ChainTree) -> Markup:
-    """All listed blocks in full; `explorer.js` hides those that are not selected."""
+def _list_heights(tree: ChainTree) -> list[int]:
+    """The heights whose blocks the explorer has, among them those with a sequence diagram."""
     signers = max(len(each.block.seal.votes) for each in tree.branches[0].blocks)
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
-    heights = sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX)})
+    drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
+    return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})
+
+
+def draw_explorer(tree: ChainTree) -> Markup:
+    """All listed blocks in full; `explorer.js` hides those that are not selected."""
+    heights = _list_heights(tree)
     blocks = list(tree.own_blocks(heights))
     anchors = {block_anchor(stored) for _, _, stored in blocks}
     rejected = (height for height, _, stored in blocks if block_look(stored).role == "rejected")
@@ -73,6 +79,10 @@ def _list_facts(
         yield "parent", tag("a", digest, href=f"#{block_anchor(parent)}") if linked else digest
         yield "proposer", core.proposer or "nobody"
     yield "simulated time", seconds(core.time_us)
+    if height and tree.drawn_slots is not None:
+        link = tag("a", f"sequence diagram of slot {core.slot}", href=f"#slot-{core.slot}")
+        command = tag("code", f"tclearn report --slot {core.slot}")
+        yield "messages", link if core.slot in tree.drawn_slots else join(command, " draws them")
     yield from _describe_body(tree, stored)
     if signers := sorted((vote.node for vote in seal.votes), key=natural_sort_key):
         yield "certificate signed by", ", ".join(signers)

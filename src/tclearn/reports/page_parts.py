@@ -1,13 +1,13 @@
-"""A page as a value: a verdict first, then sections of charts, tables and the player."""
+"""A page as a value: a verdict first, then sections of charts, tables and diagrams."""
 
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from tclearn.formatting.parts import Table
 
-from .animation import AnimationPart
 from .branches import ChainTree
 from .chart import Chart
+from .sequence.diagram import Diagram, Diagrams
 from .trust_player import TrustPart
 
 
@@ -45,7 +45,7 @@ class Choice:
     """Each combination of values, with its chart."""
 
 
-Part: TypeAlias = Chart | Table | Absent | Choice | AnimationPart | TrustPart | ChainTree
+Part: TypeAlias = Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +85,12 @@ class Page:
     """The chain that the first screen shows."""
 
 
+def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
+    """The notable sequence diagrams of a page."""
+    parts = (part for each in page.sections for part in each.parts if isinstance(part, Diagrams))
+    return tuple(each for part in parts for each in part.diagrams if each.notable)
+
+
 def collect_charts(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
     charts: list[Chart] = []
@@ -93,7 +99,7 @@ def collect_charts(page: Page) -> tuple[Chart, ...]:
             match part:
                 case Choice():
                     charts += [chart for _, chart in part.charts]
-                case Table() | Absent() | AnimationPart() | TrustPart() | ChainTree():
+                case Table() | Absent() | Diagrams() | TrustPart() | ChainTree():
                     pass
                 case _:
                     charts.append(part)

@@ -41,23 +41,6 @@ SERIES: Final[tuple[Role, ...]] = (
 )
 """Colours of data series; they carry no meaning."""
 
-KINDS: Final[Mapping[str, Role]] = {
-    "update": "series-2",
-    "proposal": "series-1",
-    "verdict": "series-4",
-    "vote": "series-3",
-    "nominate": "series-6",
-    "prepare": "series-3",
-    "confirm": "series-8",
-    "externalize": "series-5",
-    "pre-prepare": "series-6",
-    "view-prepare": "series-3",
-    "view-commit": "series-8",
-    "view-change": "series-5",
-    "new-view": "series-7",
-}
-"""Colours of the kinds of messages; every other kind is neutral."""
-
 
 def series(number: int) -> Role:
     """The colour of line ``number``, counted from 0; they repeat."""

@@ -22,7 +22,6 @@ from tclearn.simulation.runs.summary import FAILED, RUNNING
 from tclearn.simulation.runs.summary_text import measurement_rows as measurements
 from tclearn.simulation.runs.summary_text import secrecy_limit
 
-from .animation import AnimationPart, build_animation
 from .audit_part import audit_section
 from .audit_report import MEANINGS
 from .blocks import ReplicaBlocks, read_replica
@@ -33,6 +32,7 @@ from .records_part import records_section
 from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .screening_part import screening_section
 from .security_charts import security_parts
+from .sequence.slots import link_slots, sequence_section
 from .setup_part import faults_table
 from .summary import summarise_run, write_headline
 from .trust_chart import quorum_set_table, trust_chart
@@ -61,13 +61,13 @@ def run_page(
     progress("reading the ledger")
     replica = read_replica(run.path)
     _check_scenario(run, replica)
-    progress("reading the trace")
-    played = _animation(run, replica, asked)
     progress("auditing the ledgers")
     measured, security = _measure_security(run)
     audit = None if measured is None else measured.audit
     charged = [] if audit is None else list_proven_faults(audit.findings, audit.recorded)
     tree = None if replica is None else read_tree(run.path, replica, audit)
+    progress("reading the trace")
+    messages = sequence_section(run, tree, asked)
     return Page(
         "tclearn · report of a run",
         scenario.name,
@@ -76,7 +76,8 @@ def run_page(
         _verdict(_read_verdict(run), audit),
         (),
         (
-            ledger_section(run.path, tree),
+            ledger_section(run.path, link_slots(tree, messages)),
+            messages,
             _results(run, charged),
             _setup(run),
             *records_section(run),
@@ -103,12 +104,6 @@ def run_page(
                     trust_chart(scenario, _faults(scenario), replica, charged),
                     quorum_set_table(scenario),
                 ),
-            ),
-            PageSection(
-                "messages",
-                "Messages and votes",
-                "The recorded messages of one slot. Play them, or step through them.",
-                (played,),
             ),
             PageSection(
                 "security",
@@ -304,47 +299,3 @@ def _faults(scenario: Scenario) -> Scenario:
         return expand_faults(scenario)
     except SimulationError:
         return scenario
-
-
-def _animation(run: RunResult, replica: ReplicaBlocks | None, asked: Sequence[int]) -> Part:
-    scenario = _faults(run.scenario)
-    special = dict(_special(run, replica))
-    try:
-        animation = build_animation(run.events(), scenario.instances, special, asked)
-    except ReportError as error:
-        if asked:
-            raise
-        return Absent("The messages", str(error))
-    return animation or Absent("The messages", "the trace of this run contains no slot")
-
-
-def _special(run: RunResult, replica: ReplicaBlocks | None) -> Iterator[tuple[int, str]]:
-    """Slots of interest with the reason, the most interesting first."""
-    blocks = () if replica is None else tuple(each.block.core for each in replica.blocks[1:])
-    for name, each in _times(run):
-        slot = next((core.slot for core in blocks if core.time_us >= each), None)
-        if slot is not None:
-            yield slot, f"{name} violated"
-    yield 1, "the first"
-    types: dict[str, int] = {}
-    for core in blocks:
-        kind = core.type.value
-        if kind not in ("accepted",) and types.setdefault(kind, 0) < SPECIAL_MAX:
-            types[kind] += 1
-            yield core.slot, kind
-    if blocks:
-        yield blocks[-1].slot, blocks[-1].type.value
-
-
-SPECIAL_MAX = 200
-"""The most slots of one block type that get priority."""
-
-
-def _times(run: RunResult) -> Iterator[tuple[str, int]]:
-    """The violated invariants, each with the time of the violation."""
-    for name, each in run.facts.verdicts.items():
-        if each.time_us is not None:
-            yield name, each.time_us
-
-
-__all__ = ["AnimationPart", "run_page"]

@@ -12,6 +12,7 @@ from tclearn.studies.store import SUMMARY_FILE, read_json
 from tclearn.studies.tables import Notation, cell_table, threshold_table
 
 from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .sequence.replications import failure_sections
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .study_finding import describe_finding
 from .study_measures import scale_of, words_of
@@ -54,6 +55,7 @@ def study_page(study: StudyResults) -> Page:
     sections.append(
         PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
     )
+    sections += failure_sections(study)
     others = tuple(other_parts(results))
     if others:
         words = "Further measures: means with confidence intervals, and rates."

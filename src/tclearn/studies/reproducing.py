@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from tclearn.analysis.history.steps import History
+from tclearn.analysis.history.trial import record_trial
 from tclearn.config.load import resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.consensus_only.text import command
@@ -31,17 +33,36 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
     return f"# Cell {cell.id}{axes}, replication {index}.\n# {repeat}\n{resolved_yaml(scenario)}"
 
 
-def _find_cell(directory: Path, cell_id: str) -> Cell:
+def record_replication(cell: Cell, index: int) -> tuple[History | None, dict[str, str]]:
+    """Run a replication of agreement alone again: its history, and why each property failed."""
+    task = cell.task
+    if task.adversaries:
+        from .portfolio.attacks import Portfolio
+
+        return Portfolio(task).record(index)
+    return record_trial(trial_at(task, build_scenario(task, replication_seed(task.seed, index))))
+
+
+def read_cells(directory: Path) -> dict[str, Cell]:
+    """Plan the study of a directory again, and return its cells by id.
+
+    Raises:
+        StudyError: The directory holds no study.
+        ScenarioError: What it says of itself cannot be read.
+    """
     path = directory / STUDY_FILE
     if not path.is_file():
         raise StudyError(f"{directory} contains no study; give the directory of one before --show")
     planned = plan(parse(path.read_text("utf-8"), str(path), directory))
-    cells = [cell for family in planned.families for cell in family.cells()]
-    match = next((cell for cell in cells if cell.id == cell_id), None)
-    if match is None:
-        first, last = cells[0].id, cells[-1].id
-        raise StudyError(f"--show {cell_id}: no such cell; they are called {first} to {last}")
-    return match
+    return {cell.id: cell for family in planned.families for cell in family.cells()}
+
+
+def _find_cell(directory: Path, cell_id: str) -> Cell:
+    cells = read_cells(directory)
+    if cell_id not in cells:
+        ids = list(cells)
+        raise StudyError(f"--show {cell_id}: no such cell; they are called {ids[0]} to {ids[-1]}")
+    return cells[cell_id]
 
 
 def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:

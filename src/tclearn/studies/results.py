@@ -122,7 +122,7 @@ class StudyResults(Displayable):
             ReportError: A cell is missing or damaged.
         """
         if self._replications is None:
-            rows = [row for cell in self.facts.cells for row in self._rows(cell)]
+            rows = [row for cell in self.facts.cells for row in self.read_rows(cell)]
             self._replications = _frame(rows)
         return self._replications
 
@@ -133,7 +133,12 @@ class StudyResults(Displayable):
         warn(message, DeprecationWarning, stacklevel=2)
         return self.replications.rename(columns={"replication": "replica"})
 
-    def _rows(self, cell: CellResult) -> Iterator[dict[str, Any]]:
+    def read_rows(self, cell: CellResult) -> Iterator[dict[str, Any]]:
+        """Yield the replications of one cell.
+
+        Raises:
+            ReportError: Its file is missing or damaged.
+        """
         path = self.path / CELLS_FOLDER / f"{cell.id}.jsonl"
         try:
             if path.stat().st_size > CELL_SIZE_MAX:

@@ -9,6 +9,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 
+from ..history.steps import History
 from .system import System
 
 CaseT_co = TypeVar("CaseT_co", covariant=True)
@@ -32,6 +33,10 @@ class CaseTrace:
 
     lines: tuple[str, ...]
     """The events, in words."""
+    folded: tuple[str, ...]
+    """The same without the rounds that repeat earlier ones."""
+    history: History
+    """The events as steps, and each hospital's last state."""
     violation: Violation | None
     """The first violation."""
     undecided: tuple[str, ...]
@@ -40,6 +45,10 @@ class CaseTrace:
     """The number of rounds or moves, with its unit."""
     culprits: Mapping[NodeId, str]
     """The hospitals that two of their statements convict, with the reason."""
+
+    def last_states(self) -> list[str]:
+        """The lines that give each hospital's state at the end."""
+        return ["at the end", *(f"  {lane}: {each}" for lane, each in self.history.states.items())]
 
     def conclusion(self) -> list[str]:
         """The lines that follow the events."""

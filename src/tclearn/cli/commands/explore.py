@@ -3,6 +3,7 @@
 from contextlib import closing
 from enum import StrEnum
 from functools import partial
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -27,7 +28,7 @@ class SearchName(StrEnum):
 
 @command(
     commands,
-    "explore majority-twin",
+    "explore majority-twin --html fork.html",
     "explore two-thirds-twin --limit 30s",
     "explore mine.yaml --set hospitals=4 --search guided --limit 5min --workers 4",
     "explore mine.yaml --set hospitals=4 --search systematic",
@@ -96,6 +97,13 @@ def explore(
     free: Annotated[
         bool, typer.Option("--free", help="Twins: every value is justified from the beginning.")
     ] = False,
+    html: Annotated[
+        Path | None,
+        typer.Option(metavar="FILE", help="Draw the counterexample, or the case, in this page."),
+    ] = None,
+    figures: Annotated[
+        Path | None, typer.Option(metavar="DIR", help="Write that diagram as SVG into DIR.")
+    ] = None,
     overrides: SetOption = None,
 ) -> Output:
     """Search one slot of agreement for a counterexample.
@@ -118,8 +126,11 @@ def explore(
     from tclearn.analysis.exploration.workers import Workers
     from tclearn.config.load import load
     from tclearn.config.plugins import PluginError
+    from tclearn.osutil.files import check_page
     from tclearn.reports.console.explore import ExplorationView
 
+    if html is not None:
+        check_page(html, "--html")
     loaded = load(scenario, overrides or ())
     system, pace = build_system(loaded), RoundTiming(patience, loses=drop, free=free)
     tuned = (rounds, span, last, values, mutations, pace) != (
@@ -140,6 +151,8 @@ def explore(
         termination=termination,
         source=scenario,
         overrides=overrides or (),
+        page=html,
+        figures=figures,
     )
     if case is not None:
         return view.case(case)

@@ -29,6 +29,7 @@ commands = typer.Typer()
     "report runs/quickstart",
     "report runs/quickstart --slot 7",
     "report studies/two-thirds --figures paper/figures",
+    runs_code=True,
 )
 def report(
     directory: Annotated[
@@ -54,7 +55,7 @@ def report(
     ] = None,
     slot: Annotated[
         list[int] | None,
-        typer.Option(min=1, metavar="N", help="Include the messages of this slot; repeatable."),
+        typer.Option(min=1, metavar="N", help="Draw the messages of this slot; repeatable."),
     ] = None,
 ) -> Output:
     """Write the results of a run or a study as one HTML page that needs no network.
@@ -65,7 +66,7 @@ def report(
     from tclearn.reports.console.report import build_page, detect_result_kind, report_output
     from tclearn.reports.document import render
     from tclearn.reports.drawing import write_figures
-    from tclearn.reports.page_parts import collect_charts
+    from tclearn.reports.page_parts import collect_charts, collect_diagrams
     from tclearn.simulation.runs.errors import ReportError
 
     if form is not None and figures is None:
@@ -81,7 +82,8 @@ def report(
         if figures is not None:
             bar.step("drawing figures")
             try:
-                drawn = write_figures(collect_charts(page), figures, form or "svg")
+                charts = (*collect_charts(page), *collect_diagrams(page))
+                drawn = write_figures(charts, figures, form or "svg")
             except OSError as error:
                 raise cannot_write(Path(error.filename or figures), error, "--figures") from None
     return report_output(page, kind, file, size_bytes, drawn)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from decimal import Decimal
+from pathlib import Path
 from typing import Any
 
 from tclearn.analysis.exploration.findings import CaseTrace, Counterexample
@@ -37,6 +38,10 @@ class ExplorationView:
     source: str
     """The scenario as the user named it."""
     overrides: Sequence[str]
+    page: Path | None = None
+    """The file for the sequence diagram of a case."""
+    figures: Path | None = None
+    """The folder for the same as SVG."""
 
     def search(
         self,
@@ -79,24 +84,25 @@ class ExplorationView:
             },
             "violation": result.data,
         }
-        return Output([*self._covered(done, faulty, bounds), *result.parts], data, result.status)
+        undrawn = done.found is None and bool(self.page or self.figures)
+        parts = [*result.parts, *["no diagram is written without a counterexample"] * undrawn]
+        return Output([*self._covered(done, faulty, bounds), *parts], data, result.status)
 
     def case(self, text: str) -> Output:
         """Show the trace of the case with this id."""
         count, led = len(self.testbed.hospitals), self.testbed.system.led
         case = parse_schedule(text, count) if text[:1] == "s" else parse_case(text, count, led=led)
         played = self._trace(case)
-        violation = played.violation
+        violation, files = played.violation, self._draw(played, self.command(case))
         data = {
             "scenario": self.scenario.name,
             "protocol": self.scenario.protocol.name,
             "case": str(case),
             "violation": None if violation is None else _as_json(self.scenario, violation),
             "undecided": list(played.undecided),
-            "culprits": dict(played.culprits),
-            "trace": list(played.lines),
+            **_trace_as_json(played, files),
         }
-        lines = [f"case {case}", *played.lines, *played.conclusion()]
+        lines: list[Part] = [f"case {case}", *_narrate(played), *([Facts(files)] if files else [])]
         return Output(lines, data) if violation is None else self._judged(lines, data, violation)
 
     def command(self, case: Case | Schedule | str) -> str:
@@ -116,18 +122,26 @@ class ExplorationView:
 
     def _violation(self, violation: Counterexample[Case | Schedule]) -> Output:
         played, repeat = self._trace(violation.case), self.command(violation.case)
+        files = self._draw(played, repeat)
         data = _as_json(self.scenario, violation.violation) | {
             "case": str(violation.case),
             "first_case": str(violation.first),
-            "culprits": dict(played.culprits),
-            "trace": list(played.lines),
+            **_trace_as_json(played, files),
             "repeat": repeat,
         }
-        lines = ["", *played.lines, *played.conclusion(), ""]
-        rows = [("repeat", repeat)]
+        lines = ["", *_narrate(played), ""]
+        rows = [("repeat", repeat), *files]
         if isinstance(violation.case, Case):  # the id of a schedule is too long to print twice
             rows.insert(0, ("case", f"{violation.case}, minimised from {violation.first}"))
         return self._judged([*lines, Facts(rows)], data, violation.violation)
+
+    def _draw(self, played: CaseTrace, command: str) -> list[tuple[str, str]]:
+        """Write the page and the figure that were asked for, and return their paths by kind."""
+        if self.page is None and self.figures is None:
+            return []
+        from ..sequence.counterexample import write_case  # loads the code of pages
+
+        return list(write_case(self.scenario, played, command, self.page, self.figures))
 
     def _judged(self, parts: Sequence[Part], data: object, violation: Violation) -> Output:
         met = _is_expected(self.scenario, violation)
@@ -224,6 +238,19 @@ class ExplorationView:
             )
             share = f"{100 * twins.explored / twins.size:.3g} %"
             yield f"  {share} of the cases; {twins.undecided:,} left a hospital without a decision"
+
+
+def _narrate(played: CaseTrace) -> list[str]:
+    return [*played.folded, *played.last_states(), *played.conclusion()]
+
+
+def _trace_as_json(played: CaseTrace, files: Sequence[tuple[str, str]]) -> dict[str, Any]:
+    return {
+        "culprits": dict(played.culprits),
+        "trace": list(played.lines),
+        "states": dict(played.history.states),
+        **dict(files),
+    }
 
 
 def _is_expected(scenario: Scenario, violation: Violation) -> bool:

@@ -12,8 +12,8 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
 
-from ..animation import AnimationPart
 from ..page_parts import Page
+from ..sequence.diagram import Diagrams
 
 
 def report_output(
@@ -55,7 +55,7 @@ def detect_result_kind(directory: Path) -> str:
 
 
 def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
-    """Build the page of a run or a study; `slots` must be in its animation."""
+    """Build the page of a run or a study; `slots` get a sequence diagram."""
     # pandas takes a second to load, so it is imported only when there is something to read.
     if detect_result_kind(directory) == "run":
         if (facts := read_summary(directory)).shared:
@@ -80,10 +80,10 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
 
 
 def _slots(page: Page) -> dict[str, Any] | None:
-    """The slots that can be played; None if there are none."""
+    """The slots with and without a sequence diagram; None if there are none."""
     for section in page.sections:
         for part in section.parts:
-            if isinstance(part, AnimationPart):
-                shown = [each.slot for each in part.slots]
+            if isinstance(part, Diagrams) and part.diagrams[0].slot is not None:
+                shown = sorted(each.slot or 0 for each in part.diagrams)
                 return {"shown": shown, "left_out": list(part.left_out)}
     return None

@@ -4,12 +4,13 @@ Everything follows from the trial and its seed: two runs give the same outcome, 
 """
 
 import gc
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 
 from tclearn.config.faults import hospital_of
 from tclearn.consensus.errors import CertificateError
+from tclearn.consensus.messages import Node
 from tclearn.consensus.proofs.forensics import ForkFinding, convict, fork_culprits
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.crypto.digest import Digest
@@ -36,6 +37,9 @@ from .trial import Trial
 
 __all__ = ["SlotLatency", "TrialOutcome", "run_events", "run_trial", "without_collector"]
 
+NodeWrapper = Callable[[str, Node], Node]
+"""Gives the node that runs in the place of an instance's own, such as one that observes it."""
+
 
 def run_trial(trial: Trial, hear: TraceListener | None = None) -> TrialOutcome:
     """Run a trial with expanded faults; `hear` receives its trace.
@@ -47,11 +51,15 @@ def run_trial(trial: Trial, hear: TraceListener | None = None) -> TrialOutcome:
 
 
 def run_events(
-    trial: Trial, hear: TraceListener | None = None, *, clock: Clock | None = None
+    trial: Trial,
+    hear: TraceListener | None = None,
+    *,
+    clock: Clock | None = None,
+    wrap: NodeWrapper | None = None,
 ) -> TrialOutcome:
     """Run a trial event by event, on a calendar queue unless another new `clock` is passed."""
     with without_collector():
-        return _run(trial, hear, clock or CalendarClock())
+        return _run(trial, hear, clock or CalendarClock(), wrap)
 
 
 @contextmanager
@@ -66,7 +74,9 @@ def without_collector() -> Iterator[None]:
             gc.enable()
 
 
-def _run(trial: Trial, hear: TraceListener | None, clock: Clock) -> TrialOutcome:
+def _run(
+    trial: Trial, hear: TraceListener | None, clock: Clock, wrap: NodeWrapper | None
+) -> TrialOutcome:
     quiet = [False]
 
     def time_up() -> None:
@@ -90,7 +100,7 @@ def _run(trial: Trial, hear: TraceListener | None, clock: Clock) -> TrialOutcome
     watched = plan.correct if plan.lying or plan.adversary else plan.awaited
     checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
     adversary = _start_adversary(trial, plan, clock, checker, trust)
-    network, hosts = _start_hosts(trial, plan, clock, checker, hear)
+    network, hosts = _start_hosts(trial, plan, clock, checker, hear, wrap)
     if adversary is not None:
         for host, _ in hosts:
             adversary.join(host)
@@ -142,7 +152,12 @@ def _start_adversary(
 
 
 def _start_hosts(
-    trial: Trial, plan: RunPlan, clock: Clock, checker: Checker, hear: TraceListener | None
+    trial: Trial,
+    plan: RunPlan,
+    clock: Clock,
+    checker: Checker,
+    hear: TraceListener | None,
+    wrap: NodeWrapper | None,
 ) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
     """Make every host; each starts at time 0."""
     network = open_network(clock, plan.links)
@@ -159,15 +174,17 @@ def _start_hosts(
         own = None if config.interposer is None else config.interposer.trusts
         on_justified = partial(checker.justified, config.instance)
         node = NodeId(hospital_of(config.instance))
-        host = Host(
-            config,
-            context,
-            payload,
-            partial(build_trial_node, trial, shared.trust, node, own, on_justified),
-        )
+        make = partial(build_trial_node, trial, shared.trust, node, own, on_justified)
+        if wrap is not None:
+            make = partial(_make_wrapped, wrap, config.instance, make)
+        host = Host(config, context, payload, make)
         host.join()
         hosts.append((host, payload))
     return network, hosts
+
+
+def _make_wrapped(wrap: NodeWrapper, instance: str, make: Callable[[], Node]) -> Node:
+    return wrap(instance, make())
 
 
 def _measure_latencies(

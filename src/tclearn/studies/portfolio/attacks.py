@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from tclearn.analysis.history.steps import History
+from tclearn.analysis.history.trial import record_trial
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.consensus_only.run import run_events
@@ -67,6 +69,16 @@ class Portfolio:
                 ["tclearn", "explore", "FILE", *options, *["--allow-code"] * bool(self._task.code)]
             )
         return command(self.trial(index))
+
+    def record(self, index: int) -> tuple[History | None, dict[str, str]]:
+        """Carry an attack out again: its history if it has one, and why each property failed."""
+        name, turn = self._whose(index)
+        if name not in _SEARCHES:
+            return record_trial(self.trial(index))
+        played = self._search(name).trace(turn, self._seed(index))
+        if played is None or played.violation is None:
+            return None, {}
+        return played.history, {played.violation.property.value: played.violation.reason}
 
     def _search(self, name: str) -> TwinsAdversary | GuidedAdversary:
         if name not in self._searches:

@@ -3,6 +3,8 @@
 from dataclasses import asdict
 from typing import Any, Final
 
+from tclearn.analysis.exploration.findings import CaseTrace
+from tclearn.analysis.exploration.schedules import witness
 from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.attacks import AttackResult
 from tclearn.analysis.exploration.schedules.guided import Coverage, GuidedSearch, scale_run_count
@@ -13,6 +15,7 @@ from tclearn.analysis.exploration.twins.configurations import RoundTiming
 from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import decision_rounds, find_case_violation
 from tclearn.analysis.exploration.twins.space import Bounds, Space
+from tclearn.analysis.exploration.twins.trace import trace
 from tclearn.config.rng import stream_seed
 from tclearn.simulation.consensus_only.properties import Violation
 
@@ -67,6 +70,10 @@ class TwinsAdversary:
         lockstep, case = self._drawn(turn, seed)
         return (*(["--free"] if lockstep.free else []), "--case", str(case))
 
+    def trace(self, turn: int, seed: int) -> CaseTrace:
+        """The events of the same case."""
+        return trace(*self._drawn(turn, seed))
+
     def _drawn(self, turn: int, seed: int) -> tuple[Lockstep, Case]:
         lockstep, space = self._kinds[turn % 2]
         return lockstep, space.case(stream_seed(seed, "case") % space.size)
@@ -99,6 +106,14 @@ class GuidedAdversary:
         if last.violation is None or last.schedule is None:
             return "--search", self.name, "--faulty", str(self._faulty), "--limit", str(self._runs)
         return "--case", str(minimise_schedule(self._testbed, last.schedule, last.violation).case)
+
+    def trace(self, turn: int, seed: int) -> CaseTrace | None:
+        """The events of the minimised violation; None if the search finds none."""
+        last, _ = self._search(seed)
+        if last.violation is None or last.schedule is None:
+            return None
+        smallest = minimise_schedule(self._testbed, last.schedule, last.violation).case
+        return witness.trace(self._testbed, smallest)
 
     def _search(self, seed: int) -> tuple[AttackResult, Coverage]:
         search = GuidedSearch(self._testbed, self._faulty, seed)

@@ -1,17 +1,22 @@
 """Minimises a schedule that shows a violation, and describes it move by move."""
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Input, Justified, Receive, TimerExpired
 from tclearn.consensus.proofs.forensics import Signed
+from tclearn.formatting.humanize import plural
 from tclearn.simulation.consensus_only.properties import Violation
 from tclearn.simulation.consensus_only.shrinking import ddmin
 
+from ...history.folding import fold_lines
+from ...history.recorder import Recorder
+from ...history.steps import History, StepKind
+from ...history.wording import describe_forwarded, describe_statement
 from ..findings import CaseTrace, Counterexample, find_culprits
 from ..system import value_digests
-from ..wording import describe_statement, make_value_namer
 from .execution import Execution, Testbed, execute
 from .replica import Replica
 from .schedule import LIAR, Action, Move, Schedule
@@ -74,56 +79,104 @@ def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
     try:
         run.play(replace(schedule, heals=False))
         if schedule.heals and run.violation is None:
-            narrator.lines.append("the network heals; Byzantine hospitals stop responding")
+            narrator.heal()
             run.heal()
     except PluginError as error:
         for line in narrator.lines:
             error.add_note(line)
         raise
+    folded, history = narrator.finish()
     return CaseTrace(
         lines=tuple(narrator.lines),
+        folded=tuple(folded),
+        history=history,
         violation=run.violation,
         undecided=tuple(each.hospital for each in run.replicas.values() if not each.decided),
-        length=f"{len(run.moves)} moves",
+        length=plural(len(run.moves), "move"),
         culprits=find_culprits(testbed.system, narrator.signed),
     )
 
 
 class _Narrator:
-    """Writes a line for each move, and an indented one for each reaction."""
+    """Writes a line for each move, an indented one for each reaction, and the history."""
 
     def __init__(self, testbed: Testbed, schedule: Schedule) -> None:
         setup, hospitals = schedule.setup, testbed.hospitals
-        led = testbed.system.led or setup.judged
-        self.lines = [f"{hospitals[setup.leader]} leads"] if led else []
         roles = zip(hospitals, setup.roles, strict=True)
-        liars = [name for name, role in roles if role == LIAR]
-        self.lines += [f"{name} lies" for name in liars]
-        self._liars = ", ".join(liars)
+        self._liars = [name for name, role in roles if role == LIAR]
+        led = testbed.system.led or setup.judged
+        opening = [f"{hospitals[setup.leader]} leads"] if led else []
+        self.rounds = [[*opening, *(f"{name} lies" for name in self._liars)]]
+        """The lines of the attack, then those of each round of timeouts after the healing."""
         self.signed: list[Signed] = []
-        self._name = make_value_namer(value_digests())
-        self._before: dict[str, tuple[int, bool]] = {}
+        self._hospitals = hospitals
+        self._recorder = Recorder(hospitals, self._liars, () if setup.judged else value_digests())
+        self._healed_at: int | None = None
+        self._expired: set[str] = set()
+        self._counts: Counter[str] = Counter()
+
+    @property
+    def lines(self) -> list[str]:
+        return [line for lines in self.rounds for line in lines]
+
+    def heal(self) -> None:
+        words = "the network heals; Byzantine hospitals stop responding"
+        self.rounds.append([words])
+        self._recorder.change_network("the network heals", words.replace("t", "T", 1))
+        self._healed_at = len(self._recorder)
+
+    def finish(self) -> tuple[list[str], History]:
+        """The folded lines and the history. The attack is minimal, so none of it is folded."""
+        start = len(self._recorder) if self._healed_at is None else self._healed_at
+        history = self._recorder.finish(fold_from=start, without_node=self._liars)
+        return [*self.rounds[0], *fold_lines(self.rounds[1:], self._hospitals)], history
 
     def observe(self, move: Move | None, events: Sequence[Input], replica: Replica) -> None:
+        hospital, recorder = replica.hospital, self._recorder
         self.signed += [(e.sender, e.statement) for e in events if isinstance(e, Receive)]
-        self.lines.append(f"{replica.hospital} {self._describe_cause(move, events, replica)}")
-        count, decided = self._before.get(replica.hospital, (0, False))
-        for each in replica.signed[count:]:
-            self.signed.append((replica.hospital, each.statement))
-            self.lines.append(f"  and signs '{describe_statement(each.statement, self._name)}'")
-        if replica.decided is not None and not decided:
-            self.lines.append(f"  and decides {self._name(replica.decided)}")
-        self._before[replica.hospital] = len(replica.signed), replica.decided is not None
+        cause, *forwarded = self._record_cause(move, events, replica)
+        lines = self.rounds[-1]
+        lines += [f"{hospital} {cause}", *(f"  with {each}" for each in forwarded)]
+        for each in replica.signed[self._counts[hospital] :]:
+            self.signed.append((hospital, each.statement))
+            recorder.sign(hospital, each.statement)
+            lines.append(f"  and signs '{describe_statement(each.statement, recorder.name)}'")
+        self._counts[hospital] = len(replica.signed)
+        if replica.decided is not None and hospital not in recorder.decided:
+            recorder.decide(hospital, replica.decided)
+            lines.append(f"  and decides {recorder.name(replica.decided)}")
 
-    def _describe_cause(self, move: Move | None, events: Sequence[Input], replica: Replica) -> str:
+    def _record_cause(
+        self, move: Move | None, events: Sequence[Input], replica: Replica
+    ) -> list[str]:
+        """Record an input; return it in words, followed by the statements that it forwards."""
+        hospital, recorder = replica.hospital, self._recorder
         match events[-1]:
             case Justified(value=value):
-                return f"may decide {self._name(value)}"
+                letter = recorder.name(value)
+                words = f"may decide {letter}"
+                recorder.act(hospital, StepKind.NOTE, f"allows {letter}", words, value=letter)
             case TimerExpired(timer=timer):
-                return f"times out ({timer})"
+                words = f"times out ({timer})"
+                recorder.time_out(hospital, timer)
+                if hospital in self._expired and self._healed_at is not None:
+                    self.rounds.append([])
+                    self._expired.clear()
+                self._expired.add(hospital)
             case Receive(sender=sender, statement=statement):
-                source = sender if move and move.action is Action.HEAR else self._liars
-                return f"receives '{describe_statement(statement, self._name)}' from {source}"
+                senders = [sender] if move and move.action is Action.HEAR else self._liars
+                signed = [(e.sender, e.statement) for e in events if isinstance(e, Receive)]
+                forwarded = signed[: -len(senders)]
+                for number, (node, each) in enumerate(signed[-len(senders) :]):
+                    recorder.receive(hospital, node, each, () if number else forwarded)
+                words = describe_statement(statement, recorder.name)
+                return [
+                    f"receives '{words}' from {', '.join(senders)}",
+                    *describe_forwarded(forwarded, recorder.name),
+                ]
+            case _ if move:
+                words = "restarts"
+                recorder.act(hospital, StepKind.RECOVER, words, words)
             case _:
-                verdict = "accepts" if replica.accepts else "rejects"
-                return "restarts" if move else f"{verdict} any candidate"
+                words = f"{'accepts' if replica.accepts else 'rejects'} any candidate"
+        return [words]

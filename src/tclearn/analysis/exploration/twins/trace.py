@@ -1,17 +1,21 @@
 """Describes a case round by round: partitions, messages and decisions."""
 
 from collections.abc import Iterable, Sequence
+from itertools import chain, pairwise
 
 from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.formatting.humanize import plural
 
+from ...history.folding import fold_lines
+from ...history.wording import Namer, ValueLetters, describe_forwarded, describe_statement
 from ..findings import CaseTrace, find_culprits
 from ..system import VALUES
-from ..wording import Namer, describe_statement, make_value_namer
 from .case import Case
 from .configurations import Configuration, Round
+from .history import record_rounds
 from .lockstep import Lockstep
 from .search import find_case_violation
 
@@ -26,24 +30,29 @@ def trace(lockstep: Lockstep, case: Case, *, live: bool = False) -> CaseTrace:
     try:
         end = lockstep.play(case, rounds.append)
     except PluginError as error:
-        for line in _describe_case(lockstep, case, rounds):
+        for line in chain(*_describe_case(lockstep, case, rounds)):
             error.add_note(line)
         raise
+    described, names = _describe_case(lockstep, case, rounds), end.roster.names
+    attack = len(case.script) + 1
     return CaseTrace(
-        lines=tuple(_describe_case(lockstep, case, rounds)),
+        lines=tuple(chain(*described)),
+        folded=(*chain(*described[:attack]), *fold_lines(described[attack:], names)),
+        history=record_rounds(rounds, lockstep.values),
         violation=find_case_violation(end, case, lockstep, live=live),
         undecided=tuple(end.roster.names[each] for each in end.undecided),
-        length=f"{end.round_number} rounds",
+        length=plural(end.round_number, "round"),
         culprits=find_culprits(lockstep.system, _collect_signed(rounds)),
     )
 
 
-def _describe_case(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[str]:
-    name = make_value_namer(lockstep.values)
-    lines = _describe_opening(case, rounds[0], name) if rounds else []
-    for number, each in enumerate(rounds[1:], 1):
-        lines += _describe_round(each, rounds[number - 1].after, name)
-    return lines
+def _describe_case(lockstep: Lockstep, case: Case, rounds: Sequence[Round]) -> list[list[str]]:
+    """The lines of the opening, and those of each round."""
+    name = ValueLetters(lockstep.values)
+    return [
+        *(_describe_opening(case, each, name) for each in rounds[:1]),
+        *(_describe_round(each, before.after, name) for before, each in pairwise(rounds)),
+    ]
 
 
 def _describe_opening(case: Case, opened: Round, name: Namer) -> list[str]:
@@ -82,20 +91,23 @@ def _describe_round(played: Round, before: Configuration, name: Namer) -> list[s
 
 def _describe_steps(played: Round, before: Configuration | None, name: Namer) -> list[str]:
     """The steps of the instances in a round, equal ones on one line."""
-    acts: dict[str, list[str]] = {}
+    acts: dict[tuple[str, ...], list[str]] = {}
     names = played.after.roster.names
     for index, step in enumerate(played.steps):
         if step is None:
             continue
         for timer in step.rung:
-            acts.setdefault(f"the {timer} timer expires at", []).append(names[index])
+            acts.setdefault((f"the {timer} timer expires at",), []).append(names[index])
         for outgoing in step.sent:
             words = describe_statement(outgoing.statement, name)
-            acts.setdefault(f"'{words}' is sent by", []).append(names[index])
+            forwarded = describe_forwarded(outgoing.supporting, name)
+            acts.setdefault((f"'{words}' is sent by", *forwarded), []).append(names[index])
         earlier = None if before is None else before.states[index].decided
         if step.state.decided is not None and earlier is None:
-            acts.setdefault(f"{name(step.state.decided)} is decided by", []).append(names[index])
-    lines = [f"  {act} {', '.join(who)}" for act, who in acts.items()]
+            acts.setdefault((f"{name(step.state.decided)} is decided by",), []).append(names[index])
+    lines = []
+    for (act, *carried), who in acts.items():
+        lines += [f"  {act} {', '.join(who)}", *(f"    with {each}" for each in carried)]
     mutation = played.faults.mutation
     if mutation is not None:
         receiver = "everybody" if mutation.receiver is None else names[mutation.receiver]

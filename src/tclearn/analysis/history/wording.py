@@ -1,6 +1,7 @@
 """Statements in words, short enough for a line of a trace."""
 
 from collections.abc import Callable, Iterable, Mapping
+from string import ascii_uppercase
 
 from tclearn.consensus.statements import (
     COUNTER_MAX,
@@ -20,19 +21,60 @@ from tclearn.consensus.statements import (
     ViewCommit,
     ViewPrepare,
     Vote,
+    kind_of,
 )
 from tclearn.crypto.digest import Digest
-
-from .system import VALUES
 
 Namer = Callable[[Digest], str]
 """Gives the letter of a value."""
 
 
-def make_value_namer(values: Iterable[Digest]) -> Namer:
-    """The letters of some values; any other value is shown by its first digits."""
-    letters: Mapping[Digest, str] = dict(zip(values, VALUES, strict=False))
-    return lambda value: letters.get(value, value.hex()[:8])
+class ValueLetters:
+    """Names values A, B, C and so on: the given ones first, then others as they appear."""
+
+    def __init__(self, values: Iterable[Digest] = ()) -> None:
+        self.letters = dict(zip(values, ascii_uppercase, strict=False))
+
+    def __call__(self, value: Digest) -> str:
+        """The letter of a value; its first digits once the alphabet is used up."""
+        if value not in self.letters and len(self.letters) < len(ascii_uppercase):
+            self.letters[value] = ascii_uppercase[len(self.letters)]
+        return self.letters.get(value) or value.hex()[:8]
+
+
+def label_statement(statement: Statement, name: Namer) -> tuple[str, str]:
+    """The kind of a statement in a word or two, and the letter of its main value, if any."""
+    value: Digest | None
+    match statement:
+        case Proposal():
+            return "propose", ""
+        case Verdict(accept=accept):
+            return "accept" if accept else "reject", ""
+        case Nominate(votes=votes, accepted=accepted):
+            value = next(iter((*accepted, *votes)), None)
+        case Prepare(ballot=ballot) | Confirm(ballot=ballot) | Externalized(commit=ballot):
+            value = ballot.value
+        case ViewChange():
+            return "view change", ""
+        case _:
+            value = statement.value
+    kind = _KIND_WORDS.get(type(statement)) or kind_of(statement)
+    return kind, "" if value is None else name(value)
+
+
+_KIND_WORDS: Mapping[type[Statement], str] = {
+    ViewPrepare: "prepare",
+    ViewCommit: "commit",
+    NewView: "new view",
+}
+
+
+def describe_forwarded(signed: Iterable[tuple[str, Statement]], name: Namer) -> tuple[str, ...]:
+    """Each of the statements that travel with another, once, with all who signed it."""
+    signers: dict[str, dict[str, None]] = {}
+    for node, statement in signed:
+        signers.setdefault(describe_statement(statement, name), {})[node] = None
+    return tuple(f"'{words}' signed by {', '.join(nodes)}" for words, nodes in signers.items())
 
 
 def describe_statement(statement: Statement, name: Namer) -> str:
@@ -66,9 +108,9 @@ def describe_statement(statement: Statement, name: Namer) -> str:
             what = f"{statement.phase} {letter} in round {statement.round}"
             return ", ".join([what, *(_format_atom(each, name) for each in statement.more)])
         case Proposal(candidate=candidate):
-            return f"propose {name(candidate)}"
+            return f"propose {candidate.hex()[:8]}"
         case Verdict(candidate=candidate, accept=accept):
-            return f"{'accept' if accept else 'reject'} {name(candidate)}"
+            return f"{'accept' if accept else 'reject'} {candidate.hex()[:8]}"
 
 
 def _format_atom(atom: int | str | bytes, name: Namer) -> str:

@@ -1,0 +1,173 @@
+"""Builds the history of a slot from the inputs and outputs of its nodes."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Final
+
+from tclearn.consensus.statements import Statement, Verdict
+from tclearn.crypto.digest import Digest
+
+from .folding import find_repeats
+from .steps import History, Receipt, Step, StepKind
+from .wording import ValueLetters, describe_forwarded, describe_statement, label_statement
+
+_VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REFUSE}
+
+
+class Recorder:
+    """Collects steps. A message is no step: it belongs to the next step of its receiver."""
+
+    def __init__(
+        self, lanes: Sequence[str], byzantine: Iterable[str], values: Iterable[Digest] = ()
+    ) -> None:
+        """Start a history in which `values` are called A, B and so on."""
+        self.name = ValueLetters(values)
+        self.now_us: int | None = None
+        """The time of the next steps; the caller advances it."""
+        self.decided: dict[str, str] = {}
+        """By lane, the letter of its decision."""
+        self._lanes = tuple(lanes)
+        self._byzantine = frozenset(byzantine)
+        self._steps: list[Step] = []
+        self._unread: dict[str, dict[Receipt, None]] = {}
+        self._origins: dict[tuple[str, Statement], Receipt] = {}
+        self._latest: dict[str, dict[tuple[str, bool], str]] = {}
+        self._down: set[str] = set()
+
+    def act(
+        self, lane: str, kind: StepKind, label: str, words: str, detail: str = "", value: str = ""
+    ) -> int:
+        """Add a step of a lane, and return its number."""
+        if kind is StepKind.CRASH:
+            self._down.add(lane)
+        elif kind is StepKind.RECOVER:
+            self._down.discard(lane)
+        step = Step(
+            number=len(self._steps),
+            kind=kind,
+            lane=lane,
+            label=label,
+            detail=detail,
+            words=words,
+            value=value,
+            time_us=self.now_us,
+            received=tuple(self._unread.pop(lane, ())),
+        )
+        self._steps.append(step)
+        return step.number
+
+    def change_network(self, label: str, words: str, sides: Iterable[Iterable[str]] = ()) -> None:
+        """Add a step of the network; without `sides` it is connected afterwards."""
+        self.act("", StepKind.NETWORK, label, words)
+        self._steps[-1] = replace(self._steps[-1], sides=tuple(map(tuple, sides)))
+
+    def sign(self, lane: str, statement: Statement) -> Receipt:
+        """Add the step that sends a statement, unless there is one; return it as it arrives."""
+        if (known := self._origins.get((lane, statement))) is not None:
+            return known
+        phase, value = label_statement(statement, self.name)
+        label = f"{phase} {value}".rstrip()
+        if isinstance(statement, Verdict):
+            kind, words = _VERDICTS[statement.accept], f"{phase} the candidate"
+            detail = "" if statement.accept else statement.reason
+            words += f" ({detail})" if detail else ""
+        else:
+            kind, words = StepKind.SEND, describe_statement(statement, self.name)
+            detail = words.removeprefix(label if f"{words} ".startswith(f"{label} ") else phase)
+        number = self.act(lane, kind, label, f"signs '{words}'", detail.strip(), value)
+        latest = self._latest.setdefault(lane, {})
+        for key in (phase, False), (phase, bool(value)):
+            latest.pop(key, None)
+        latest[phase, bool(value)] = words  # a vote for nothing does not hide the last for a value
+        self._origins[lane, statement] = Receipt(lane, words, number)
+        return self._origins[lane, statement]
+
+    def receive(
+        self,
+        lane: str,
+        sender: str,
+        statement: Statement,
+        forwarded: Iterable[tuple[str, Statement]] = (),
+    ) -> None:
+        """Deliver a statement. If no node has signed it, it is a lie that the sender signs now."""
+        receipt = self.sign(sender, statement)
+        self.deliver(lane, replace(receipt, forwarded=describe_forwarded(forwarded, self.name)))
+
+    def deliver(self, lane: str, receipt: Receipt) -> None:
+        """Keep a message for the lane's next step."""
+        self._unread.setdefault(lane, {})[receipt] = None
+
+    def time_out(self, lane: str, timer: str) -> None:
+        """Add the expiry of a timer."""
+        self.act(lane, StepKind.TIMEOUT, "times out", f"times out ({timer})", timer)
+
+    def decide(self, lane: str, value: Digest, how: str = "") -> None:
+        """Add a lane's decision, unless it has one."""
+        if lane not in self.decided:
+            letter = self.decided[lane] = self.name(value)
+            words = f"decides {letter} {how}".rstrip()
+            self.act(lane, StepKind.DECIDE, f"decides {letter}", words, how, letter)
+
+    def __len__(self) -> int:
+        return len(self._steps)
+
+    def finish(
+        self, *, fold_from: int = 0, without_node: Iterable[str] = (), notes: Iterable[str] = ()
+    ) -> History:
+        """The history in the order of time, with repeats folded from the step `fold_from` on."""
+        self.now_us = max((step.time_us or 0 for step in self._steps), default=0) or self.now_us
+        for lane in self._lanes:
+            if lane in self._unread and lane not in self.decided:
+                self.act(lane, StepKind.NOTE, "waits", "waits")
+        steps = sorted(self._steps, key=lambda step: step.time_us or 0)
+        stateless = set(without_node)
+        return History(
+            lanes=self._lanes,
+            byzantine=self._byzantine,
+            steps=(*steps[:fold_from], *_fold(steps[fold_from:], self._lanes)),
+            states={lane: self._state(lane) for lane in self._lanes if lane not in stateless},
+            values={letter: value.hex()[:16] for value, letter in self.name.letters.items()},
+            notes=tuple(notes),
+        )
+
+    def _state(self, lane: str) -> str:
+        if lane in self.decided:
+            return f"decided {self.decided[lane]}"
+        state = "down" if lane in self._down else "undecided"
+        if latest := self._latest.get(lane):
+            return f"{state}; last signed " + ", ".join(f"'{each}'" for each in latest.values())
+        return f"{state}; signed nothing"
+
+
+def _fold(steps: Sequence[Step], lanes: Sequence[str]) -> list[Step]:
+    """The steps without repeated rounds; a round ends before a lane's second timeout."""
+    rounds: list[list[Step]] = [[]]
+    expired: set[str] = set()
+    for step in steps:
+        if step.kind is StepKind.TIMEOUT:
+            if step.lane in expired:
+                rounds.append([])
+                expired.clear()
+            expired.add(step.lane)
+        rounds[-1].append(step)
+    lines = [[step.words for step in each] for each in rounds]
+    for run in reversed(list(find_repeats(lines, lanes))):
+        folded = [step for number in run for step in rounds[number]]
+        if all(step.kind not in _NEVER_FOLDED for step in folded):
+            words = "repeat the above with other hospitals and round numbers"
+            rounds[run.start : run.stop] = [[fold_steps(folded, words)]]
+    return [step for each in rounds for step in each]
+
+
+_NEVER_FOLDED: Final = frozenset({StepKind.NETWORK, StepKind.CRASH, StepKind.RECOVER})
+
+
+def fold_steps(steps: Sequence[Step], words: str) -> Step:
+    """The step that stands for some omitted ones."""
+    return Step(
+        number=-1 - steps[0].number,
+        kind=StepKind.FOLD,
+        label=f"{len(steps)} steps omitted",
+        words=f"{len(steps)} steps {words}",
+        time_us=steps[0].time_us,
+    )

@@ -1,0 +1,249 @@
+"""The history of a slot, from the trace of a run.
+
+A trace has a line for each statement, send and arrival, but does not number messages: the n-th
+arrival of a kind from one hospital at another is taken for the n-th send of that kind. It has no
+line for a timer. A timeout is inferred from a verdict that gives the deadline as its reason, and
+from a statement that enters a later round although no message has just arrived.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from tclearn.config.faults import Fault, Twin, hospital_of
+from tclearn.consensus.statements import (
+    REASON_DEADLINE,
+    Confirm,
+    OwnStatement,
+    Prepare,
+    Statement,
+    Verdict,
+    ViewChange,
+)
+from tclearn.formatting.humanize import abbreviate_names
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.runs.errors import ReportError
+
+from .partitions import record_disturbances
+from .recorder import Recorder
+from .steps import History, Receipt, StepKind
+from .traced_statements import read_digest, read_statement
+
+Line = Mapping[str, Any]
+
+LINES_MAX: Final = 400_000
+"""With so many lines in memory, no slot is started unless it is required."""
+QUIET_US: Final = 20_000
+"""A message that arrived longer ago is not the cause of a statement."""
+_OUTAGES: Final = frozenset({"crash", "recover", "catch-up"})
+_MALFORMED: Final = (AttributeError, IndexError, KeyError, RecursionError, TypeError, ValueError)
+
+
+@dataclass(slots=True)
+class SlotLines:
+    """The lines of a trace that belong to some slots."""
+
+    seen: set[int] = field(default_factory=set)
+    """Every slot of the trace."""
+    by_slot: dict[int, list[Line]] = field(default_factory=dict)
+    outages: list[Line] = field(default_factory=list)
+    """Crashes, restarts and adopted blocks, which may span many slots."""
+
+
+def collect_lines(
+    trace: Iterable[Line], wanted: Iterable[int], required: Iterable[int] = ()
+) -> SlotLines:
+    """Read a trace, and keep the lines of the `required` slots and of `wanted` ones that fit.
+
+    Raises:
+        ReportError: A line is malformed.
+    """
+    lines, heights, held = SlotLines(), Counter[str](), 0
+    always, optional = set(required), set(wanted)
+    try:
+        for line in trace:
+            event, slot = line["event"], line.get("slot")
+            if event in ("append", "catch-up", "recover"):
+                slot = heights[line["at"]] = line["height"]
+            if event in _OUTAGES:
+                lines.outages.append(line)
+                continue
+            if slot is None:
+                slot = heights[line["at"]] + 1
+            elif slot not in lines.seen and type(slot) is int:
+                lines.seen.add(slot)
+                if slot in always or (slot in optional and held < LINES_MAX):
+                    lines.by_slot[slot] = []
+            if slot in lines.by_slot:
+                lines.by_slot[slot].append(line)
+                held += 1
+    except _MALFORMED:
+        raise _damaged() from None
+    return lines
+
+
+def read_history(
+    lines: SlotLines, slot: int, instances: Sequence[str], faults: Sequence[Fault]
+) -> History:
+    """The history of a collected slot, in a run with these expanded faults.
+
+    Raises:
+        ReportError: A line is malformed.
+    """
+    lying = lying_hospitals(faults)
+    recorder = Recorder(instances, (each for each in instances if hospital_of(each) in lying))
+    reader, known = _Reader(recorder), set(instances)
+    try:
+        own = [line for line in lines.by_slot[slot] if line["at"] in known]
+        start_us = min((line["time_us"] for line in own), default=0)
+        outages = _select_outages(lines.outages, own, slot, start_us)
+        recorder.now_us = start_us
+        reader.send_updates(own, known)
+        for line in sorted((*outages, *own), key=lambda line: line["time_us"]):
+            if type(line["time_us"]) is not int:
+                raise _damaged()
+            recorder.now_us = max(start_us, line["time_us"])
+            reader.read(line)
+        record_disturbances(recorder, faults, slot, start_us, reader.end_us)
+    except _MALFORMED:
+        raise _damaged() from None
+    return recorder.finish(notes=_list_limits(faults))
+
+
+def _damaged() -> ReportError:
+    return ReportError(
+        "the trace of the run is damaged: an event lacks a field, or has a wrong one"
+    )
+
+
+def _list_limits(faults: Sequence[Fault]) -> Iterator[str]:
+    yield (
+        "The trace has no timers and does not number messages: timeouts are inferred, and "
+        "messages of one kind are taken to arrive in order."
+    )
+    if altering := lying_hospitals([each for each in faults if not isinstance(each, Twin)]):
+        yield (
+            f"For {abbreviate_names(sorted(altering), 4)}, the trace has each statement as it was "
+            "before any lie changed or withheld it."
+        )
+
+
+def _select_outages(
+    outages: Iterable[Line], own: Iterable[Line], slot: int, start_us: int
+) -> Iterator[Line]:
+    """The outages of each instance from the slot's start until it has the slot's block."""
+    blocks = {line["at"]: line for line in own if line["event"] == "append"}
+    down: dict[str, Line] = {}
+    later: list[Line] = []
+    done: set[str] = set()
+    for line in outages:
+        at, event = line["at"], line["event"]
+        if at in done or (at in blocks and line["time_us"] > blocks[at]["time_us"]):
+            continue
+        if event == "catch-up":
+            if line["height"] >= slot and at not in blocks:
+                later.append(line)
+                done.add(at)
+        elif line["time_us"] >= start_us:
+            later.append(line)
+        elif event == "crash":
+            down[at] = {**line, "event": "down"}
+        else:
+            down.pop(at, None)
+    yield from down.values()
+    yield from later
+
+
+class _Reader:
+    """Turns the lines of one slot into steps."""
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.end_us = 0
+        """The time of the last line that is no message."""
+        self._recorder = recorder
+        self._signed: dict[tuple[str, str], Receipt] = {}
+        self._sent: defaultdict[tuple[str, str], list[Receipt]] = defaultdict(list)
+        self._arrivals: Counter[tuple[str, str, str]] = Counter()
+        self._heard_us: dict[str, int] = {}
+        self._rounds: dict[str, int] = {}
+        self._noted: set[tuple[str, str]] = set()
+
+    def send_updates(self, lines: Iterable[Line], known: set[str]) -> None:
+        """Begin with the updates, of which a trace has only the arrivals."""
+        senders = {
+            line["from"] for line in lines if (line["event"], line.get("kind")) == _UPDATE_ARRIVES
+        }
+        for sender in sorted(senders & known):
+            number = self._recorder.act(sender, StepKind.SEND, "update", "sends its model update")
+            self._sent[sender, "update"].append(Receipt(sender, "update", number))
+
+    def read(self, line: Line) -> None:
+        at, event = line["at"], line["event"]
+        if event == "deliver":
+            self._deliver(at, str(line["from"]), str(line["by"]), str(line["kind"]))
+            self._heard_us[at] = line["time_us"]
+            return
+        if event == "send":
+            if (signed := self._signed.get((at, line["kind"]))) is not None:
+                self._sent[at, line["kind"]].append(signed)
+            return
+        self.end_us = line["time_us"]
+        if (statement := read_statement(line)) is not None:
+            self._infer_timeout(at, statement, line["time_us"])
+            self._signed[at, event] = self._recorder.sign(at, statement)
+        elif event == "externalize":
+            self._recorder.decide(at, read_digest(line["value"]))
+        elif event == "append":
+            self._recorder.decide(at, read_digest(line["core"]), "from a peer's block")
+        elif event in _NOTES:
+            kind, label, words, detail = _NOTES[event]
+            words = words.format_map(line)
+            if event in _OUTAGES or (at, words) not in self._noted:
+                self._noted.add((at, words))
+                self._recorder.act(at, kind, label, words, detail.format_map(line))
+
+    def _deliver(self, at: str, sender: str, author: str, kind: str) -> None:
+        if hospital_of(sender) != author:
+            receipt = self._signed.get((author, kind), Receipt(author, kind, None))
+            receipt = replace(receipt, sender=f"{author} (through {sender})")
+        elif sent := self._sent.get((sender, kind)):
+            receipt = sent[min(self._arrivals[at, sender, kind], len(sent) - 1)]
+            self._arrivals[at, sender, kind] += 1
+        else:
+            receipt = Receipt(sender, kind, None)
+        self._recorder.deliver(at, receipt)
+
+    def _infer_timeout(self, at: str, statement: Statement, time_us: int) -> None:
+        match statement:
+            case Verdict(reason=reason) if reason == REASON_DEADLINE:
+                self._recorder.time_out(at, "no candidate")
+                return
+            case ViewChange(view=number):
+                timer = "view"
+            case Prepare(ballot=ballot) | Confirm(ballot=ballot):
+                timer, number = "ballot", ballot.counter - 1
+            case _ if isinstance(statement, OwnStatement):
+                timer, number = "round", statement.round
+            case _:
+                return
+        if number > self._rounds.get(at, 0):
+            self._rounds[at] = number
+            if time_us - self._heard_us.get(at, 0) > QUIET_US:
+                self._recorder.time_out(at, timer)
+
+
+_UPDATE_ARRIVES: Final = ("deliver", "update")
+_NOTES: Final[Mapping[str, tuple[StepKind, str, str, str]]] = {
+    "down": (StepKind.CRASH, "is down", "is down", ""),
+    "crash": (StepKind.CRASH, "crashes", "crashes", ""),
+    "recover": (StepKind.RECOVER, "restarts", "restarts at height {height}", ""),
+    "catch-up": (StepKind.NOTE, "catches up", "copies blocks up to height {height} from {by}", ""),
+    "accuse": (StepKind.REFUSE, "accuses", "accuses {node}", "{node}"),
+    "refuse": (StepKind.REFUSE, "refuses", "refuses a message of {from}: {reason}", "{from}"),
+    "abstain": (StepKind.NOTE, "abstains", "sends no update: {reason}", ""),
+    "alarm": (StepKind.REFUSE, "alarm", "raises an alarm: {ground}", "{ground}"),
+    "read-only": (StepKind.NOTE, "read-only", "reaches no quorum, and becomes read-only", ""),
+    "read-write": (StepKind.NOTE, "read-write", "reaches a quorum again", ""),
+}
+"""By event, the kind, label, words and detail of its step; the fields are those of the line."""

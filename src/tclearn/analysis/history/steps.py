@@ -1,0 +1,88 @@
+"""The history of one slot, as a value."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class StepKind(StrEnum):
+    """What happens in a step."""
+
+    SEND = "send"
+    ACCEPT = "accept"
+    """A verdict for the candidate is sent."""
+    REFUSE = "refuse"
+    """A verdict against it is sent, a message is refused, or a hospital is accused."""
+    TIMEOUT = "timeout"
+    DECIDE = "decide"
+    CRASH = "crash"
+    RECOVER = "recover"
+    NOTE = "note"
+    """Anything else at one hospital."""
+    NETWORK = "network"
+    """A partition begins or ends; it belongs to no lane."""
+    FOLD = "fold"
+    """Stands for omitted steps; it belongs to no lane."""
+
+
+@dataclass(frozen=True, slots=True)
+class Receipt:
+    """A message as its receiver gets it."""
+
+    sender: str
+    words: str
+    origin: int | None
+    """The number of the step that sent it; None if that is unknown."""
+    forwarded: tuple[str, ...] = ()
+    """The statements that came with it, in words."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Step:
+    """One action of a hospital or of the network."""
+
+    number: int
+    """Identifies the step; it stays the same when others are omitted."""
+    kind: StepKind
+    lane: str = ""
+    """The instance that acts."""
+    label: str
+    """The action in two or three words."""
+    detail: str = ""
+    """What a diagram shows below the label."""
+    words: str
+    """The action in full, as the predicate of a sentence about the lane."""
+    value: str = ""
+    """The letter of the value that it supports."""
+    time_us: int | None = None
+    """None in a schedule, which has no clock."""
+    received: tuple[Receipt, ...] = ()
+    """What has arrived since the lane's previous step."""
+    sides: tuple[tuple[str, ...], ...] = ()
+    """The groups of the partition that begins."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class History:
+    """What happened in one slot."""
+
+    lanes: tuple[str, ...]
+    """The hospitals and twins."""
+    byzantine: frozenset[str]
+    """The lanes of hospitals that lie."""
+    steps: tuple[Step, ...]
+    states: Mapping[str, str]
+    """The last state of each lane that runs a node, in words."""
+    values: Mapping[str, str]
+    """By letter, the first hexadecimal digits of each value."""
+    notes: tuple[str, ...] = ()
+    """What a reader must know about its source."""
+
+    @property
+    def decisions(self) -> dict[str, list[str]]:
+        """By value, the honest lanes that decided it."""
+        lanes: dict[str, list[str]] = {}
+        for step in self.steps:
+            if step.kind is StepKind.DECIDE and step.lane not in self.byzantine:
+                lanes.setdefault(step.value, []).append(step.lane)
+        return {value: sorted(each, key=self.lanes.index) for value, each in lanes.items()}

@@ -1,0 +1,116 @@
+"""The history of a trial, which is run again while its nodes are observed."""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from functools import partial
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.consensus.messages import (
+    Begin,
+    Externalize,
+    Input,
+    Node,
+    Output,
+    Receive,
+    Record,
+    TimerExpired,
+)
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.consensus_only.run import run_events
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.calendar_clock import CalendarClock
+from tclearn.simulation.engine.findings import Status
+from tclearn.simulation.engine.trace import TraceField
+
+from .partitions import record_disturbances
+from .recorder import Recorder
+from .steps import History, StepKind
+
+STEPS_MAX: Final = 20_000
+"""After so many steps of a slot, only its decisions are recorded."""
+_OUTAGES: Final = {"crash": (StepKind.CRASH, "crashes"), "recover": (StepKind.RECOVER, "restarts")}
+
+
+def record_trial(trial: Trial) -> tuple[History, dict[str, str]]:
+    """Run a trial; return a history, and the reason for each property that is violated.
+
+    The history is that of the first fork, or else of the last slot that was reached.
+    """
+    observer = _Observer(trial)
+    outcome = run_events(trial, observer.hear, clock=observer.clock, wrap=observer.wrap)
+    slot = outcome.forks[0][0].slot if outcome.forks else max(observer.slots.values(), default=1)
+    recorder = observer.recorders[slot]
+    for instance, decisions in outcome.decisions.items():
+        for decision in decisions[slot - 1 : slot]:
+            recorder.now_us = decision.time_us
+            recorder.decide(instance, decision.value, "from a certificate")
+    start_us = observer.starts_us.get(slot, 0)
+    record_disturbances(recorder, trial.faults, slot, start_us, outcome.end_us)
+    cut = [f"Only decisions are shown after step {STEPS_MAX:,}."] * (len(recorder) >= STEPS_MAX)
+    violated = {
+        of.value: each.reason
+        for of, each in outcome.findings.items()
+        if each.status is Status.VIOLATED
+    }
+    return recorder.finish(notes=cut), violated
+
+
+class _Observer:
+    """Records every slot of a trial."""
+
+    def __init__(self, trial: Trial) -> None:
+        lying = lying_hospitals(trial.faults)
+        byzantine = [each for each in trial.instances if hospital_of(each) in lying]
+        self.clock = CalendarClock()
+        self.recorders = defaultdict[int, Recorder](partial(Recorder, trial.instances, byzantine))
+        self.slots: dict[str, int] = {}
+        """The slot of each instance."""
+        self.starts_us: dict[int, int] = {}
+        self._senders: dict[str, str] = {}
+
+    def hear(self, _: int, event: str, instance: str, words: Mapping[str, TraceField]) -> None:
+        if event == "deliver":
+            self._senders[instance] = str(words["from"])
+        elif event in _OUTAGES:
+            kind, label = _OUTAGES[event]
+            self._recorder(instance).act(instance, kind, label, label)
+
+    def wrap(self, instance: str, node: Node) -> Node:
+        return _ObservedNode(node, instance, self)
+
+    def stepped(self, instance: str, event: Input, outputs: tuple[Output, ...]) -> None:
+        if isinstance(event, Begin):
+            self.slots[instance] = event.slot
+            self.starts_us.setdefault(event.slot, self.clock.now_us)
+        recorder = self._recorder(instance)
+        if len(recorder) >= STEPS_MAX:
+            return
+        if isinstance(event, TimerExpired):
+            recorder.time_out(instance, event.timer)
+        elif isinstance(event, Receive) and event.sender != hospital_of(instance):
+            # A node learns the signer; the last arrival tells which of two twins that is.
+            sender = self._senders.get(instance, "")
+            sender = sender if hospital_of(sender) == event.sender else event.sender
+            recorder.receive(instance, sender, event.statement)
+        for output in outputs:
+            if isinstance(output, Record):
+                recorder.sign(instance, output.statement)
+            elif isinstance(output, Externalize):
+                recorder.decide(instance, output.value)
+
+    def _recorder(self, instance: str) -> Recorder:
+        recorder = self.recorders[self.slots.get(instance, 1)]
+        recorder.now_us = self.clock.now_us
+        return recorder
+
+
+class _ObservedNode:
+    def __init__(self, node: Node, instance: str, observer: _Observer) -> None:
+        self._step = node.step
+        self._report = partial(observer.stepped, instance)
+
+    def step(self, event: Input, /) -> tuple[Output, ...]:
+        outputs = self._step(event)
+        self._report(event, outputs)
+        return outputs

@@ -1,0 +1,10 @@
+"""Sequence diagrams: a lane for each hospital, with time running down.
+
+diagram          a history with its caption, cut to a size that can be read
+layout           the row of each step
+picture          a diagram as SVG, for a page or a paper
+viewer           the HTML around it, which `page/sequence.js` steps through
+slots            the diagrams of a run
+replications     the diagrams of a study's failed replications
+counterexample   the page of `tclearn explore --html`
+"""

@@ -1,0 +1,64 @@
+"""The page of ``tclearn explore --html``."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from tclearn.analysis.exploration.findings import CaseTrace
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import plural
+from tclearn.osutil.files import cannot_write, write_page
+
+from ..document import render
+from ..drawing import write_figures
+from ..page_parts import Page, PageSection, Verdict, collect_diagrams
+from .diagram import Diagrams, make_diagram
+
+
+def write_case(
+    scenario: Scenario, played: CaseTrace, command: str, file: Path | None, figures: Path | None
+) -> Iterator[tuple[str, str]]:
+    """Write a case as a page and as SVG, where a place is given; yield each kind and path.
+
+    Raises:
+        StoreError: A file cannot be written.
+    """
+    page = case_page(scenario, played, command)
+    if file is not None:
+        write_page(file, render(page), "--html")
+        yield "page", str(file)
+    if figures is not None:
+        try:
+            (figure,) = write_figures(collect_diagrams(page), figures, "svg")
+        except OSError as error:
+            raise cannot_write(figures, error, "--figures") from None
+        yield "figure", str(figure)
+
+
+def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
+    """Lay out one case of an exploration; `command` repeats it."""
+    result, *convictions = played.conclusion()
+    evidence = " ".join(f"{each}." for each in convictions)
+    violation = played.violation
+    if violation is None:
+        kind, verdict = "Case", Verdict("unsure", "Nothing is violated in this case", evidence)
+    else:
+        words = f"{violation.property.value.capitalize()} is violated"
+        kind, verdict = "Counterexample", Verdict("bad", words, f"{violation.reason}. {evidence}")
+    title = f"{kind} of {played.length}"
+    diagram = replace(make_diagram(kind.lower(), title, played.history), command=command)
+    about = (
+        "An attacker chooses which messages arrive, which timers expire, and what Byzantine "
+        "hospitals say. A, B and so on are the values that can be decided."
+    )
+    return Page(
+        "tclearn · explore",
+        scenario.name,
+        "",
+        f"{plural(len(scenario.hospitals), 'hospital')} agree on one slot by "
+        f"{scenario.protocol.name}." + (f" Result: {result}." if violation is None else ""),
+        verdict,
+        (),
+        (PageSection("messages", "Messages and votes", about, (Diagrams((diagram,)),)),),
+        (),
+    )

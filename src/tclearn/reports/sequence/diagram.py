@@ -1,0 +1,120 @@
+"""A history with its caption, cut to a size that can be read."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import groupby, zip_longest
+from typing import Final
+
+from tclearn.analysis.history.recorder import fold_steps
+from tclearn.analysis.history.steps import History, Step, StepKind
+from tclearn.formatting.humanize import abbreviate_names, join_names
+
+LANES_MAX: Final = 12
+"""With more hospitals and twins than this, only `LANES_CHOSEN` are drawn."""
+LANES_CHOSEN: Final = 8
+STEPS_MAX: Final = 300
+"""Of a longer history, the middle is omitted, except for its turning points."""
+NAMES_MAX: Final = 6
+"""The most hospitals that a sentence lists."""
+_TURNING_POINTS: Final = frozenset({StepKind.DECIDE, StepKind.NETWORK, StepKind.FOLD})
+_SCP_NOTATION: Final = (
+    "In SCP, (n, A) is ballot n for the value A. p is the highest ballot accepted as prepared, "
+    "and c to h are the ballots that the hospital commits to."
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Diagram:
+    """One sequence diagram."""
+
+    key: str
+    """Its anchor in a page, and the name of its file."""
+    title: str
+    summary: str
+    """The outcome, in a sentence or two."""
+    history: History
+    """The lanes and steps that are drawn; its states are those of all hospitals."""
+    blocks: Mapping[str, tuple[str, str | None]] = field(default_factory=dict)
+    """By letter, the block that a value stands for: in words, and its anchor if it has one."""
+    command: str = ""
+    """The command that repeats it."""
+    slot: int | None = None
+    """The slot of a run."""
+    notable: bool = True
+    """Whether it gets a file among the figures."""
+
+
+@dataclass(frozen=True, slots=True)
+class Diagrams:
+    """The part of a page that shows one of some diagrams."""
+
+    diagrams: tuple[Diagram, ...]
+    """The one that matters most comes first."""
+    left_out: tuple[int, ...] = ()
+    """The slots of the run that are not drawn."""
+
+
+def make_diagram(key: str, title: str, history: History, finding: str = "") -> Diagram:
+    """Summarise a history after the `finding`, and cut it to size."""
+    lanes, notes = _choose_lanes(history), list(history.notes)
+    if len(lanes) < len(history.lanes):
+        notes.append(
+            f"{len(lanes)} of {len(history.lanes)} lanes are drawn, chosen to show different "
+            "behaviour. Each step lists the messages from all hospitals."
+        )
+    steps = _shorten([step for step in history.steps if step.lane in ("", *lanes)])
+    if any(step.detail.startswith("(") for step in steps):
+        notes.append(_SCP_NOTATION)
+    drawn = replace(history, lanes=lanes, steps=tuple(steps), notes=tuple(notes))
+    summary = " ".join(filter(None, (finding, *_summarise(history))))
+    return Diagram(key=key, title=title, summary=summary, history=drawn)
+
+
+def _summarise(history: History) -> Iterator[str]:
+    decisions = history.decisions
+    honest = [lane for lane in history.states if lane not in history.byzantine]
+    for value, lanes in decisions.items():
+        everybody = "Every honest hospital" if history.byzantine else "Every hospital"
+        who = everybody if len(lanes) == len(honest) else _list_names(lanes)
+        yield f"{who} decided {value}."
+    decided = {lane for lanes in decisions.values() for lane in lanes}
+    if not decisions:
+        yield "No honest hospital decided."
+    elif others := [lane for lane in honest if lane not in decided]:
+        yield f"{_list_names(others)} did not decide."
+
+
+def _list_names(names: Sequence[str]) -> str:
+    return join_names(names) if len(names) <= NAMES_MAX else abbreviate_names(names, NAMES_MAX)
+
+
+def _choose_lanes(history: History) -> tuple[str, ...]:
+    """All lanes, or some of each behaviour; those on one side of a partition are neighbours."""
+    sides = next((step.sides for step in history.steps if step.sides), ())
+    side_of = {lane: number for number, side in enumerate(sides) for lane in side}
+    chosen = set(history.lanes)
+    if len(chosen) > LANES_MAX:
+        acts: dict[str, set[str]] = {lane: set() for lane in ("", *history.lanes)}
+        for step in history.steps:
+            if step.kind is not StepKind.SEND or not step.value:
+                acts[step.lane].add(step.label)
+        alike: dict[object, list[str]] = {}
+        for lane in history.lanes:
+            behaviour = lane in history.byzantine, side_of.get(lane), frozenset(acts[lane])
+            alike.setdefault(behaviour, []).append(lane)
+        deciders = [lanes[0] for lanes in history.decisions.values()]
+        in_turn = (lane for lanes in zip_longest(*alike.values()) for lane in lanes if lane)
+        chosen = set(list(dict.fromkeys((*deciders, *in_turn)))[:LANES_CHOSEN])
+    lanes = (lane for lane in history.lanes if lane in chosen)
+    return tuple(sorted(lanes, key=lambda lane: side_of.get(lane, len(sides))))
+
+
+def _shorten(steps: Sequence[Step]) -> list[Step]:
+    if len(steps) <= STEPS_MAX:
+        return list(steps)
+    head, tail = 2 * STEPS_MAX // 3, STEPS_MAX // 3
+    middle: list[Step] = []
+    for kept, run in groupby(steps[head:-tail], lambda step: step.kind in _TURNING_POINTS):
+        some = list(run)
+        middle += some if kept else [fold_steps(some, "are omitted for lack of room")]
+    return [*steps[:head], *middle, *steps[-tail:]]

@@ -1,0 +1,84 @@
+"""The sequence diagrams of a study: a failed replication for each property that failed."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from tclearn.config.errors import ScenarioError, SimulationError
+from tclearn.formatting.shell import command_line
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.axes import name_cell
+from tclearn.studies.reproducing import read_cells, record_replication
+from tclearn.studies.results import StudyResults
+from tclearn.studies.results_schema import CellResult, StudyFacts
+
+from ..page_parts import Absent, PageSection, Part
+from .diagram import Diagram, Diagrams, make_diagram
+
+PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")
+"""The properties whose violation a diagram can show."""
+
+
+def failure_sections(study: StudyResults) -> Iterator[PageSection]:
+    """The section of a study's page, if a replication of agreement alone failed."""
+    chosen = sorted(_choose_cells(study.facts), key=lambda each: not each[2])
+    if not chosen or study.facts.fidelity != "protocol":
+        return
+    part: Part
+    try:
+        part = Diagrams(tuple(_draw_failure(study, of, cell) for of, cell, _ in chosen))
+    except (ScenarioError, SimulationError, ReportError) as error:
+        part = Absent("The failed replications cannot be drawn", str(error))
+    words = (
+        "One replication for each property that failed, run again for this page: where the "
+        "results contradict theory if they do, and with as few hospitals as possible."
+    )
+    yield PageSection("failures", "How it fails", words, (part,))
+
+
+def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]:
+    """Each property that failed, a cell in which it did, and whether theory promised it there."""
+    for of in PROPERTIES:
+        failed = [each for each in results.cells if each.measures.get(of, {}).get("violated")]
+        surprising = [each for each in failed if _contradicts_theory(results, of, each)]
+        if failed:
+            yield of, min(surprising or failed, key=_measure_size), bool(surprising)
+
+
+def _contradicts_theory(results: StudyFacts, of: str, cell: CellResult) -> bool:
+    faulty = cell.axes.get("faulty")
+    return isinstance(faulty, int) and any(
+        each.of == of and faulty <= each.theory and each.axes.items() <= cell.axes.items()
+        for each in results.thresholds
+        if each.theory is not None
+    )
+
+
+def _measure_size(cell: CellResult) -> list[int]:
+    counts = (cell.axes.get(axis) for axis in ("hospitals", "faulty"))
+    return [each if isinstance(each, int) else 0 for each in counts]
+
+
+def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
+    rows = [row for row in study.read_rows(result) if row.get(of) == "violated"]
+    row = min(rows, key=_is_search, default={})
+    cell, index = read_cells(study.path).get(result.id), row.get("replication")
+    if cell is None or type(index) is not int or index < 0:
+        raise ReportError(f"the files of cell {result.id} disagree with the study's results")
+    history, violations = record_replication(cell, index)
+    if history is None or of not in violations:
+        raise ReportError(
+            f"replication {index} of cell {result.id} does not violate {of} when this version "
+            "repeats it"
+        )
+    where = f" with {name_cell(result.axes)}" if result.axes else ""
+    attack = f" The attack is '{row['adversary']}'." if "adversary" in row else ""
+    finding = f"Replication {index}{where}: {violations[of]}.{attack}"
+    diagram = make_diagram(f"failed-{of}", f"{of.capitalize()} is violated", history, finding)
+    words = ["tclearn", "study", str(study.path), "--show", result.id, str(index)]
+    return replace(diagram, command=command_line(words + ["--allow-code"] * bool(cell.task.code)))
+
+
+def _is_search(row: Mapping[str, Any]) -> bool:
+    """Whether the replication is a whole guided search, which takes long to repeat."""
+    return "coverage" in row

@@ -1,0 +1,153 @@
+"""The sequence diagrams of a run: its notable slots, and those that the reader asks for."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import islice
+from typing import Final
+
+from tclearn.analysis.history.run_trace import collect_lines, read_history
+from tclearn.analysis.history.steps import History
+from tclearn.config.errors import SimulationError
+from tclearn.ledger.format.block import RecordType
+from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import RunResult
+
+from ..blocks import StoredBlock, block_anchor, block_look
+from ..branches import ChainTree
+from ..page_parts import Absent, PageSection
+from .diagram import Diagram, Diagrams, make_diagram
+
+SLOTS_MAX: Final = 16
+"""The most slots of a page, beside the requested ones."""
+MARKS_MAX: Final = 4500
+"""After so many boxes and arrows, about 400 kB, only requested slots are added to a page."""
+_ALIKE_MAX: Final = 2
+"""The most slots that are notable for the same reason."""
+
+
+def sequence_section(
+    run: RunResult, tree: ChainTree | None, asked: Sequence[int] = ()
+) -> PageSection:
+    """The section of a run's page; it opens on the first slot that is asked for, or notable.
+
+    Raises:
+        ReportError: The trace lacks a slot that is asked for, or is damaged.
+    """
+    part: Diagrams | Absent
+    try:
+        part = draw_slots(run, tree, asked)
+    except ReportError as error:
+        if asked:
+            raise
+        part = Absent("The messages", str(error))
+    words = "How the hospitals agreed on a block. Each block is decided in a slot of its own."
+    return PageSection("messages", "Messages and votes", words, (part,))
+
+
+def draw_slots(
+    run: RunResult, tree: ChainTree | None, asked: Sequence[int] = (), *, others: bool = True
+) -> Diagrams:
+    """The diagrams of the `asked` slots and of as many `others` as fit, else of the most notable.
+
+    Raises:
+        ReportError: The trace is damaged, has no slot, or lacks one that is asked for.
+    """
+    reasons = _choose_notable(run, tree)
+    wanted = dict.fromkeys((*reasons, *range(1, SLOTS_MAX + 1)))
+    chosen = list(islice(wanted, SLOTS_MAX))
+    lines = collect_lines(run.events(), chosen, (*asked, *chosen[:1]))
+    if missing := [slot for slot in asked if slot not in lines.seen]:
+        last = max(lines.seen, default=0)
+        raise ReportError(f"the trace has no slot {missing[0]}; its slots are 1 to {last}")
+    scenario = run.scenario
+    with suppress(SimulationError):
+        scenario = expand_faults(scenario)
+    diagrams: dict[int, Diagram] = {}
+    room = MARKS_MAX if others else 0
+    for slot in dict.fromkeys((*asked, *chosen)):
+        if slot in lines.by_slot and (slot in asked or room > 0 or not diagrams):
+            history = read_history(lines, slot, scenario.instances, scenario.faults)
+            diagram = _make_slot_diagram(slot, history, tree, reasons.get(slot))
+            diagrams[slot] = replace(diagram, notable=slot in asked or slot in reasons)
+            room -= _count_marks(diagram.history)
+    if not diagrams:
+        raise ReportError("the trace of this run contains no slot")
+    return Diagrams(tuple(diagrams.values()), tuple(sorted(lines.seen - diagrams.keys())))
+
+
+def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None:
+    """The tree, with the slots to which its blocks can link."""
+    parts = (part for part in section.parts if isinstance(part, Diagrams))
+    slots = frozenset(each.slot or 0 for part in parts for each in part.diagrams)
+    return tree and replace(tree, drawn_slots=slots)
+
+
+def _count_marks(history: History) -> int:
+    """A box takes five times the bytes of an arrow."""
+    lanes = set(history.lanes)
+    return sum(5 + sum(each.sender in lanes for each in step.received) for step in history.steps)
+
+
+def _make_slot_diagram(
+    slot: int, history: History, tree: ChainTree | None, reason: str | None
+) -> Diagram:
+    blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
+    reason = reason or next((block_look(each).words for each in blocks), "no block")
+    return replace(
+        make_diagram(f"slot-{slot}", f"Slot {slot}: {reason}", history),
+        slot=slot,
+        blocks=dict(_name_blocks(history.values, blocks)),
+    )
+
+
+def _name_blocks(
+    values: Mapping[str, str], blocks: Sequence[StoredBlock]
+) -> Iterator[tuple[str, tuple[str, str | None]]]:
+    for letter, digits in values.items():
+        stored = next((each for each in blocks if each.core_hash.hex().startswith(digits)), None)
+        if stored is None:
+            yield letter, (f"block {digits[:8]}, not in the ledger", None)
+        else:
+            words = f"block {digits[:8]}: {block_look(stored).words}"
+            yield letter, (words, block_anchor(stored))
+
+
+def _choose_notable(run: RunResult, tree: ChainTree | None) -> dict[int, str]:
+    reasons: dict[int, str] = {}
+    counts: Counter[str] = Counter()
+    for slot, reason in () if tree is None else _list_notable(run, tree):
+        if slot > 0 and slot not in reasons and counts[reason] < _ALIKE_MAX:
+            reasons[slot] = reason
+            counts[reason] += 1
+    return reasons
+
+
+def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
+    """Slots with the reason to look at them, the most important first."""
+    blocks = tree.branches[0].blocks[1:]
+    cores = [each.block.core for each in blocks]
+    for height in tree.split_heights:
+        yield height, "the fork" if tree.forked else "the replicas differ"
+    if not cores or cores[-1].type is not RecordType.END:
+        yield len(cores) + 1, "no block was recorded"
+    for fault in tree.faults:
+        yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
+    for name, verdict in run.facts.verdicts.items():
+        if (time_us := verdict.time_us) is not None:
+            slot = next((core.slot for core in cores if core.time_us >= time_us), len(cores))
+            yield slot, f"{name} violated"
+    for each in blocks:
+        if len({verdict.accept for verdict in each.block.seal.verdicts}) > 1:
+            yield each.block.core.slot, f"{block_look(each).words}, disputed"
+    rejected_first = sorted(blocks, key=lambda each: block_look(each).role != "rejected")
+    for each in rejected_first:
+        if each.block.core.type not in _ORDINARY:
+            yield each.block.core.slot, block_look(each).words
+    for each in blocks[:1]:
+        yield 1, block_look(each).words
+
+
+_ORDINARY: Final = frozenset({RecordType.ACCEPTED, RecordType.COLLECTED, RecordType.END})
