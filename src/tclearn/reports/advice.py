@@ -122,8 +122,11 @@ def _explain_accepted_poison(run: RunResult) -> list[Advice]:
         for each in scenario.faults
     ):
         return [*_averaged_poison(scenario), *_explain_by_faults(run)]
-    why = "a poisoned model passes if it lowers the scores by less than the tolerances"
-    return [*_averaged_poison(scenario)] or [Advice(why, ("validation.length={}",))]
+    why = (
+        "a poisoned model passes if it lowers the scores by less than validation.epsilon_global"
+        " and epsilon_local; tighter ones also reject more honest models"
+    )
+    return [*_averaged_poison(scenario)] or [Advice(why, ())]
 
 
 def _explain_lost_rounds(run: RunResult) -> list[Advice]:
@@ -155,7 +158,10 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
     protection = scenario.protection
     if protection is None or protection.aggregation == "clear":
         unproven = () if scenario.proof is None else ("proof=none",)
-        yield Advice(f"{why}; admission checks each update", ("admission={}", *unproven))
+        if scenario.task == "classification":
+            yield Advice(f"{why}; admission checks each update", ("admission={}", *unproven))
+        elif scenario.combination is None:
+            yield Advice(f"{why}; robust rules limit its weight", ("combination={}", *unproven))
     elif scenario.hides_updates and protection.search is None:
         yield Advice(f"{why}; a search can find its author", ("protection.search={}",))
 
