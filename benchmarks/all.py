@@ -1,10 +1,10 @@
-"""The main speed figures as one table, next to those of an earlier version and of peers.
+"""The main speed figures as one table, next to those of peers or of another revision.
 
     python -m benchmarks.all --quick [--baseline REVISION] [--byzfl FOLDER] [--flower FOLDER]
 
-Both versions run each workload in turn, with this interpreter and its libraries. Times are CPU
-times, the least of several where a workload is repeated. `benchmarks.training` says how to install
-the peers.
+With a baseline, both versions run each workload in turn, with this interpreter and its libraries.
+Times are CPU times, the least of several where a workload is repeated. `benchmarks.training` says
+how to install the peers.
 """
 
 import argparse
@@ -17,17 +17,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from ruamel.yaml import YAML
-
 from .checkout import ROOT, checked_out, existing_folder, megabytes, python, tclearn, write_scenario
 
 PAGE: Final = ROOT / "docs" / "performance.md"
-RELEASE: Final = "a3abdcc"
-"""Release 0.1.0, the default baseline."""
 SOURCE_FOLDERS: Final = ("src", "consensus", "crypto", "fl", "ledger", "scenarios", "tclearn")
 """Where this version and the earlier ones keep their modules."""
-REPEATS: Final = 5
-LONG: Final = frozenset({"wide", "ed25519", "long", "table"})
+REPEATS: Final = 3
+LONG: Final = frozenset({"wide", "masked"})
 """The workloads that are measured once."""
 MASKED: Final = {
     "protocol": {"name": "scp"},
@@ -55,17 +51,6 @@ def command(words: str, checkout: Path) -> Figures:
     yield f"`{words}`", tclearn(checkout, *words.split()).cpu_s, "s"
 
 
-def unproven_quickstart(checkout: Path) -> Figures:
-    """The quickstart as release 0.1.0 had it, so that both versions do the same work."""
-    keys = YAML(typ="safe").load(ROOT / "scenarios" / "quickstart.yaml")
-    del keys["proof"]
-    keys["faults"][0]["hospital"] = f"hospital-{keys['hospitals']}"
-    with TemporaryDirectory() as folder:
-        path = Path(folder, "quickstart.yaml")
-        path.write_text(json.dumps(keys))
-        yield "the same without proofs", tclearn(checkout, "run", path).cpu_s, "s"
-
-
 def study(checkout: Path) -> Figures:
     """A study of agreement with two workers."""
     with TemporaryDirectory() as folder:
@@ -73,20 +58,6 @@ def study(checkout: Path) -> Figures:
         path.write_text(json.dumps(STUDY))
         used = tclearn(checkout, "study", path, "--workers", "2", "--quiet")
     yield "study of SCP, 400 replications, 2 workers", used.cpu_s, "s"
-    yield "its largest process", used.peak_mb, "MB"
-
-
-def replication(fault: str, count: int, repeats: int, checkout: Path) -> Figures:
-    """One slot of SCP with as many Byzantine hospitals as it tolerates."""
-    words = f"-m benchmarks.study_speed --one replication scp {fault} {count} {repeats}"
-    times = json.loads(python(checkout, *words.split()).output)
-    yield f"replication of SCP, n = {count}, `{fault}`", times["median_ms"], "ms"
-
-
-def full_round(repeats: int, checkout: Path) -> Figures:
-    """One more round with training, signatures and ledger; a difference, and so noisy."""
-    output = python(checkout, "-m", "benchmarks.round_speed", f"--repeat={repeats}").output
-    yield "full round of 16 hospitals, SCP", float(re.findall(r"(\d+) ms", output)[0]), "ms"
 
 
 def coalition(
@@ -104,33 +75,15 @@ def coalition(
         yield "its `audit`", tclearn(checkout, "audit", run).cpu_s, "s"
 
 
-def table_check(rows: int, checkout: Path) -> Figures:
-    """Reading and checking a CSV file."""
-    with TemporaryDirectory() as folder:
-        scenario = write_scenario(Path(folder), {"hospitals": 5}, rows)
-        used = tclearn(checkout, "data", "check", scenario)
-    yield f"`data check`, {rows:,} rows, 30 features", used.cpu_s, "s"
-
-
 def workloads(*, quick: bool) -> Mapping[str, Workload]:
     """The workloads, by their names in ``--only``."""
     wide = (20, 5) if quick else (100, 10)
     return {
         "list": partial(command, "list"),
-        "show": partial(command, "show quickstart"),
-        "schema": partial(command, "schema"),
-        "doctor": partial(command, "doctor"),
         "quickstart": partial(command, "run quickstart"),
-        "unproven": unproven_quickstart,
         "study": study,
-        "scp-16": partial(replication, "split", 16, 50),
-        "scp-64": partial(replication, "equivocate", 64, 2),
-        "round": partial(full_round, 3),
         "wide": partial(coalition, *wide, "majority", {}),
-        "ed25519": partial(coalition, *wide, "majority, Ed25519", {"signature": "Ed25519"}),
-        "long": partial(coalition, 5, 50 if quick else 1_000, "majority", {}),
         "masked": partial(coalition, *((8, 2) if quick else (20, 5)), "SCP, masked", MASKED),
-        "table": partial(table_check, 30_000 if quick else 600_000),
     }
 
 
@@ -156,7 +109,7 @@ def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple
     for checkout in checkouts:
         packages = filter(Path.is_dir, (checkout / name for name in SOURCE_FOLDERS))
         python(checkout, "-m", "compileall", "-q", *packages)
-    columns = ["work", "this version", *([baseline.name, "ratio"] if baseline else [])]
+    columns = ["work", "result", *([baseline.name, "ratio"] if baseline else [])]
     yield "workloads", f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
     for name, workload in workloads(quick=options.quick).items():
         if not options.only or name in options.only:
@@ -187,14 +140,16 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--quick", action="store_true", help="smaller runs, each measured once")
-    parser.add_argument("--baseline", default=RELEASE, help="a revision or a checkout, or 'none'")
+    parser.add_argument(
+        "--baseline", default="none", help="a revision or a checkout to compare with"
+    )
     parser.add_argument("--byzfl", type=existing_folder, help="where ByzFL is installed")
     parser.add_argument("--flower", type=existing_folder, help="where Flower is installed")
     parser.add_argument("--only", nargs="+", choices=workloads(quick=True), help="these workloads")
     parser.add_argument("--write", action="store_true", help="update docs/performance.md")
     options = parser.parse_args()
-    if options.write and options.only:
-        parser.error("--write replaces the whole table; leave out --only")
+    if options.write and (options.only or options.baseline != "none"):
+        parser.error("--write replaces the whole table; leave out --only and --baseline")
     measured: dict[str, list[str]] = {}
     with checked_out(options.baseline) as baseline:
         for name, line in tables(options, baseline):

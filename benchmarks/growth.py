@@ -1,6 +1,6 @@
 """How runs, audits and files grow with hospitals and with rounds.
 
-    python -m benchmarks.growth [--figure docs/figures/performance/growth.svg]
+    python -m benchmarks.growth [--figure FILE]
 
 Every hospital keeps a replica with the signatures of a quorum, so files grow with hospitals x
 hospitals x rounds. The last column shows whether they grow faster than that.
