@@ -4,6 +4,8 @@ from tclearn.consensus.statements import Proposal, Statement, Verdict, Vote, kin
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import Value
 
+from ..format.verdict_scores import format_scores
+
 DIGEST_CHARACTERS = 16
 """Characters of a digest that an explanation shows."""
 
@@ -18,7 +20,7 @@ def describe(statement: Statement) -> str:
             )
         case Verdict():
             judgement = "accept" if statement.accept else "reject"
-            scores = "".join(f", {name!r} {score}" for name, score in statement.scores)
+            scores = format_scores(statement.scores)
             return f"{judgement} {short(statement.candidate)} for {statement.reason!r}{scores}"
         case Vote():
             return f"for {short(statement.value)}"

@@ -11,7 +11,7 @@ from ..format.block import Core
 from ..format.body import candidate_digest
 from ..format.candidate import ModelCandidate
 from ..format.seal import VerdictSeal
-from ..format.verdict_scores import THRESHOLDS
+from ..format.verdict_scores import THRESHOLDS, format_score
 
 _SETS: Final = {"global": "G", "local": "L"}
 """The validation sets, by the name of their score."""
@@ -32,14 +32,16 @@ def find_contradiction(verdict: VerdictSeal, core: Core) -> str | None:
             if score is None and is_required and _is_on_model(verdict, core):
                 return f"accepts a model without a score on {samples}"
             if score is not None and least is not None and score < least:
-                return f"accepts a score on {samples} of {score}, below its threshold of {least}"
+                below = f"below its threshold of {format_score(least)}"
+                return f"accepts a score on {samples} of {format_score(score)}, {below}"
         elif verdict.reason == f"{name}-score":
             if score is None or (least is None and states_thresholds):
                 return f"rejects for a score on {samples} without stating it and its threshold"
             if least is None and core.slot == 1:
                 least = 0  # no model has been accepted that could set a threshold
             if least is not None and score >= least:
-                return f"rejects a score on {samples} of {score}, which reaches {least}"
+                reaches = f"which reaches {format_score(least)}"
+                return f"rejects a score on {samples} of {format_score(score)}, {reaches}"
     return None
 
 

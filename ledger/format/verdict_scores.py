@@ -1,6 +1,6 @@
-"""The scores in which a verdict states its thresholds. Source: docs/ledger-format.md, seal."""
+"""The scores of a verdict: its thresholds, and words. Source: docs/ledger-format.md, seal."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 GLOBAL_MIN: Final = "global-min"
@@ -9,3 +9,16 @@ LOCAL_MIN: Final = "local-min"
 """The least score on its L that the signer accepts."""
 THRESHOLDS: Final[Mapping[str, str]] = {"global": GLOBAL_MIN, "local": LOCAL_MIN}
 """The name of the threshold of each score."""
+
+
+def format_score(score_ppm: int) -> str:
+    """A percentage with all digits, because a score may miss its threshold by a millionth."""
+    return f"{score_ppm / 10_000:g} %"
+
+
+def format_scores(scores: Iterable[tuple[str, int]]) -> str:
+    """List scores, each after a comma. Names are quoted, because a signer may choose any."""
+    return "".join(
+        f", {name!r} {format_score(score) if name.partition('-')[0] in THRESHOLDS else score}"
+        for name, score in scores
+    )

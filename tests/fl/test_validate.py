@@ -146,9 +146,8 @@ def test_a_claimed_score_one_millionth_off_is_refused(off: int, checks: frozense
     result = verdict(FILE, claim, checks=checks)
     assert result.reason is Reason.GLOBAL_CLAIM
     assert result.scores == {"global": CLAIM.global_score_ppm}
-    assert f"claimed {claim.global_score_ppm} ppm on G, found {CLAIM.global_score_ppm}" in (
-        result.detail
-    )
+    claimed, found = (f"{each.global_score_ppm / 10_000:g} %" for each in (claim, CLAIM))
+    assert result.detail == f"claimed {claimed} on G, found {found}"
 
 
 def test_the_score_on_g_may_fall_by_epsilon_and_no_further() -> None:
@@ -158,7 +157,8 @@ def test_the_score_on_g_may_fall_by_epsilon_and_no_further() -> None:
     assert result.reason is Reason.GLOBAL_SCORE
     assert result.scores == {"global": CLAIM.global_score_ppm}
     assert result.detail == (
-        f"expected at least {CLAIM.global_score_ppm + 1} ppm on G, found {CLAIM.global_score_ppm}"
+        f"expected at least {(CLAIM.global_score_ppm + 1) / 10_000:g} % on G, "
+        f"found {CLAIM.global_score_ppm / 10_000:g} %"
     )
 
 
@@ -169,7 +169,9 @@ def test_the_score_on_l_may_fall_by_epsilon_and_no_further() -> None:
     result = verdict(FILE, CLAIM, replace(GOOD_BAR, last_local_ppm=edge + 1))
     assert result.reason is Reason.LOCAL_SCORE
     assert result.scores == {"global": CLAIM.global_score_ppm, "local": score}
-    assert result.detail == f"expected at least {score + 1} ppm on L, found {score}"
+    assert (
+        result.detail == f"expected at least {(score + 1) / 1e4:g} % on L, found {score / 1e4:g} %"
+    )
 
 
 @pytest.mark.parametrize(

@@ -459,8 +459,8 @@ def test_a_false_claim_that_nobody_refused_is_found(run: Path, operator: Operato
     report = audit_by_replay(run, "L4")
     of_first = [each for each in report.findings if each.node == H1]
     assert of_first[0].code == "CLAIM_DIFFERS"
-    assert of_first[0].expected == f"a score on G of {candidate.global_score} ppm"
-    assert of_first[0].found == f"{claimed.global_score} ppm, claimed by {H4}"
+    assert of_first[0].expected == f"a score on G of {candidate.global_score / 10_000:g} %"
+    assert of_first[0].found == f"{claimed.global_score / 10_000:g} %, claimed by {H4}"
     assert "Not reproduced: verdicts on models" in report.unchecked[0]  # all four: no control
     assert {each.node for each in report.findings} == {H1, H2, H3, H4}
 

@@ -28,7 +28,7 @@ from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.format.seal import VerdictSeal
-from tclearn.ledger.format.verdict_scores import THRESHOLDS
+from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
 from tclearn.ledger.reputation import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.coalition.hospital.validation import (
@@ -58,7 +58,7 @@ class Assessment:
     """Measurements behind it, in millionths, sorted by name."""
 
     def __str__(self) -> str:
-        scores = "".join(f", {name} {score}" for name, score in self.scores)
+        scores = format_scores(self.scores)
         return f"{'accept' if self.accept else 'reject'}, {self.reason}{scores}"
 
 
@@ -174,8 +174,8 @@ class _Replica:
             work.comparisons.add_equal(Kind.CLAIMS, leader)
             return True
         plan = self._cache.plan
-        actual = f"{claimed} ppm, claimed by {leader}"
-        violation = Violation("CLAIM_DIFFERS", f"a score on G of {score} ppm", actual)
+        actual = f"{format_score(claimed)}, claimed by {leader}"
+        violation = Violation("CLAIM_DIFFERS", f"a score on G of {format_score(score)}", actual)
         work.add_difference(
             Kind.CLAIMS,
             leader,
