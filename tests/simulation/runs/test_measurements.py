@@ -130,6 +130,8 @@ def test_observers_reconstruct_patients_only_from_what_they_opened(tmp_path) -> 
     assert three.attack > one.attack + 0.05  # a single update against a sum of three
     assert three.attack > three.held_out + 0.2
     assert three.gain[1] > 0
+    above, low, _ = three.above_chance
+    assert 0 < low < above == pytest.approx(three.attack - three.held_out)
 
 
 def test_a_policy_is_not_inverted() -> None:

@@ -1,6 +1,7 @@
 """Gradient inversion on an observer's decrypted data, scored against the real patients."""
 
 from dataclasses import dataclass
+from math import hypot
 
 import torch
 
@@ -31,6 +32,8 @@ class Reconstruction:
     """The difference of the two, and its 95 % confidence interval over patients."""
     held_out: float | None
     """The same attack scored on T, whose patients are in no update; None without T."""
+    above_chance: tuple[float, float, float] | None = None
+    """The attack minus that chance level, and its 95 % confidence interval; None without T."""
 
 
 def check_invertible(inputs: RunInputs) -> None:
@@ -63,10 +66,21 @@ def reconstruct(knowledge: Knowledge, inputs: RunInputs) -> Reconstruction | Non
     public = torch.cat(
         [class_mean_correlation(spec, cohort.global_set, shares[n].train) for n in nearest]
     )
+    # Each patient of T meets the reconstructions of every author, as often as its records do.
+    weighted = [control[author] * len(nearest[author]) / len(attack) for author in control]
+    chance = torch.stack(weighted).sum(dim=0) if control else None
     return Reconstruction(
         patients=len(attack),
         attack=float(attack.mean()),
         class_mean=float(public.mean()),
         gain=mean_interval(attack - public),
-        held_out=float(torch.cat(list(control.values())).mean()) if control else None,
+        held_out=None if chance is None else float(chance.mean()),
+        above_chance=None if chance is None else _subtract_means(attack, chance),
     )
+
+
+def _subtract_means(values: torch.Tensor, others: torch.Tensor) -> tuple[float, float, float]:
+    """The difference of the means of independent samples, with its 95 % confidence interval."""
+    (mean, _, high), (other, _, other_high) = mean_interval(values), mean_interval(others)
+    margin = hypot(high - mean, other_high - other)
+    return mean - other, mean - other - margin, mean - other + margin

@@ -51,21 +51,28 @@ def _parts(matrix: Matrix | None, report: ReplayReport) -> Iterator[Part]:
 def _reconstructions(matrix: Matrix) -> Iterator[Part]:
     rows = []
     for row in matrix.rows:
-        cells, reconstruction = ["nothing"], row.reconstruction
-        if reconstruction is not None:
-            mean, _, high = reconstruction.gain
-            gain = f"{mean:+.3f}±{high - mean:.3f}"
-            held_out = "-" if reconstruction.held_out is None else f"{reconstruction.held_out:.3f}"
-            correlations = f"{reconstruction.attack:.3f}", f"{reconstruction.class_mean:.3f}"
-            cells = [str(reconstruction.patients), *correlations, gain, held_out]
+        cells, found = ["nothing"], row.reconstruction
+        if found is not None:
+            cells = [
+                str(found.patients),
+                f"{found.attack:.3f}",
+                f"{found.class_mean:.3f}",
+                "-" if found.held_out is None else f"{found.held_out:.3f}",
+                _difference(found.gain),
+                _difference(found.above_chance),
+            ]
         rows.append((row.observer, *cells))
-    yield Table(("observer", "records", "attack", "class mean", "difference", "on T"), rows)
+    columns = ("records", "attack", "class mean", "chance", "above class mean", "above chance")
+    yield Table(("observer", *columns), rows)
     yield ""
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
     yield "class mean: the same with the mean of the patient's class on G, which needs no attack"
-    yield "difference: with its 95 % confidence interval over patients"
-    yield "on T: the attack scored on patients who are in no update; this is the chance level"
-    yield "A stronger attack may find more."
+    yield "chance: the attack scored on T, whose patients are in no update"
+    yield "±: 95 % confidence interval over patients. A stronger attack may find more."
+
+
+def _difference(interval: tuple[float, float, float] | None) -> str:
+    return "-" if interval is None else f"{interval[0]:+.3f}±{interval[2] - interval[0]:.3f}"
 
 
 def _share(opened: int, there: int) -> str:
