@@ -12,10 +12,12 @@ from .data import Cohort, Samples
 from .model import ModelSpec, Weights
 from .resampling import draw_resamples, percentile_interval
 from .scoring import Score, predict
-from .tasks import CLASSIFICATION, MILLION, Tallies, Task
+from .tasks import CLASSIFICATION, MILLION, TASKS, Tallies, Task
 
 PREDICTION_WIDTH_MAX: Final = 1000
 """Of larger predictions, and of masks, the table has each row's score instead."""
+MASK_LABELS_MAX: Final = 32
+"""The most labels of a mask that are scored one by one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,8 +69,12 @@ class Evaluation:
         return [percentile_interval(np.concatenate(own)) for own in scores]
 
 
-def list_metrics(spec: ModelSpec, reported: Score) -> list[Metric]:
-    """The reported score, then those of a classifier. Of two classes, the second is positive."""
+def list_metrics(spec: ModelSpec, reported: Score, label_names: Sequence[str] = ()) -> list[Metric]:
+    """The reported score, then those of the task. Of two classes, the second is positive."""
+    if spec.task == TASKS["segmentation"]:
+        labels, names = range(1, spec.class_count)[:MASK_LABELS_MAX], dict(enumerate(label_names))
+        by_label = (Metric(f"dice {names.get(each, each)}", f"dice {each}") for each in labels)
+        return [Metric(reported, reported), *by_label]
     if spec.task is not CLASSIFICATION:
         return [Metric(reported, reported)]
     metrics = [Metric(name, name) for name in dict.fromkeys((reported, "auroc"))]

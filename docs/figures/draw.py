@@ -1,20 +1,25 @@
 """Draw the figures of the documents.
 
-python docs/figures/draw.py                  what is kept of studies in docs/results
+python docs/figures/draw.py                  the quorums, and the studies in docs/results
 tclearn run quickstart --out runs/figure
-python docs/figures/draw.py runs/figure      `quickstart.svg` as well, from that run
+python docs/figures/draw.py runs/figure      also `quickstart.svg` and, with chromium, `report.png`
 """
 
 import json
+import shutil
 import sys
 from itertools import chain
 from pathlib import Path
 
+from tclearn.config.load import load
 from tclearn.reports.chart import Chart
+from tclearn.reports.document import render
 from tclearn.reports.drawing import PAPER_PX, svg
 from tclearn.reports.page_parts import Choice
 from tclearn.reports.run_charts import learning_charts
+from tclearn.reports.run_report import run_page
 from tclearn.reports.study_thresholds import threshold_parts
+from tclearn.reports.trust_chart import trust_chart
 from tclearn.simulation.runs.results import load_run
 
 FOLDER = Path(__file__).parent
@@ -25,12 +30,25 @@ STUDIES = {"two-thirds": "two-faced", "voting-coalitions": "two-thirds"}
 
 
 def draw(folder: Path, run: Path | None = None) -> None:
-    """Write the figures to a folder; without a run, those of studies alone."""
+    """Write the figures to a folder; without a run, those that need none."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
+    trust = load("federated-trust")
+    charts["federated-trust"] = trust_chart(trust, trust, None, ())
     if run is not None:
         charts["quickstart"] = next(learning_charts(load_run(run)))
     for name, chart in charts.items():
         (folder / f"{name}.svg").write_text(svg(chart, PAPER_PX, "white"), "utf-8")
+
+
+def photograph(run: Path, file: Path) -> None:
+    """Write the first screen of a run's report as a picture."""
+    from playwright.sync_api import sync_playwright
+
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
+        page = browser.new_page(viewport={"width": 880, "height": 720})
+        page.set_content(render(run_page(load_run(run))))
+        page.locator("header").screenshot(path=file)
 
 
 def _thresholds(name: str, value: str) -> Chart:
@@ -41,3 +59,5 @@ def _thresholds(name: str, value: str) -> Chart:
 
 if __name__ == "__main__":
     draw(FOLDER, Path(sys.argv[1]) if sys.argv[1:] else None)
+    if sys.argv[1:]:
+        photograph(Path(sys.argv[1]), FOLDER / "report.png")

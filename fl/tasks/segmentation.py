@@ -11,7 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..errors import DataError
-from .base import MILLION, Tallies, Targets, Task
+from .base import MILLION, Counts, Tallies, Targets, Task
+from .ranking import in_millionths
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -24,7 +25,8 @@ class Segmentation(Task):
     """The targets are masks of integers [n, *spatial], in two or three dimensions; 0 is background.
 
     Hospitals vote on the likelihood, because Dice stays at 0 while a young network predicts only
-    background. Dice is the mean over images and the labels that each truly has.
+    background. Dice is the mean over images and the labels that each truly has; `dice 2` is
+    that of label 2 alone.
     """
 
     name = "segmentation"
@@ -63,25 +65,33 @@ class Segmentation(Task):
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """For Dice: its sum over the labels that an image has, and their number."""
-        if name != "dice":
+        kind, _, only = name.partition(" ")
+        if kind != "dice":
             return super().tally(name, outputs, targets)
         count, tallies = outputs.shape[1], []
         for output, predicted, mask in zip(outputs, self.predict(outputs), targets, strict=True):
             cells = (count * mask.long() + predicted).flatten().bincount(minlength=count * count)
             confusion = cells.view(count, count).numpy()
             labels = np.flatnonzero(confusion[1:].any(axis=1)) + 1
+            labels = labels[labels == int(only)] if only else labels
             sizes = confusion.sum(axis=0) + confusion.sum(axis=1)
             total = math.fsum(2 * confusion[labels, labels] / sizes[labels])
             tallies.append((total if output.isfinite().all() else math.nan, len(labels)))
         return np.array(tallies, np.float64)
 
     def score(self, name: str, tallies: Tallies) -> int | None:
-        if name != "dice":
+        if not name.startswith("dice"):
             return super().score(name, tallies)
         total, count = map(math.fsum, tallies.T)
         if not count:
             return None
         return int(total * MILLION / count) if math.isfinite(total) else 0
+
+    def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
+        if not name.startswith("dice") or not np.isfinite(tallies).all():
+            return super().score_resamples(name, tallies, counts)
+        totals, label_counts = ((counts * each).sum(axis=1) for each in tallies.T)
+        return in_millionths(totals, label_counts)
 
     def corrupt(
         self,

@@ -60,6 +60,13 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     assert result["fork_run"]["culprits"] == thresholds["fork"]["hospitals"]
     assert "the ledger forks" in (tmp_path / result["picture"]).read_text()
     folder = tmp_path / result["directory"]
+    page = (tmp_path / result["page"]).read_text()
+    assert "With 1 malicious of 4 hospitals, the model goes bad. With 2, the ledger halts" in page
+    assert page.index('data-chart="threshold"') < page.index("</header>")
+    assert tclearn("report", result["directory"], "--out", "again.html").returncode == 0
+    assert (tmp_path / "again.html").read_text() == page
+    (folder / "threshold.json").write_text('{"scenario": 1}')
+    assert "threshold.json is damaged: scenario" in tclearn("report", folder).stderr
     again = tclearn("study", folder / "model.yaml", "--out", folder / "model", "--resume")
     assert again.returncode == 0, again.stderr
 

@@ -39,6 +39,17 @@ def test_all_resamples_at_once_score_like_each_alone_with_ties(task, score, size
     np.testing.assert_allclose(at_once, one_by_one, rtol=0, atol=1)
 
 
+def test_the_dice_of_one_label_counts_the_masks_that_have_it():
+    task, masks = TASKS["segmentation"], torch.tensor([[[1, 1, 2, 2]], [[1, 1, 0, 0]]])
+    outputs = torch.eye(3)[torch.tensor([[[1, 1, 1, 2]], [[1, 1, 2, 0]]])].movedim(-1, 1)
+    counts = draw(np.arange(2), 20)
+    for name, expected in ("dice 1", 900_000), ("dice 2", 666_666):
+        tallies = task.tally(name, outputs, masks)
+        assert task.score(name, tallies) == expected
+        one_by_one = Task.score_resamples(task, name, tallies, counts)
+        np.testing.assert_allclose(task.score_resamples(name, tallies, counts), one_by_one, atol=1)
+
+
 def test_the_interval_of_an_auroc_is_that_of_scipy():
     rng = np.random.default_rng(0)
     labels = rng.integers(2, size=150)

@@ -7,17 +7,20 @@ from typing import get_args
 
 import pytest
 
+from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.reports.chart import (
     Band,
     BarChart,
     Bars,
     Chart,
     ChartAxis,
-    Graph,
-    GraphNode,
+    ChartNode,
     HeatMap,
     Line,
     LineChart,
+    NodeKind,
+    QuorumChart,
+    RadarChart,
 )
 from tclearn.reports.drawing import Format, svg, write_figures
 from tclearn.reports.palette import PALETTE, Role
@@ -35,10 +38,8 @@ BARS = (
     Bars(HOSTILE, (1, None), "accepted"),
     Bars("b", (2, 3), "rejected", low=(1, 2), high=(3, 4)),
 )
-NODES = (
-    GraphNode(HOSTILE, 0, 0, "honest", "global", "circle", HOSTILE),
-    GraphNode("b", 1, 1, "lies", "rejected", "cross"),
-)
+KIND = NodeKind(HOSTILE, "rejected", "cross")
+NODES = {"a": ChartNode(HOSTILE, KIND, HOSTILE, HOSTILE)}
 CHARTS: tuple[Chart, ...] = (
     LineChart("lines", HOSTILE, HOSTILE, X, Y, (LINE, THEORY), (Band(HOSTILE, 1.5, 2),)),
     LineChart(
@@ -48,8 +49,10 @@ CHARTS: tuple[Chart, ...] = (
     BarChart("bars", "", "", X, ChartAxis("n", whole=True), (1, 2), BARS, stacked=True),
     BarChart("lying", "", "", ChartAxis(""), ChartAxis("n"), ("a", HOSTILE), BARS, lying=True),
     HeatMap("heat", "", "", X, Y, ("1", HOSTILE), ("r",), ((0.1, None),), Y, ((HOSTILE, ""),)),
-    Graph("graph", "", "", NODES, ((0, 1),)),
-    Graph("nobody", "", "", (), ()),
+    BarChart("dots", "", "", ChartAxis(""), Y, ("a", HOSTILE), BARS, lying=True, dots=True),
+    QuorumChart("quorums", HOSTILE, "", NODES, {"a": QuorumSet(1, ("a",))}),
+    QuorumChart("nobody", "", "", {}, {}),
+    RadarChart("radar", HOSTILE, "", ("a", HOSTILE), BARS),
     LineChart("nothing", "", "", X, Y, ()),
     BarChart("no-bars", "", "", X, Y, (), (Bars("a", (), "neutral"),)),
     HeatMap("no-cells", "", "", X, Y, (), (), (), Y),
@@ -59,10 +62,11 @@ BEGINNINGS = {"svg": b"<svg", "pdf": b"%PDF", "png": b"\x89PNG"}
 
 @pytest.mark.parametrize("name", ["\x1b[2J", "\\x1b[2J", "\0", "\ud800", "\uffff", "\\u0000"])
 def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> None:
-    node = GraphNode(name, 0, 0, "honest", "global", "circle", name)
-    drawn = svg(Graph("graph", name, name, (node,), ()), 300)
-    assert "\N{REPLACEMENT CHARACTER}" in drawn
-    assert name not in drawn
+    bars = (Bars(name, (1,), "global"),) * 2
+    radar = RadarChart("radar", name, name, (name,), bars)
+    for drawn in svg(radar, 300), svg(BarChart("bars", name, name, X, Y, (name,), bars), 300):
+        assert "\N{REPLACEMENT CHARACTER}" in drawn
+        assert name not in drawn
 
 
 def test_names_along_an_axis_are_drawn_as_they_are() -> None:

@@ -9,7 +9,7 @@ import pytest
 from tclearn import load_study
 from tclearn.formatting.parts import Table
 from tclearn.reports.chart import BarChart, HeatMap, LineChart
-from tclearn.reports.page_parts import Choice, Part
+from tclearn.reports.page_parts import Choice, Part, collect_charts
 from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from tclearn.reports.study_finding import describe_finding
 from tclearn.reports.study_report import study_page
@@ -42,7 +42,8 @@ def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
         "majority, hospitals 4). At best: holds with 2, broken with 3 (protocol.name scp, "
         "hospitals 7). Theory agrees with 4 of 4 thresholds."
     )
-    assert isinstance(page.sections[0].parts[0], LineChart)
+    assert page.picture == one(threshold_parts(threshold_results()))
+    assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (
         "The 50 % quantile of latency, milliseconds: from 400 (hospitals 4, protocol.name "
         "majority, loss 0) to 1000 (hospitals 10, protocol.name scp, loss 0.1)."
@@ -108,6 +109,12 @@ def test_names_of_figures_differ_whatever_the_labels_are() -> None:
     keys = [chart.key for _, chart in one(heat_map_parts(typed(hostile))).charts]
     assert len(set(keys)) == len(keys)
     assert all("/" not in key and "<" not in key for key in keys)
+
+
+def test_a_study_of_one_cell_has_a_figure_too() -> None:
+    results = quantile_results()
+    results |= {"axes": [], "cells": [results["cells"][0] | {"axes": {}}]}
+    assert one(estimate_parts(typed(results))).bars[0].values == (400.0,)
 
 
 def test_a_study_of_no_cells_draws_nothing() -> None:

@@ -211,7 +211,7 @@ class _Count:
         self._counts["blocks"] += 1
         self._count_signatures(block, state)
         body, seal = block.core.body, block.seal
-        refused = [each for each in seal.verdicts if not each.accept]
+        refused = [each for each in seal.verdicts if not each.accept and body is not None]
         self._counts["refusals"] += len(refused)
         self._counts["explained"] += sum(bool(each.reason) for each in refused)
         self._counts["opinions"] += isinstance(body, OpinionNotice | QualityNotice)

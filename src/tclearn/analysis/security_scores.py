@@ -8,7 +8,7 @@ measured. A value describes this run; it proves no security.
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tclearn.formatting.humanize import percent_of_one
+from tclearn.formatting.humanize import percent_of_one, plural
 
 from .run_measurements import RunMeasurements, is_post_quantum
 
@@ -77,8 +77,8 @@ def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
     broken = sorted(each for each, status in measured.invariants.items() if status != "held")
     outcome = f"{', '.join(broken)} did not hold" if broken else "all invariants held"
     sentence = (
-        f"any {tolerated} hospitals may be Byzantine, where the one-third bound allows {third}; "
-        f"in this run {outcome}"
+        f"any {plural(tolerated, 'hospital')} may be Byzantine, where the one-third bound allows "
+        f"{third}; in this run {outcome}"
     )
     inputs = (
         ("tolerated", tolerated),

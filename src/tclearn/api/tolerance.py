@@ -5,7 +5,8 @@ from dataclasses import fields
 
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
-from tclearn.reports.tolerance import tolerance_parts, write_picture
+from tclearn.reports.tolerance import tolerance_parts
+from tclearn.reports.tolerance_report import write_tolerance
 from tclearn.studies.tolerance.result import FaultTolerance
 
 
@@ -18,6 +19,6 @@ class PrintedTolerance(Displayable, FaultTolerance):
 
 
 def present_tolerance(result: FaultTolerance) -> PrintedTolerance:
-    """Draw the picture of a result, and return the result in a form that prints itself."""
-    write_picture(result)
+    """Write the page of a result, and return the result in a form that prints itself."""
+    write_tolerance(result)
     return PrintedTolerance(**{each.name: getattr(result, each.name) for each in fields(result)})

@@ -23,5 +23,5 @@ class ThresholdProgress(ToleranceProgress):
         numbers = {name: each.breaks for name, each in result.thresholds.items()}
         if numbers != self._shown and any(each.provisional for each in result.thresholds.values()):
             self._shown = numbers
-            for part in "provisional:", tolerance_table(result), "":
+            for part in "provisional:", tolerance_table(result.thresholds), "":
                 self._bar.tell(part)

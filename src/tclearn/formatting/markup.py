@@ -99,7 +99,7 @@ def _table(table: Table) -> Markup:
     wordy = any(len(strip_styles(cell)) > WORDY_MIN for row in table.rows for cell in row)
     element = tag(
         "table",
-        tag("thead", tag("tr", *headings)),
+        tag("thead", tag("tr", *headings)) if any(table.columns) else None,
         tag("tbody", *(tag("tr", *map(_cell, row, table.columns)) for row in table.rows)),
         id=f"table-{table.key}" if table.key else None,
         class_="wordy" if wordy else None,

@@ -1,19 +1,22 @@
 """Charts as values, independent of how they are drawn.
 
-`vega` describes them in the language of Vega-Lite, `drawing` draws that for a page and for a paper.
+`drawing` draws them for a page and for a paper, through `vega` or `diagrams`.
 Colours are roles (`palette`). Texts are plain text.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.parts import Role
 
 Place: TypeAlias = float | int | str
 """A position on an axis: a number, or the name of a category."""
 Look: TypeAlias = Literal["line", "points", "line+points", "steps", "theory"]
 """The style of a line; ``theory`` is dashed, and never a measurement."""
-Symbol: TypeAlias = Literal["circle", "cross", "diamond", "square"]
+Symbol: TypeAlias = Literal["circle", "cross", "diamond", "square", "triangle"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +124,8 @@ class BarChart:
     """Whether the bars of one category are stacked."""
     lying: bool = False
     """Whether the bars are horizontal, for categories with long names."""
+    dots: bool = False
+    """Whether a point marks the end of each bar instead, so that the axis need not start at 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,36 +154,58 @@ class HeatMap:
 
 
 @dataclass(frozen=True, slots=True)
-class GraphNode:
-    """A node of a graph."""
-
-    name: str
-    """Its label."""
-    x: float
-    """Its horizontal position, in any unit."""
-    y: float
-    """Its vertical position, upwards."""
-    kind: str
-    """Its legend entry; nodes of one kind have the same style."""
-    role: Role
-    """Its colour."""
-    symbol: Symbol
-    note: str = ""
-    """Its tooltip."""
-
-
-@dataclass(frozen=True, slots=True)
-class Graph:
-    """A directed graph."""
+class RadarChart:
+    """Shares from 0 to 1 on axes around a centre."""
 
     key: str
     """A stable id, used for its file and its anchor in the page."""
     title: str
     about: str
     """The caption."""
-    points: tuple[GraphNode, ...]
-    edges: tuple[tuple[int, int], ...]
-    """Pairs of node indices: source and target."""
+    axes: tuple[str, ...]
+    """Their names, clockwise from the top."""
+    series: tuple[Bars, ...]
+    """Each with a value for every axis; None where it was not measured."""
 
 
-Chart: TypeAlias = LineChart | BarChart | HeatMap | Graph
+@dataclass(frozen=True, slots=True)
+class NodeKind:
+    """A style of nodes."""
+
+    name: str
+    """Its legend entry."""
+    role: Role
+    """Its colour."""
+    symbol: Symbol
+
+
+@dataclass(frozen=True, slots=True)
+class ChartNode:
+    """A node in a picture of quorum sets."""
+
+    name: str
+    """Its label."""
+    kind: NodeKind
+    note: str = ""
+    """Its tooltip."""
+    group: str = ""
+    """Its organisation, which names a set that has no other nodes."""
+
+
+@dataclass(frozen=True, slots=True)
+class QuorumChart:
+    """Each distinct quorum set with its inner sets, and the nodes that declare it."""
+
+    key: str
+    """A stable id, used for its file and its anchor in the page."""
+    title: str
+    about: str
+    """The caption."""
+    nodes: Mapping[NodeId, ChartNode]
+    """The most important first: a large picture omits the quorum sets of the last."""
+    quorum_sets: Mapping[NodeId, QuorumSet | None]
+    """Of each node; None if it is unknown."""
+
+
+VegaChart: TypeAlias = LineChart | BarChart | HeatMap
+Chart: TypeAlias = VegaChart | RadarChart | QuorumChart

@@ -16,7 +16,7 @@ from tclearn.formatting.parts import Table
 
 from .branches import ChainTree
 from .chain_picture import draw_chain
-from .chart import BarChart, Chart, Graph, HeatMap, LineChart
+from .chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
 from .drawing import svg
 from .explorer import draw_explorer
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
@@ -115,24 +115,25 @@ def _file(name: str) -> str:
 
 
 def _header(page: Page) -> Markup:
+    story = tag("p", _typeset(page.story), class_="story") if page.story else None
+    words = (
+        tag("p", page.description, class_="lead") if page.description else None,
+        None if page.verdict is None else _verdict(page.verdict),
+    )
+    match page.picture:
+        case None:
+            opening = join(story, *words)
+        case ChainTree():
+            opening = join(story, draw_chain(page.picture), *words)
+        case _:
+            opening = tag("div", story, _part(page.picture), tag("div", *words), class_="finding")
+    facts = (tag("div", tag("dt", name), tag("dd", _typeset(value))) for name, value in page.facts)
     return tag(
         "header",
         tag("p", page.kicker, class_="kicker"),
         tag("h1", page.title),
-        tag("p", _typeset(page.story), class_="story") if page.story else None,
-        None if page.picture is None else draw_chain(page.picture),
-        tag("p", page.description, class_="lead") if page.description else None,
-        _verdict(page.verdict),
-        tag(
-            "dl",
-            *(
-                tag("div", tag("dt", name), tag("dd", _typeset(value)))
-                for name, value in page.facts
-            ),
-            class_="facts",
-        )
-        if page.facts
-        else None,
+        opening,
+        tag("dl", *facts, class_="facts") if page.facts else None,
     )
 
 
@@ -181,14 +182,13 @@ def _part(part: Part) -> Markup:
             return draw_explorer(part)
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
-        case LineChart() | BarChart() | HeatMap() | Graph():
+        case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart():
             return _chart(part)
 
 
 def _chart(chart: Chart) -> Markup:
     """Draw a chart for the width of its place on a screen, and for a phone."""
-    wide = _is_wide(chart)
-    widths = (WIDE_PX, HALF_PX) if wide else (HALF_PX, PHONE_PX)
+    widths = _choose_widths(chart)
     drawings = (
         tag("div", Markup(svg(chart, width)), class_=size)
         for size, width in zip(("large", "small"), widths, strict=True)
@@ -198,20 +198,20 @@ def _chart(chart: Chart) -> Markup:
         "figure",
         tag("figcaption", tag("h3", chart.title), about),
         tag("div", *drawings, class_="chart", data_chart=chart.key),
-        class_="wide-chart" if wide else "half",
+        class_="wide-chart" if WIDE_PX in widths else "half",
     )
 
 
-def _is_wide(chart: Chart) -> bool:
+def _choose_widths(chart: Chart) -> tuple[int, int]:
     match chart:
-        case HeatMap():
-            return len(chart.columns) > HALF_PLACES_MAX
-        case BarChart(lying=False):
-            return len(chart.categories) > HALF_PLACES_MAX
-        case Graph():
-            return len(chart.points) > HALF_PLACES_MAX
+        case HeatMap(columns=places) | BarChart(lying=False, categories=places) if (
+            len(places) > HALF_PLACES_MAX
+        ):
+            return WIDE_PX, HALF_PX
+        case QuorumChart():
+            return WIDE_PX, PHONE_PX
         case _:
-            return False
+            return HALF_PX, PHONE_PX
 
 
 def _choice(choice: Choice) -> Markup:

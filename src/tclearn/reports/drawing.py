@@ -1,4 +1,4 @@
-"""Charts drawn by Vega: as SVG inside a page, as files for a paper. No browser, no network.
+"""Charts as SVG inside a page, as files for a paper. No browser, no network.
 
 The only module that loads vl-convert, which contains Vega, a JavaScript engine and fonts. The same
 chart and the same version of vl-convert give the same bytes.
@@ -14,7 +14,9 @@ from tclearn.installing import pip_install
 from tclearn.ledger.storage.durability import replace_file
 from tclearn.simulation.runs.errors import ReportError
 
-from .chart import BarChart, Chart, HeatMap
+from .chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
+from .diagrams.quorums import draw_quorums
+from .diagrams.radar import draw_radar
 from .sequence.diagram import Diagram
 from .sequence.picture import draw_figure
 from .vega import specification
@@ -45,6 +47,20 @@ def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
     Raises:
         ReportError: Vl-convert is not installed.
     """
+    match chart:
+        case RadarChart():
+            return _replace_undrawable(draw_radar(chart, width_px, background))
+        case QuorumChart():
+            return _replace_undrawable(draw_quorums(chart, width_px, background))
+        case _:
+            return _draw_with_vega(chart, width_px, background)
+
+
+def _replace_undrawable(text: str) -> str:
+    return _UNDRAWABLE.sub("\N{REPLACEMENT CHARACTER}", text)
+
+
+def _draw_with_vega(chart: VegaChart, width_px: int, background: str | None) -> str:
     described = _drawable(specification(chart, width_px)) | {"background": background}
     drawn = str(_vega().vegalite_to_svg(described, vl_version=_VERSION))
     # Vega's id counter runs across drawings. Ids must be unique in a page, and reproducible in a
@@ -96,7 +112,7 @@ def _drawable(value: Any) -> Any:
         case int() if abs(value) >= 2**53:
             return float(value)
         case str():
-            return _UNDRAWABLE.sub("\N{REPLACEMENT CHARACTER}", value)
+            return _replace_undrawable(value)
         case dict():
             return {key: _drawable(each) for key, each in value.items()}
         case list() | tuple():
@@ -111,6 +127,8 @@ def _paper_width(chart: Chart) -> int:
             places = len(chart.categories)
         case HeatMap():
             places = len(chart.columns)
+        case QuorumChart():
+            return PAPER_PX
         case _:
             places = 0
     return COLUMN_PX if places <= COLUMN_PLACES_MAX else PAPER_PX

@@ -74,15 +74,16 @@ class Page:
     """A summary of up to three sentences."""
     description: str
     """The author's description."""
-    verdict: Verdict
+    verdict: Verdict | None
+    """None for a page that judges nothing."""
     facts: tuple[tuple[str, str], ...]
     """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
     """The rest, in order."""
     repeat: tuple[tuple[str, str], ...]
     """The commands, digests and versions that reproduce it."""
-    picture: ChainTree | None = None
-    """The chain that the first screen shows."""
+    picture: ChainTree | Chart | Choice | None = None
+    """The figure of the first screen."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
@@ -94,13 +95,9 @@ def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
 def collect_charts(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
     charts: list[Chart] = []
-    for section in page.sections:
-        for part in section.parts:
-            match part:
-                case Choice():
-                    charts += [chart for _, chart in part.charts]
-                case Table() | Absent() | Diagrams() | TrustPart() | ChainTree():
-                    pass
-                case _:
-                    charts.append(part)
+    for part in (page.picture, *(part for section in page.sections for part in section.parts)):
+        if isinstance(part, Choice):
+            charts += [chart for _, chart in part.charts]
+        elif isinstance(part, Chart):
+            charts.append(part)
     return tuple(charts)

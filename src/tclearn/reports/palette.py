@@ -1,4 +1,4 @@
-"""Colours by role, for light and dark backgrounds.
+"""Colours by role, for light and dark backgrounds; the symbols and the font of charts.
 
 The hues are those of Okabe and Ito (Color Universal Design, 2008), darkened or lightened for
 contrast. Symbols and words carry the same information.
@@ -40,6 +40,24 @@ SERIES: Final[tuple[Role, ...]] = (
     "series-8",
 )
 """Colours of data series; they carry no meaning."""
+
+
+SYMBOLS: Final = {
+    "circle": "M-1,0A1,1 0 0 0 1,0A1,1 0 0 0 -1,0Z",
+    "cross": "M-.75,-1L0,-.25L.75,-1L1,-.75L.25,0L1,.75L.75,1L0,.25L-.75,1L-1,.75L-.25,0L-1,-.75Z",
+    "diamond": "M-1.15,0L0,-1.15L1.15,0L0,1.15Z",
+    "square": "M-.9,-.9H.9V.9H-.9Z",
+    "triangle": "M0,-1L1.1,.9H-1.1Z",
+}
+"""SVG paths around the origin, about two units wide."""
+
+FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
+"""Metric-compatible fonts, so that text in a browser has the width that was measured."""
+
+
+def colour_of(role: Role) -> str:
+    """The colour of a role on a light page."""
+    return PALETTE[role][0]
 
 
 def series(number: int) -> Role:

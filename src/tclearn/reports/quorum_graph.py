@@ -1,11 +1,5 @@
-"""A trust graph as a picture in one HTML file.
+"""The analysis of a trust graph as one HTML file: its answers, and its quorum sets as a picture."""
 
-The core is on the inner ring, the other nodes of a quorum on the next, the rest outside. Neighbours
-on a ring belong to one organisation. A line joins a node with the nodes of its quorum set.
-"""
-
-from collections.abc import Iterator
-from math import cos, pi, sin
 from pathlib import Path
 from typing import Final
 
@@ -13,46 +7,38 @@ from tclearn.analysis.quorums.graph import ORGANISATION, TrustNode
 from tclearn.analysis.quorums.report import QuorumAnalysis
 from tclearn.analysis.quorums.words import describe_analysis
 from tclearn.consensus.quorums.analysis import Minimum
-from tclearn.consensus.quorums.sets import nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.formatting.parts import Role, Table
+from tclearn.formatting.parts import Table
 
-from .chart import Graph, GraphNode, Symbol
+from .chart import ChartNode, NodeKind, QuorumChart
 from .document import render
 from .page_parts import Page, PageSection, Verdict
 from .trust_player import NODES_MAX, TrustPart
 
-LINES_MAX: Final = 20_000
-"""The most lines in a picture; those from the core come first."""
-
-_KINDS: Final[tuple[tuple[str, Role, Symbol], ...]] = (
-    ("in a smallest splitting set", "rejected", "cross"),
-    ("in a smallest blocking set", "undecided", "diamond"),
-    ("in the core", "global", "circle"),
-    ("in some quorum", "neutral", "circle"),
-    ("in no quorum", "faint", "circle"),
+_KINDS: Final = (
+    NodeKind("in a smallest splitting set", "rejected", "cross"),
+    NodeKind("in a smallest blocking set", "undecided", "diamond"),
+    NodeKind("in the core", "global", "circle"),
+    NodeKind("in some quorum", "neutral", "square"),
+    NodeKind("in no quorum", "faint", "triangle"),
 )
 """The styles of nodes; the first that applies is used."""
 
 
 def render_quorum_page(report: QuorumAnalysis) -> str:
-    """Render an analysis as a page.
-
-    Raises:
-        ReportError: vl-convert is not installed.
-    """
+    """Render an analysis as a page."""
     facts = (
         ("nodes", str(len(report.graph.members))),
         ("smallest blocking set", _size(report.blocking)),
         ("smallest splitting set", _size(report.splitting)),
     )
-    words = "A line joins a node with the members of its quorum set."
+    words = "An inner box counts as one entry. The core comes first."
     answers = tuple((each,) for each in describe_analysis(report))
     section = PageSection(
         "trust",
         "Trust graph",
-        words,
-        (_graph(report), Table(("",), answers, key="answers", title="Answers")),
+        "",
+        (Table(("",), answers, key="answers", title="Answers"), _chart_quorum_sets(report, words)),
     )
     played = _build_player(report)
     return render(
@@ -79,7 +65,7 @@ def _build_player(report: QuorumAnalysis) -> PageSection | None:
     part = TrustPart(
         {node: names[node] for node in core},
         {node: quorum_set for node, quorum_set in sets.items() if quorum_set is not None},
-        tuple((words, role) for words, role, _ in _KINDS[:3]),
+        tuple((each.name, each.role) for each in _KINDS[:3]),
         {node: _kind(report, node) for node in core},
         {
             key: {node: attributes[key] for node, attributes in core.items() if key in attributes}
@@ -114,16 +100,22 @@ def _size(minimum: Minimum) -> str:
     return "undecided" if minimum.members is None else str(len(minimum.members))
 
 
-def _graph(report: QuorumAnalysis) -> Graph:
+def _chart_quorum_sets(report: QuorumAnalysis, about: str) -> QuorumChart:
     names = report.graph.names()
-    members = {each.node: each for each in report.graph.members}
-    places = dict(_places(report))
-    points = tuple(
-        GraphNode(names[node], x, y, *_KINDS[_kind(report, node)], note=_note(members[node]))
-        for node, (x, y) in places.items()
+    members = sorted(
+        report.graph.members,
+        key=lambda each: (each.node not in report.core, each.node not in report.satisfiable),
     )
-    number = {node: index for index, node in enumerate(places)}
-    return Graph("trust", "", "", points, tuple(_edges(report, number))[:LINES_MAX])
+    nodes = {
+        each.node: ChartNode(
+            names[each.node],
+            _KINDS[_kind(report, each.node)],
+            _note(each),
+            each.attributes.get(ORGANISATION, ""),
+        )
+        for each in members
+    }
+    return QuorumChart("trust", "Quorum sets", about, nodes, report.graph.quorum_sets)
 
 
 def _kind(report: QuorumAnalysis, node: NodeId) -> int:
@@ -134,27 +126,6 @@ def _kind(report: QuorumAnalysis, node: NodeId) -> int:
         report.satisfiable,
     )
     return next((number for number, nodes in enumerate(sets) if node in nodes), len(sets))
-
-
-def _places(report: QuorumAnalysis) -> Iterator[tuple[NodeId, tuple[float, float]]]:
-    """Positions on three rings, grouped by organisation."""
-    rings: list[list[TrustNode]] = [[], [], []]
-    for each in report.graph.members:
-        ring = 0 if each.node in report.core else 1 if each.node in report.satisfiable else 2
-        rings[ring].append(each)
-    for radius, ring_members in zip((1.0, 1.8, 2.4), rings, strict=True):
-        ring_members.sort(key=lambda each: (each.attributes.get(ORGANISATION, ""), each.name))
-        for number, each in enumerate(ring_members):
-            angle = 2 * pi * number / len(ring_members)
-            yield each.node, (radius * cos(angle), radius * sin(angle))
-
-
-def _edges(report: QuorumAnalysis, number: dict[NodeId, int]) -> Iterator[tuple[int, int]]:
-    for each in sorted(report.graph.members, key=lambda each: each.node not in report.core):
-        quorum_set = report.graph.quorum_sets[each.node]
-        for other in dict.fromkeys(nodes_of(quorum_set)) if quorum_set else ():
-            if other in number and other != each.node:
-                yield number[each.node], number[other]
 
 
 def _note(member: TrustNode) -> str:

@@ -25,10 +25,17 @@ _TYPES: dict[str, tuple[str, Role]] = {
     "accepted": ("accepted", "accepted"),
     "rejected": ("rejected", "rejected"),
 }
+_LOSSES = {
+    "classification": "cross entropy",
+    "survival": "Cox loss",
+    "segmentation": "cross entropy + soft Dice loss",
+    "regression": "squared error, standardised",
+    "multi-label": "binary cross entropy",
+}
 
 
 def learning_charts(run: RunResult) -> Iterator[Part]:
-    """Accuracy and loss on G per round.
+    """Score and loss on G per round.
 
     Raises:
         ReportError: The table of rounds is missing or damaged.
@@ -38,7 +45,7 @@ def learning_charts(run: RunResult) -> Iterator[Part]:
     spans = bands(run.scenario, run.rounds)
     yield _accuracy(run, rounds, spans)
     if rounds["global_loss"].notna().any():
-        yield _loss(rounds, spans)
+        yield _loss(rounds, spans, _LOSSES.get(run.scenario.task, "loss"))
 
 
 def _accuracy(run: RunResult, rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
@@ -99,7 +106,7 @@ def _rollbacks(run: RunResult, current: Line) -> Line:
     return Line("rollback", heights, places, "local", "points", "diamond", notes=notes, size=2)
 
 
-def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
+def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineChart:
     lines = []
     for kind, (name, role) in _TYPES.items():
         chosen = rounds[(rounds["type"] == kind) & rounds["global_loss"].notna()]
@@ -122,9 +129,9 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...]) -> LineChart:
     return LineChart(
         "loss",
         "Loss of each candidate on G",
-        "Cross entropy on a logarithmic scale. An infinite loss is a gap.",
+        "The scale is logarithmic. An infinite loss is a gap.",
         ChartAxis("height", whole=True),
-        ChartAxis("cross entropy", log=True),
+        ChartAxis(title, log=True),
         tuple(line for line in lines if line.x),
         spans,
     )
@@ -213,6 +220,10 @@ def _rows(table: "pd.DataFrame") -> Iterable[Any]:
     return table.itertuples()
 
 
+def _name_block(row: Any) -> str:
+    return "no candidate" if row.type == "rejected" and not row.proposer else str(row.type)
+
+
 def _whole(column: "pd.Series[int]") -> list[int | None]:
     missing = column.isna()
     return [None if gap else int(each) for each, gap in zip(column, missing, strict=True)]
@@ -222,7 +233,8 @@ def _votes(run: RunResult) -> BarChart:
     rounds = run.rounds
     heights = tuple(int(each) for each in rounds["height"])
     notes = tuple(
-        f"height {row.height}, {row.type}\n{row.accept_count} for, {row.reject_count} against"
+        f"height {row.height}, {_name_block(row)}\n"
+        f"{row.accept_count} for, {row.reject_count} against"
         + (f" ({row.reject_reasons})" if row.reject_reasons else "")
         + f"\n{plural(int(row.voter_count), 'vote')} in the certificate"
         for row in _rows(rounds)
@@ -230,7 +242,8 @@ def _votes(run: RunResult) -> BarChart:
     return BarChart(
         "votes",
         "Verdicts per round",
-        "The verdicts in each block. A block may be committed before all verdicts have arrived.",
+        "The verdicts in each block; it may be committed before all have arrived. Without a "
+        "candidate, they are votes to end the slot.",
         ChartAxis("height", whole=True),
         ChartAxis("verdicts"),
         heights,
@@ -282,7 +295,7 @@ def _latency(run: RunResult) -> LineChart:
     times = [0, *(int(each) for each in rounds["decided_us"])]
     spans = [end - start for start, end in pairwise(times)]
     lines = []
-    kinds = [str(each) for each in rounds["type"]]
+    kinds = [_name_block(row) for row in _rows(rounds)]
     for number, kind in enumerate(dict.fromkeys(kinds)):
         chosen = [index for index, each in enumerate(kinds) if each == kind]
         name, role = _TYPES.get(kind, (kind, series(number + 3)))

@@ -1,6 +1,7 @@
 """The report of a run, as charts, tables and text."""
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from typing import Literal
 
 from tclearn.analysis.run_measurements import RunMeasurements, measure
@@ -26,16 +27,19 @@ from .audit_part import audit_section
 from .audit_report import MEANINGS
 from .blocks import ReplicaBlocks, read_replica
 from .branches import read_tree
+from .learning_table import learning_table
 from .ledger_part import ledger_section
 from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .prediction_charts import prediction_parts
 from .records_part import records_section
 from .run_charts import judgement_charts, learning_charts, traffic_charts
+from .score_charts import score_charts, score_table
 from .screening_part import screening_section
 from .security_charts import security_parts
 from .sequence.slots import link_slots, sequence_section
 from .setup_part import faults_table
 from .summary import summarise_run, write_headline
-from .trust_chart import quorum_set_table, trust_chart
+from .trust_chart import trust_chart
 
 _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
     Judgement.VALID: "good",
@@ -100,10 +104,7 @@ def run_page(
                 "Trust",
                 "Each hospital declares a quorum set: the hospitals whose votes it needs before "
                 "it decides a value.",
-                (
-                    trust_chart(scenario, _faults(scenario), replica, charged),
-                    quorum_set_table(scenario),
-                ),
+                (trust_chart(scenario, _faults(scenario), replica, charged),),
             ),
             PageSection(
                 "security",
@@ -149,8 +150,15 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
     yield PageSection(
         "learning",
         "Learning",
-        "Each round has one candidate model. All hospitals know the validation set G.",
-        tuple(_build_available_parts("Score and loss per round", lambda: learning_charts(run))),
+        "Each round's candidate is scored on G, which all hospitals know, and the final model on "
+        "the test set T, which none sees.",
+        (
+            learning_table(run),
+            *_build_available_parts("Score and loss per round", lambda: learning_charts(run)),
+            *_build_available_parts("The scores on T", lambda: score_charts(run)),
+            *_build_available_parts("The curve on T", lambda: prediction_parts(run)),
+            *_build_available_parts("The scores by site", lambda: score_table(run)),
+        ),
     )
     yield PageSection(
         "judgement",
@@ -265,7 +273,7 @@ def _run_facts(run: RunResult, charged: Sequence[ProvenFault]) -> Iterator[tuple
     yield "proven faulty", ", ".join(names) or "nobody"
     if facts.quarantined_honest:
         yield "quarantined without evidence", ", ".join(facts.quarantined_honest)
-    yield from measurements(facts)
+    yield from measurements(replace(facts, performance=None))  # which has charts of its own
     if run.status in frozenset(Ending) and facts.reason:
         yield "stopped", facts.reason
 

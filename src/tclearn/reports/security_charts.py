@@ -1,14 +1,15 @@
 """Six measures of a run's security, and the table of principles."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from tclearn.analysis.run_measurements import RunMeasurements
 from tclearn.analysis.security_scores import SecurityScore, score_security
-from tclearn.formatting.humanize import percent_of_one
 from tclearn.formatting.parts import Role, Span, Table
 
-from .chart import BarChart, Bars, ChartAxis
+from .chart import Bars, RadarChart
+from .diagrams.radar import describe_share
 from .page_parts import Part
+from .palette import series
 from .principles import Check, Cover, Principle, principles
 
 _COVERS: dict[Cover, tuple[str, Role]] = {
@@ -21,23 +22,24 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> Iterator[Part]:
     """The six measures with their formulas, and the principles."""
     metrics = score_security(measured)
-    if scored := tuple(each for each in metrics if each.value is not None):
-        yield _bars(scored)
+    yield radar_chart([("this run", {each.name: each.value for each in metrics})])
     yield _formulas(metrics)
     yield _principles(principles(measured, tolerated_loss_ppm))
 
 
-def _bars(metrics: tuple[SecurityScore, ...]) -> BarChart:
-    notes = tuple(f"{each.name}: {_share(each.value)}\n{each.formula}" for each in metrics)
-    return BarChart(
+def radar_chart(runs: Sequence[tuple[str, Mapping[str, float | None]]]) -> RadarChart:
+    """The radar chart of the article on ZKFL-PQ, from the measures of each run by name."""
+    axes = tuple(dict.fromkeys(name for _, measures in runs for name in measures))
+    return RadarChart(
         "dimensions",
         "Measures of security",
-        "100 % is the best possible value. An empty row is 0 %; what was not measured has no row.",
-        ChartAxis(""),
-        ChartAxis("", 0.0, 1.0, percent=True),
-        tuple(each.name for each in metrics),
-        (Bars("this run", tuple(each.value for each in metrics), "global", notes),),
-        lying=True,
+        "The inner ring is 0 %, and the outer one 100 %, the best value. What was not measured "
+        "has no point.",
+        axes,
+        tuple(
+            Bars(name, tuple(map(measures.get, axes)), series(number))
+            for number, (name, measures) in enumerate(runs)
+        ),
     )
 
 
@@ -45,7 +47,7 @@ def _formulas(metrics: tuple[SecurityScore, ...]) -> Table:
     rows = tuple(
         (
             each.name,
-            Span(_share(each.value), number=True),
+            Span(describe_share(each.value), number=True),
             each.sentence,
             Span(each.formula, "neutral"),
         )
@@ -72,7 +74,3 @@ def _principles(assessed: tuple[Principle, ...]) -> Table:
 
 def _check(check: Check) -> str:
     return f"{'✓' if check.met else '✕'} {check.asks}: {check.metric}"
-
-
-def _share(value: float | None) -> str:
-    return "not measured" if value is None else percent_of_one(value, 0)

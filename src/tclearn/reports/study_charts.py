@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.results_schema import CellResult, StudyFacts, ThresholdResult
+from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
 
 from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
 from .page_parts import Part
@@ -175,7 +175,12 @@ def estimate_parts(results: StudyFacts) -> Iterator[Part]:
         return
     axes = axes_of(results)
     along = along_axis(axes) or (axes[0][0] if axes else None)
-    if along is None or not results.cells:
+    if along is None:  # a study of one cell
+        cells = [
+            each.model_copy(update={"axes": {"study": results.study}}) for each in results.cells
+        ]
+        axis = AxisValues(name="study", values=[results.study])
+        yield from estimate_parts(results.model_copy(update={"axes": [axis], "cells": cells}))
         return
     lines = lines_axis(axes, along)
     yield from draw_selectable(

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from math import inf
 
-from tclearn.formatting.humanize import describe_threshold, percent_of_one, plural
+from tclearn.formatting.humanize import describe_threshold, join_names, percent_of_one, plural
 from tclearn.studies.results_schema import StudyFacts, ThresholdResult
 
 from .study_axes import value_words
@@ -21,7 +21,8 @@ def _describe_thresholds(results: StudyFacts) -> str:
         return outcome + _locate(each.axes, [other.axes for other in results.thresholds])
 
     first, *others = sorted(results.thresholds, key=_tolerated_share)
-    subject = f"{words_of(first.of).capitalize()} against faulty hospitals"
+    properties = list(dict.fromkeys(words_of(each.of) for each in results.thresholds))
+    subject = f"{join_names(properties).capitalize()} against faulty hospitals"
     finding = f"{subject}: {describe(first)}."
     if others:
         finding = f"{subject}. At worst: {describe(first)}. At best: {describe(others[-1])}."

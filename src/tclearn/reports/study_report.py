@@ -11,7 +11,8 @@ from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.store import SUMMARY_FILE, read_json
 from tclearn.studies.tables import Notation, cell_table, threshold_table
 
-from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .chart import Chart
+from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
 from .sequence.replications import failure_sections
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .study_finding import describe_finding
@@ -29,28 +30,27 @@ def study_page(study: StudyResults) -> Page:
         ReportError: Its results are damaged.
     """
     results = study.facts
+    thresholds = list(threshold_parts(results)) if results.thresholds else []
+    curves = list(rate_parts(results))
+    estimates = [*estimate_parts(results), *heat_map_parts(results)]
+    picture = _take_figure(thresholds or curves or estimates)
     sections = []
     if results.thresholds:
-        sections.append(
-            PageSection(
-                "thresholds",
-                "Thresholds",
-                "The greatest number of faulty hospitals with which the property still holds, as "
-                "measured and as predicted by theory.",
-                (*threshold_parts(results), _tabulate_thresholds(results)),
-            )
+        words = (
+            "The greatest number of faulty hospitals with which the property still holds, as "
+            "measured and as predicted by theory."
         )
-    curves = tuple(rate_parts(results))
+        parts = (*thresholds, _tabulate_thresholds(results))
+        sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
         words = (
             "How often the property holds, by the share of faulty hospitals. Dashed lines are "
             "theory, not measurements."
         )
-        sections.append(PageSection("curves", "Curves", words, curves))
-    estimates = (*estimate_parts(results), *heat_map_parts(results))
+        sections.append(PageSection("curves", "Curves", words, tuple(curves)))
     if estimates:
         words = "The estimate for each cell, plotted along the axes of the study."
-        sections.append(PageSection("cells-drawn", "Along the axes", words, estimates))
+        sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
     words = "The expectations of the study's author, compared with the results."
     sections.append(
         PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
@@ -74,7 +74,16 @@ def study_page(study: StudyResults) -> Page:
         tuple(_list_facts(results)),
         tuple(sections),
         tuple(_read_provenance(study)),
+        picture,
     )
+
+
+def _take_figure(parts: list[Part]) -> Chart | Choice | None:
+    """Remove the first of some figures, for the first screen."""
+    if parts and isinstance(first := parts[0], Chart | Choice):
+        del parts[0]
+        return first
+    return None
 
 
 def _make_verdict(results: StudyFacts) -> Verdict:

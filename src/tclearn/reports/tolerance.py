@@ -1,6 +1,6 @@
-"""The result of `tclearn threshold` as a table, a picture and advice."""
+"""The result of `tclearn threshold` as a table, with advice."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -16,13 +16,10 @@ from tclearn.formatting.humanize import (
 )
 from tclearn.formatting.parts import Facts, Part, Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line, quote_word
-from tclearn.osutil.directories import ResultDirectory
-from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, Tolerance
-
-from .chart import BarChart, Bars, ChartAxis
-from .drawing import PAPER_PX, svg
+from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
 
 PICTURE_FILE: Final = "threshold.svg"
+PAGE_FILE: Final = "threshold.html"
 NAMES_MAX: Final = 6
 """The most hospitals that a row of the table names."""
 
@@ -40,11 +37,11 @@ _QUORUM_CHANGES: Final = (
 """Purpose and settings of what may raise a threshold, the most promising first."""
 
 
-def tolerance_table(result: FaultTolerance) -> Table:
+def tolerance_table(thresholds: Mapping[str, Tolerance]) -> Table:
     """One row for each way to fail; those that are not measured yet say so."""
     rows: list[tuple[Text, ...]] = []
     for name in FAILURES:
-        each = result.thresholds.get(name)
+        each = thresholds.get(name)
         if each is None:
             rows.append((name, "", "", "", unsure("not measured yet"), ""))
             continue
@@ -66,19 +63,27 @@ def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
     """Yield the table, the evidence, the files, and last the weakest point."""
     scenario = result.scenario
     yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
-    yield from (tolerance_table(result), "")
-    rows: list[tuple[str, Text]] = [("model", _describe_scores(result))]
-    rows += [(name, each.note) for name, each in result.thresholds.items() if each.note]
-    if (run := result.fork_run) is not None:
-        audit = command_line(["tclearn", "audit", str(run.path)])
-        culprits = join_names(run.culprits) if run.culprits else "nobody"
-        outcome = "forks" if run.forked else "did not fork, although agreement alone does"
-        rows.append(("fork", f"a full run {outcome}; its audit convicts {culprits}: {audit}"))
+    yield from (tolerance_table(result.thresholds), "")
+    rows = list(describe_evidence(result, result.path))
     if scenario.faults:
         rows.append(("faults", "the scenario's own were left out"))
     studies = (quote_word(str(result.path / f"{name}.yaml")) for name in ("ledger", "model"))
     rows += [("studies", ", ".join(studies)), ("picture", str(result.path / PICTURE_FILE))]
+    rows.append(("page", str(result.path / PAGE_FILE)))
     yield from (Facts(rows), "", describe_weakest(result))
+
+
+def describe_evidence(
+    result: FaultTolerance | ToleranceFacts, folder: Path
+) -> Iterator[tuple[str, str]]:
+    """Yield the scores, the limits of each threshold and the forking run, each with a name."""
+    yield "model", _describe_scores(result)
+    yield from ((name, each.note) for name, each in result.thresholds.items() if each.note)
+    if (run := result.fork_run) is not None:
+        audit = command_line(["tclearn", "audit", str(folder / run.path.name)])
+        culprits = join_names(run.culprits) if run.culprits else "nobody"
+        outcome = "forks" if run.forked else "did not fork, although agreement alone does"
+        yield "fork", f"a full run {outcome}; its audit convicts {culprits}: {audit}"
 
 
 def describe_weakest(result: FaultTolerance) -> str:
@@ -115,50 +120,14 @@ def _is_new(scenario: Scenario, settings: Sequence[str]) -> bool:
     return resolved_yaml(changed) != text
 
 
-def tolerance_chart(result: FaultTolerance) -> BarChart:
-    """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
-    count = len(result.scenario.hospitals)
-    names = [each for each in FAILURES if each in result.thresholds]
-    measured = [result.thresholds[each] for each in names]
-    tolerated = tuple(each.tolerated or 0 for each in measured)
-    broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
-    notes = tuple(map(_describe_tolerance, measured))
-    return BarChart(
-        key="threshold",
-        title=f"Malicious hospitals that {result.scenario.name} tolerates",
-        about=describe_weakest(result),
-        x=ChartAxis(""),
-        y=ChartAxis(f"malicious hospitals, of {count}", 0, count, whole=True),
-        categories=tuple(FAILURES[each] for each in names),
-        bars=(
-            Bars("tolerated", tolerated, "accepted", notes),
-            Bars("fails", broken, "rejected", notes),
-        ),
-        stacked=True,
-        lying=True,
-    )
-
-
-def write_picture(result: FaultTolerance) -> Path:
-    """Draw `tolerance_chart` into the result's folder, and return the file."""
-    drawn = svg(tolerance_chart(result), PAPER_PX, "white")
-    ResultDirectory(result.path).write(PICTURE_FILE, drawn.encode())
-    return result.path / PICTURE_FILE
-
-
-def _describe_tolerance(tolerance: Tolerance) -> str:
-    breaks = "never broke" if tolerance.breaks is None else f"breaks with {tolerance.breaks}"
-    return f"tolerates {or_dash(tolerance.tolerated)}, {breaks}"
-
-
-def _describe_scores(result: FaultTolerance) -> str:
+def _describe_scores(result: FaultTolerance | ToleranceFacts) -> str:
     scores, model = result.scores, result.thresholds.get("model")
     if scores is None or model is None or scores.honest is None:
         return "not measured: the scenario has no score on T"
     means = [f"{percent_of_one(scores.honest)} without attackers"]
     for count in filter(None, (model.tolerated, model.breaks)):
-        worst = min(each[count] for each in scores.attacked.values() if count in each)
-        means.append(f"{percent_of_one(worst)} with {count}")
+        measured = [each[count] for each in scores.attacked.values() if count in each]
+        means += [f"{percent_of_one(min(measured))} with {count}"] if measured else []
     return (
         f"on T {', '.join(means)}; worst of {plural(len(scores.attacked), 'attack')}, mean of "
         f"{plural(scores.seeds, 'seed')}, margin {scores.margin * 100:g} points"

@@ -29,6 +29,8 @@ from .task import replication_seed
 
 SUMMARY_FILE: Final = "study.json"
 """The study's status, during and after its run."""
+THRESHOLD_FILE: Final = "threshold.json"
+"""The result of `tclearn threshold`, beside the folders of its two studies."""
 STUDY_FILE: Final = "study.yaml"
 """The effective study, every default spelled out."""
 RESULTS_FILE: Final = "results.json"

@@ -146,6 +146,7 @@ def test_masks_are_listed_by_their_dice():
     run = tclearn.run(BASE | keys, "run")
     dice = run.test_scores.coalition_score_fraction[0]
     assert run.predictions.dice.mean() == pytest.approx(dice, abs=0.01)
+    assert list(run.test_scores.metric[:3]) == ["dice", "dice organ", "dice lesion"]
     assert run.model().preprocessing["outputs"]["task"] == "segmentation"
 
 

@@ -131,7 +131,11 @@ def _compare_outcomes(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     yield ComparisonRow("status", "text", tuple(run.status for run in runs))
     yield ComparisonRow("as expected", "text", tuple(each.as_expected for each in facts))
     yield ComparisonRow("models accepted", "count", tuple(each.accepted for each in facts))
-    yield ComparisonRow("models rejected", "count", tuple(each.rejected for each in facts))
+    empty = tuple(map(_count_empty_rounds, runs))
+    pairs = zip((each.rejected for each in facts), empty, strict=True)
+    rejected = tuple(None if total is None else total - (part or 0) for total, part in pairs)
+    yield ComparisonRow("models rejected", "count", rejected)
+    yield ComparisonRow("rounds without a candidate", "count", empty)
     yield ComparisonRow("score on G, first", "ppm", tuple(each.first for each in scores))
     yield ComparisonRow("score on G, final", "ppm", tuple(each.final for each in scores), "more")
     tested = tuple((each.test_score or {}).get("coalition") for each in facts)
@@ -141,6 +145,14 @@ def _compare_outcomes(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     yield ComparisonRow("nodes caught", "count", tuple(_length(each.accused) for each in facts))
     quarantined = tuple(_length(each.quarantined_honest) for each in facts)
     yield ComparisonRow("honest in quarantine", "count", quarantined)
+
+
+def _count_empty_rounds(run: RunResult) -> int | None:
+    """From the table, for runs of releases whose summary lacks the number."""
+    if run.facts.without_candidate is not None or run.facts.rejected is None:
+        return run.facts.without_candidate
+    rejected = run.rounds[run.rounds["type"] == "rejected"]
+    return min(run.facts.rejected, int((rejected["proposer"] == "").sum()))
 
 
 def _compare_verdicts(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:

@@ -36,7 +36,7 @@ def report(
         Path,
         typer.Argument(
             metavar="RUN|STUDY",
-            help="A run, its archive, or a study; by default the newest run in ./runs.",
+            help="A run, its archive, a study or a threshold; by default the newest run.",
             default_factory=newest_run,
             show_default=False,
         ),
@@ -105,7 +105,7 @@ def principles(directory: NewestRunArgument) -> Output:
     return principles_output(assessed, directory)
 
 
-@command(commands, "compare runs/quickstart runs/fedavg")
+@command(commands, "compare runs/quickstart runs/fedavg", "compare runs/* --html compared.html")
 def compare(
     runs: Annotated[
         list[Path] | None,
@@ -115,24 +115,35 @@ def compare(
         ),
         MAY_BE_PACKED,
     ] = None,
+    html: Annotated[
+        Path | None, typer.Option(metavar="OUT", help="Also write a page with a radar chart.")
+    ] = None,
 ) -> Output:
     """Compare runs: their settings, results, costs and measures of security.
 
     For two runs with the same genesis, also show where their chains differ.
     """
     from tclearn.analysis.security_comparison import compare_with_security
+    from tclearn.osutil.files import check_page, write_page
+    from tclearn.reports.comparison_report import comparison_page
     from tclearn.reports.console.compare import comparison_output
+    from tclearn.reports.document import render
     from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
     from tclearn.simulation.runs.results import load_run
 
+    if html is not None:
+        check_page(html, "--html")
     chosen = runs or []
     if len(chosen) < COMPARED_MIN:
         chosen = [*chosen, *newest_runs(COMPARED_MIN - len(chosen), chosen)]
-    # `runs/*` also matches the anchors next to the runs.
-    loaded = [load_run(each) for each in chosen if not each.name.endswith(ANCHOR_SUFFIX)]
+    # `runs/*` also matches the anchors and pages next to the runs.
+    loaded = [load_run(each) for each in chosen if not each.name.endswith((ANCHOR_SUFFIX, ".html"))]
     with progress_bar() as bar:
         bar.step("auditing the runs")
-        return comparison_output(compare_with_security(loaded))
+        comparison = compare_with_security(loaded)
+    if html is not None:
+        write_page(html, render(comparison_page(comparison)), "--html")
+    return comparison_output(comparison, html)
 
 
 @command(

@@ -49,7 +49,8 @@ def threshold(
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
     from tclearn.config.load import load
-    from tclearn.reports.tolerance import tolerance_parts, write_picture
+    from tclearn.reports.tolerance import tolerance_parts
+    from tclearn.reports.tolerance_report import write_tolerance
     from tclearn.studies.running import StudyInterruptedError
     from tclearn.studies.tolerance.measuring import measure_tolerance
 
@@ -72,7 +73,7 @@ def threshold(
             )
         except StudyInterruptedError as advice:
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
-    data = {**result.to_json(), "picture": str(write_picture(result))}
+    data = {**result.to_json(), **write_tolerance(result)}
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)
     status = 1 if differs else 0 if all(each.decided for each in measured) else 3

@@ -10,11 +10,15 @@ from tclearn.formatting.parts import Output, Part, Table, Text, bad, bold, dim, 
 
 VALUE_WIDTH_MAX = 40
 """Characters of a value that the table shows; ``--json`` has all."""
+LEGEND = "+ best, - worst of three or more; costs are summed over all hospitals"
 
 
-def comparison_output(comparison: Comparison) -> Output:
-    """Show runs side by side."""
-    return Output(_parts(comparison), _as_json(comparison))
+def comparison_output(comparison: Comparison, page: Path | None = None) -> Output:
+    """Show runs side by side, and name the page if one was written."""
+    if page is None:
+        return Output(_parts(comparison), _as_json(comparison))
+    parts = [*_parts(comparison), f"The page is in {page}."]
+    return Output(parts, {**_as_json(comparison), "page": str(page)})
 
 
 def _as_json(comparison: Comparison) -> dict[str, Any]:
@@ -45,21 +49,26 @@ def _as_json(comparison: Comparison) -> dict[str, Any]:
     }
 
 
-def _parts(comparison: Comparison) -> Iterator[Part]:
+def comparison_table(comparison: Comparison) -> Table:
+    """A column for each run, and a row for each quantity."""
     rows: list[Sequence[Text]] = []
     for name, lines in comparison.sections.items():
         if lines:
             rows.append([bold(name)])
         rows += [[f"  {line.name}", *_cells(line)] for line in lines]
-    yield Table(("", *_run_names(comparison.runs)), rows)
+    return Table(("", *name_runs(comparison.runs)), rows, key="comparison")
+
+
+def _parts(comparison: Comparison) -> Iterator[Part]:
+    yield comparison_table(comparison)
     if not comparison.sections["scenario"]:
         yield from ("", "the scenarios are the same")
     if comparison.parting is not None:
         yield from ("", comparison.parting.sentence)
-    yield from ("", dim("+ best, - worst of three or more; costs are summed over all hospitals"))
+    yield from ("", dim(LEGEND))
 
 
-def _run_names(runs: Sequence[str]) -> list[str]:
+def name_runs(runs: Sequence[str]) -> list[str]:
     """The folder names if they are distinct, or else the paths."""
     names = [Path(each).name for each in runs]
     return names if len(set(names)) == len(names) else list(runs)
@@ -68,14 +77,15 @@ def _run_names(runs: Sequence[str]) -> list[str]:
 def _cells(line: ComparisonRow) -> Iterator[Text]:
     worst = line.worst if len(line.values) > 2 else ()
     for number, value in enumerate(line.values):
-        text = _value(value, line)
+        text = format_value(value, line)
         if number in line.best:
             yield good(f"{text} +")
         else:
             yield bad(f"{text} -") if number in worst else text
 
 
-def _value(value: Value, line: ComparisonRow) -> str:
+def format_value(value: Value, line: ComparisonRow) -> str:
+    """A value in the unit of its row."""
     if value is None:
         return "-"
     if isinstance(value, bool):

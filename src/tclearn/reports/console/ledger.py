@@ -47,7 +47,7 @@ def log_output(replica: Path) -> Output:
             str(row["height"]),
             row["type"],
             row["proposer"] or "-",
-            row["about"] or _score(row["global_score"]),
+            _describe_content(row),
             str(row["votes"]),
             seconds(row["time_us"]),
             short_digest(row["core_hash"]),
@@ -64,8 +64,11 @@ def log_output(replica: Path) -> Output:
     return Output(parts, {"replica": replica.name, "blocks": blocks})
 
 
-def _score(global_score: int | None) -> str:
-    return "-" if global_score is None else f"G {percent(global_score)}"
+def _describe_content(row: dict[str, Any]) -> str:
+    if row["type"] == "rejected" and not row["proposer"]:
+        return "no candidate"
+    score = row["global_score"]
+    return row["about"] or ("-" if score is None else f"G {percent(score)}")
 
 
 def block_output(entry: Entry, run: Path) -> Output:

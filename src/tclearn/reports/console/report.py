@@ -11,6 +11,7 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.summary import read_summary
 from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
+from tclearn.studies.store import THRESHOLD_FILE
 
 from ..page_parts import Page
 from ..sequence.diagram import Diagrams
@@ -21,15 +22,16 @@ def report_output(
 ) -> Output:
     """Show the verdict of a page, and the files that were written."""
     slots = _slots(page)
+    verdict = "" if page.verdict is None else page.verdict.words
     data = {
         "report": str(file),
         "kind": kind,
         "size_bytes": size_bytes,
-        "verdict": page.verdict.words,
+        "verdict": verdict,
         "slots": slots,
         "figures": list(map(str, figures)),
     }
-    lines = [page.verdict.words]
+    lines = [verdict]
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
         lines.append(f"the messages of {omitted} are omitted; include one with --slot N")
@@ -38,26 +40,29 @@ def report_output(
 
 
 def detect_result_kind(directory: Path) -> str:
-    """Whether a directory is a run or a study.
+    """Whether a directory is a run, a study or the folder of `tclearn threshold`.
 
     Raises:
-        ReportError: It is neither.
+        ReportError: It is none of them.
     """
     if (directory / RUN_FILE).is_file():
         return "run"
     if (directory / STUDY_FILE).is_file():
         return "study"
-    what = f"it has neither {RUN_FILE} nor {STUDY_FILE}" if directory.is_dir() else "no directory"
+    if (directory / THRESHOLD_FILE).is_file():
+        return "threshold"
+    what = f"it has no {RUN_FILE}, {STUDY_FILE} or {THRESHOLD_FILE}"
+    what = what if directory.is_dir() else "no directory"
     raise ReportError(
-        f"{directory} is neither a run nor a study: {what}; give a directory that tclearn run or "
-        "tclearn study wrote"
+        f"{directory} is neither a run nor a study: {what}; give a directory that tclearn run, "
+        "study or threshold wrote"
     )
 
 
 def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], None]) -> Page:
     """Build the page of a run or a study; `slots` get a sequence diagram."""
     # pandas takes a second to load, so it is imported only when there is something to read.
-    if detect_result_kind(directory) == "run":
+    if (kind := detect_result_kind(directory)) == "run":
         if (facts := read_summary(directory)).shared:
             if slots:
                 raise ReportError("--slot needs the trace, which a shared copy does not have")
@@ -71,6 +76,10 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
         return run_page(load_run(directory), slots, progress)
     if slots:
         raise ReportError("--slot is for the report of a run; a study has no slots")
+    if kind == "threshold":
+        from ..tolerance_report import tolerance_page
+
+        return tolerance_page(directory)
     from tclearn.studies.results import load_study
 
     from ..study_report import study_page

@@ -65,13 +65,15 @@ def exit_status(result: RunResult) -> int:
 
 def round_line(row: "RoundRow", scenario: Scenario) -> Text:
     """Describe one block, with the simulated time of its decision."""
-    kind = row.type.value
+    kind = "empty" if row.is_empty else row.type.value
     reasons = [f"{count} x {reason}" for reason, count in row.reject_reasons.items()]
     if list(row.reject_reasons.values()) == [row.member_count - row.accept_count]:
         reasons = list(row.reject_reasons)
     votes = f"{row.accept_count} of {row.member_count} accept"
     votes += f": {', '.join(reasons)}" if reasons else ""
     what = row.about or f"G {percent(row.global_score):>7}"
+    if row.is_empty:
+        what, votes = "no candidate", ", ".join(row.reject_reasons)
     if scenario.proof is not None and row.authors:
         what += f"  {proven_words(scenario.proof.norm_bound)}"
     return (

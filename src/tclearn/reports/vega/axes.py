@@ -4,10 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, floor, log10
 from typing import Any, Final
 
-from tclearn.formatting.parts import Role
-
-from ..chart import ChartAxis, Place
-from ..palette import PALETTE
+from ..chart import ChartAxis, Place, Symbol
+from ..palette import SYMBOLS
 
 Spec = dict[str, Any]
 """A specification, or a part of one."""
@@ -23,17 +21,10 @@ _CHARACTER_PX: Final = 7
 _MARGIN_PX: Final = 100
 """The width of a chart's vertical axis."""
 
-SYMBOLS: Final = {
-    "circle": "circle",
-    "cross": "M-.75,-1L0,-.25L.75,-1L1,-.75L.25,0L1,.75L.75,1L0,.25L-.75,1L-1,.75L-.25,0L-1,-.75Z",
-    "diamond": "diamond",
-    "square": "square",
-}
 
-
-def colour_of(role: Role) -> str:
-    """The colour of a role on a light page."""
-    return PALETTE[role][0]
+def shape_of(symbol: Symbol) -> str:
+    """A symbol for Vega, whose own shapes give shorter files."""
+    return SYMBOLS[symbol] if symbol == "cross" else symbol
 
 
 def by_name(values: Mapping[str, str]) -> Spec:
@@ -48,7 +39,7 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
     shown: Spec = {"labelOverlap": True, "tickCount": 6}
     if axis.percent:
-        shown["format"] = ".0%"
+        shown["format"] = "~%"  # with as many decimals as the ticks need
     elif axis.whole:
         # With more ticks than units, Vega puts some at halves, and the format rounds them.
         ends = [*present, *(end for end in (axis.low, axis.high) if end is not None)]

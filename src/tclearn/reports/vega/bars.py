@@ -1,43 +1,61 @@
 """Bar charts in Vega-Lite."""
 
-from itertools import chain
+from itertools import chain, cycle
+from typing import get_args
 
-from ..chart import BarChart, Bars
-from .axes import Spec, by_name, colour_of, names_axis, quantity
+from ..chart import BarChart, Bars, Symbol
+from ..palette import colour_of
+from .axes import Spec, by_name, names_axis, quantity, shape_of
 
 
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Describe a bar chart."""
     along, across = ("y", "x") if chart.lying else ("x", "y")
-    values = quantity(
-        chart.y, chain([] if chart.y.log else [0], *(bars.values for bars in chart.bars))
-    )
-    values["scale"] |= {"zero": True, "padding": 0}
+    zero = [] if chart.y.log or chart.dots else [0]
+    values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)))
+    if not chart.dots:
+        values["scale"] |= {"zero": True, "padding": 0}
     encoding: Spec = {
         along: names_axis("place", chart.categories, chart.x, None if chart.lying else width_px),
         across: {"field": "value", **values, "stack": "zero" if chart.stacked else None},
         "order": {"field": "number"},
         "description": {"field": "note"},
     }
+    if chart.dots:
+        encoding[along]["axis"] |= {"grid": True, "tickBand": "extent"}
+        encoding[along]["scale"] |= {"type": "band", "paddingInner": 0.25}
     if not chart.stacked and len(chart.bars) > 1:
         encoding[f"{along}Offset"] = {"field": "name", "sort": [each.name for each in chart.bars]}
-    colour = by_name({each.name: colour_of(each.role) for each in chart.bars})
-    colour["legend"] = {"symbolType": "square"} if len(chart.bars) > 1 else None
     rows = [
         {**row, "number": number}
         for number, bars in enumerate(chart.bars)
         for row in _bar_rows(bars)
     ]
-    layers: list[Spec] = [{"mark": {"type": "bar"}, "encoding": {"color": colour}}]
+    layers: list[Spec] = [_marks(chart)]
     if any(row["low"] is not None for row in rows):
         ends = {across: {"field": "low"}, f"{across}2": {"field": "high"}}
         mark = {"type": "rule", "aria": False, "color": colour_of("text"), "opacity": 0.7}
-        layers.append({"mark": mark, "encoding": ends})
+        layers.insert(0 if chart.dots else 1, {"mark": mark, "encoding": ends})
     spec: Spec = {"data": {"values": rows}, "encoding": encoding, "layer": layers}
     if chart.lying:
-        thick = 14 * (1 if chart.stacked else len(chart.bars)) + 8
+        thick = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars)) + 8
         spec["height"] = max(40, len(chart.categories) * max(24, thick))
     return spec
+
+
+def _marks(chart: BarChart) -> Spec:
+    colour = by_name({each.name: colour_of(each.role) for each in chart.bars})
+    legend: Spec = {} if chart.dots else {"symbolType": "square"}
+    colour["legend"] = legend if len(chart.bars) > 1 else None
+    if not chart.dots:
+        return {"mark": {"type": "bar"}, "encoding": {"color": colour}}
+    symbols = zip(chart.bars, cycle(get_args(Symbol)))
+    shape = by_name({each.name: shape_of(symbol) for each, symbol in symbols})
+    mark = {"type": "point", "filled": True, "opacity": 1, "size": 60}
+    return {
+        "mark": mark,
+        "encoding": {"color": colour, "shape": shape | {"legend": colour["legend"]}},
+    }
 
 
 def _bar_rows(bars: Bars) -> list[Spec]:

@@ -5,7 +5,8 @@ from itertools import chain
 from typing import Final
 
 from ..chart import Line, LineChart
-from .axes import HEIGHT_PX, SYMBOLS, Spec, by_name, colour_of, quantity
+from ..palette import colour_of
+from .axes import HEIGHT_PX, Spec, by_name, quantity, shape_of
 
 POINTS_WITH_BARS_MAX: Final = 16
 """A line of more points shows its intervals as a band, a shorter one as a bar at each point."""
@@ -43,7 +44,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
             mark["interpolate"] = "step-after"
         layers.append({"mark": mark, "encoding": {"color": colour}})
     if line.look in ("points", "line+points"):
-        shape: Spec = {"value": SYMBOLS[line.symbol]}
+        shape: Spec = {"value": shape_of(line.symbol)}
         if line.name:
             shape = by_name({each.name: _legend_symbol(each) for each in named})
             shape["legend"] = colour["legend"]
@@ -59,7 +60,7 @@ def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
 
 
 def _legend_symbol(line: Line) -> str:
-    return "stroke" if line.look in ("line", "steps", "theory") else SYMBOLS[line.symbol]
+    return "stroke" if line.look in ("line", "steps", "theory") else shape_of(line.symbol)
 
 
 def _intervals(line: Line) -> list[Spec]:

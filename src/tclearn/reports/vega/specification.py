@@ -1,19 +1,14 @@
 """Builds the Vega-Lite specification of any chart."""
 
-from typing import Final
-
-from ..chart import BarChart, Chart, Graph, HeatMap, LineChart
-from .axes import HEIGHT_PX, LABEL_WIDTH_MAX, Spec, colour_of
+from ..chart import BarChart, HeatMap, LineChart, VegaChart
+from ..palette import FONT, colour_of
+from .axes import HEIGHT_PX, LABEL_WIDTH_MAX, Spec
 from .bars import bar_chart
 from .cells import heat_map
-from .graphs import graph
 from .lines import line_chart
 
-FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
-"""Metric-compatible fonts, so that text in a browser has the width that was measured."""
 
-
-def specification(chart: Chart, width_px: int) -> Spec:
+def specification(chart: VegaChart, width_px: int) -> Spec:
     """Describe a chart of a given width."""
     match chart:
         case LineChart():
@@ -22,8 +17,6 @@ def specification(chart: Chart, width_px: int) -> Spec:
             body = bar_chart(chart, width_px)
         case HeatMap():
             body = heat_map(chart, width_px)
-        case Graph():
-            body = graph(chart, width_px)
     return {
         "$schema": "https://vega.github.io/schema/vega-lite/v6.json",
         "width": width_px,

@@ -46,6 +46,11 @@ class RoundRow:
     member_count: int = 0
     """Members that could judge it."""
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether the slot ended without a candidate."""
+        return self.type is RecordType.REJECTED and not self.proposer
+
 
 @dataclass(frozen=True, slots=True)
 class DefenceRow:
@@ -186,6 +191,12 @@ class Outcome:
         return sum(
             bool(row.authors) or RECALL_PENDING not in row.reject_reasons for row in rejected
         )
+
+    @property
+    def empty_count(self) -> int:
+        """Those of them in which no candidate came."""
+        empty = (row for row in self.rounds if row.is_empty)
+        return sum(RECALL_PENDING not in row.reject_reasons for row in empty)
 
     @property
     def as_expected(self) -> bool:

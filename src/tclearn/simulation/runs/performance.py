@@ -67,18 +67,26 @@ class Performance:
 def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
     """The metrics on all of T, and the first one by site."""
     pooled = [each for each in performance.scores if each.site is None]
-    names = {"auroc": "AUROC", "sensitivity": f"sensitivity for {performance.positive}"}
-    metrics = (f"{names.get(each.metric, each.metric)} {_describe(each)}" for each in pooled)
+    names = {each.metric: name_metric(each.metric) for each in pooled}
+    names["sensitivity"] = f"sensitivity for {performance.positive}"
+    metrics = (f"{names[each.metric]} {describe_score(each)}" for each in pooled)
     if pooled:
         yield "95 % CI", ", ".join(metrics)
     first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
-    if sites := [f"{each.site} {_describe(each)}" for each in first if each.site is not None]:
+    if sites := [f"{each.site} {describe_score(each)}" for each in first if each.site is not None]:
         hidden = len(sites) - _SHOWN_SITES_MAX
         more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
         yield "by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more
 
 
-def _describe(score: SiteScore) -> str:
+def name_metric(metric: str) -> str:
+    """The name of a metric as papers spell it."""
+    kind, space, label = metric.partition(" ")
+    return {"auroc": "AUROC", "dice": "Dice", "r2": "R2"}.get(kind, kind) + space + label
+
+
+def describe_score(score: SiteScore) -> str:
+    """A score with its interval."""
     if score.score is None:
         return "undefined"
     if score.interval is None:

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
-from tclearn.fl.model import from_bytes
+from tclearn.fl.model import from_bytes, parameter_count
 from tclearn.fl.performance import (
     Evaluation,
     Metric,
@@ -31,9 +31,27 @@ from ..coalition.learning.scorable import reported_score
 from ..coalition.outcome import Outcome
 from ..engine.directory import RunDirectory
 from .performance import PREDICTIONS_FILE, SCORE_COLUMNS, SCORES_FILE, Performance, SiteScore
+from .summary import Dimensions
 
 SITES_MAX: Final = 100
 """With more sites in T, only all of T is scored."""
+
+
+def measure_dimensions(scenario: Scenario, coalition: Coalition) -> Dimensions:
+    """Return the sizes of a run's data and model."""
+    spec, cohort = coalition.plan.model, coalition.cohort
+    row_counts = {
+        "training": sum(len(each.train) for each in cohort.shares),
+        "L": sum(len(each.local) for each in cohort.shares),
+        "G": len(cohort.global_set),
+        "T": len(cohort.test_set),
+    }
+    return Dimensions(
+        input_shape=cohort.image_shape or (spec.input_count,),
+        output_count=spec.class_count,
+        parameter_count=parameter_count(spec),
+        row_counts=None if scenario.keeps_blocks else row_counts,
+    )
 
 
 def write_performance(
@@ -44,7 +62,7 @@ def write_performance(
     reported = reported_score(spec.task, coalition.plan.thresholds.score)
     if outcome.on_test is None or reported == "return":
         return None
-    metrics, test_set = list_metrics(spec, reported), cohort.test_set
+    metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
     own = evaluate_rows(spec, from_bytes(spec, outcome.model), test_set, metrics)
     models = outcome.on_test.baseline_models
     if models is None:

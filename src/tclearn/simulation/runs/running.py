@@ -213,7 +213,7 @@ def _execute(
     from ..coalition.run import simulate
     from .drill_measures import measure_drill, read_only_periods
     from .metrics import write_tables
-    from .performance_files import write_performance
+    from .performance_files import measure_dimensions, write_performance
     from .record_scores import measure_records, published_row_counts
     from .wire_meter import make_wire_meter
 
@@ -228,6 +228,7 @@ def _execute(
         summary = _with_measurements(summary, scenario, coalition, outcome)
         summary = replace(summary, warnings=tuple(list_warnings(scenario, outcome)) or None)
         summary = replace(summary, wire=None if meter is None else meter.counted)
+        summary = replace(summary, dimensions=measure_dimensions(scenario, coalition))
         if outcome.stopped_by is None:
             summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
             summary = replace(summary, rows=published_row_counts(scenario, coalition))
@@ -333,6 +334,7 @@ def summarise_outcome(
         },
         accepted=outcome.accepted_count,
         rejected=outcome.rejected_count,
+        without_candidate=outcome.empty_count,
         global_score=Score(outcome.first_score, outcome.final_score),
         global_loss=Loss(_finite(outcome.first_loss), _finite(outcome.final_loss)),
         test_score=None

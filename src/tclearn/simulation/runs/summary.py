@@ -90,6 +90,19 @@ class Loss:
     """Of the model accepted last."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Dimensions:
+    """The sizes of the data and of the model."""
+
+    input_shape: tuple[int, ...]
+    """The features of a row after preprocessing, or the channels and extents of an image."""
+    output_count: int
+    """Classes, targets or labels of a mask."""
+    parameter_count: int
+    row_counts: Mapping[str, int] | None
+    """Of `training`, `L`, `G` and `T`; None with arrivals or withdrawals, which they reveal."""
+
+
 @dataclass(frozen=True, slots=True)
 class PrivacySummary:
     """The privacy loss of a run; the fields are those of `PrivacyLoss`."""
@@ -168,6 +181,10 @@ class Summary:
     """Models accepted."""
     rejected: int | None = None
     """Rounds whose candidate was rejected or never came."""
+    without_candidate: int | None = None
+    """Those of them in which none came; releases up to 0.2.0 did not count them."""
+    dimensions: Dimensions | None = None
+    """The sizes of the data and of the model."""
     proofs: NormProofs | None = None
     """The norm proofs, if the scenario has them."""
     global_score: Score | None = None

@@ -65,7 +65,7 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
     """The measurements, each with its name."""
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
-        yield "models", f"{facts.accepted} accepted, {facts.rejected} rejected; score on G {score}"
+        yield "models", f"{_count_models(facts)}; score on G {score}"
     if facts.unscored:
         yield "votes", unscored_words(facts.unscored)
     if facts.proofs is not None:
@@ -109,6 +109,14 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield from cheat_rows(facts.cheats)
     if facts.simulated_us is not None:
         yield "simulated", f"{seconds(facts.simulated_us)}, {facts.trace_events} events"
+
+
+def _count_models(facts: Summary) -> str:
+    rejected, empty = facts.rejected or 0, facts.without_candidate
+    words = f"{facts.accepted} accepted, {rejected - (empty or 0)} rejected"
+    if empty:
+        return f"{words}, {plural(empty, 'round')} without a candidate"
+    return f"{words} or never proposed" if rejected and empty is None else words
 
 
 def unscored_words(hospitals: Iterable[str]) -> str:

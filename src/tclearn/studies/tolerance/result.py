@@ -81,6 +81,21 @@ class ForkRun:
     """The hospitals that its audit proves faulty."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ToleranceFacts:
+    """A finished measurement, as ``threshold.json`` has it."""
+
+    scenario: str
+    seed: int
+    hospitals: int
+    thresholds: Mapping[str, Tolerance]
+    """By the names of `FAILURES`."""
+    scores: ModelScores | None
+    fork_run: ForkRun | None
+    advice: str
+    """The setting to try next; empty if nothing broke."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class FaultTolerance:
     """How many malicious hospitals a scenario tolerates."""

@@ -1,0 +1,158 @@
+"""Quorum sets as nested boxes: a row for each set, after the nodes that declare it."""
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.formatting.markup import Markup, join, tag
+
+from ..chart import ChartNode, NodeKind, QuorumChart
+from ..palette import SYMBOLS, colour_of
+from .shapes import canvas, flow, label, legend, moved, number, shorten, text_width
+
+NAMES_MAX: Final = 60
+"""The most nodes in one list; the rest is counted."""
+DRAWN_MAX: Final = 500
+"""No further row begins after so many names."""
+_SIDE_BY_SIDE_PX: Final = 600
+"""In a narrower picture, a quorum set stands below its nodes."""
+_NAME_PX, _NODE_PX, _HEAD_PX, _GAP_PX, _ARROW_PX, _MARGIN_PX = 150, 20, 22, 8, 64, 10
+
+
+@dataclass(frozen=True, slots=True)
+class _Block:
+    """A drawing with its top left corner at the origin."""
+
+    markup: Markup
+    width: float
+    height: float
+
+
+def draw_quorums(chart: QuorumChart, width_px: int, background: str | None) -> str:
+    """Draw the rows in the order of the nodes, below a legend of their kinds."""
+    owners: dict[QuorumSet, list[NodeId]] = {}
+    for node in chart.nodes:
+        if (quorum_set := chart.quorum_sets.get(node)) is not None:
+            owners.setdefault(quorum_set, []).append(node)
+    width = width_px - 2 * _MARGIN_PX
+    kinds = dict.fromkeys(each.kind for each in chart.nodes.values())
+    key, y = legend([(_symbol(each), each.name) for each in kinds], width)
+    parts, name_count = [key], 0
+    for shown, (quorum_set, nodes) in enumerate(owners.items()):
+        if name_count > DRAWN_MAX:
+            parts.append(label(0, y + 18, f"and {len(owners) - shown} more quorum sets", "neutral"))
+            y += 28
+            break
+        row = _draw_row(chart, nodes, quorum_set, width, is_alone=len(owners) == 1)
+        parts.append(moved(0, y + 12, row.markup))
+        y += row.height + 12
+        name_count += min(len(nodes), NAMES_MAX) + len(list(nodes_of(quorum_set)))
+    drawing = moved(_MARGIN_PX, _MARGIN_PX, *parts)
+    return canvas(chart.title, width_px, y + 2 * _MARGIN_PX, background, drawing)
+
+
+def _draw_row(
+    chart: QuorumChart,
+    owners: Sequence[NodeId],
+    quorum_set: QuorumSet,
+    width: float,
+    *,
+    is_alone: bool,
+) -> _Block:
+    is_wide = width >= _SIDE_BY_SIDE_PX
+    if is_alone and set(owners) == set(nodes_of(quorum_set)) and len(owners) > 1:
+        names, is_several = [_draw_words(f"all {len(owners)}")], True
+        room = names[0].width
+    else:
+        names, is_several = _draw_nodes(chart, owners), len(owners) > 1
+        room = max(width * 0.28, *(each.width for each in names))
+    left = _arrange(names, room if is_wide else width, 2)
+    verb = "need" if is_several else "needs"
+    if not is_wide:
+        box, top = _draw_set(chart, quorum_set, width), left.height + 28
+        arrow = moved(8, left.height + 2, _draw_arrow(24, 90), label(10, 11, verb, "neutral"))
+        return _Block(join(left.markup, arrow, moved(0, top, box.markup)), width, top + box.height)
+    box = _draw_set(chart, quorum_set, width - room - _ARROW_PX)
+    height = max(left.height, box.height)
+    words = label(_ARROW_PX / 2 - 10, -10, verb, "neutral", text_anchor="middle")
+    parts = (
+        moved(room - left.width, (height - left.height) / 2, left.markup),
+        moved(room + 6, height / 2, _draw_arrow(_ARROW_PX - 10, 0), words),
+        moved(room + _ARROW_PX, (height - box.height) / 2, box.markup),
+    )
+    return _Block(join(*parts), width, height)
+
+
+def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block:
+    room = width - 2 * _GAP_PX
+    entries = [
+        *_draw_nodes(chart, quorum_set.validators),
+        *(_draw_set(chart, each, room) for each in quorum_set.inner_sets),
+    ]
+    content = _arrange(entries, room, _GAP_PX if quorum_set.inner_sets else 2)
+    groups = {chart.nodes[n].group if n in chart.nodes else "" for n in nodes_of(quorum_set)}
+    title = f"{quorum_set.threshold} of {quorum_set.entry_count}"
+    if len(groups) == 1 and (group := groups.pop()):
+        title += f" in {shorten(group, _NAME_PX)}"
+    wide = max(content.width, 1.1 * text_width(title)) + 2 * _GAP_PX
+    high = _HEAD_PX + content.height + _GAP_PX
+    colour = colour_of("neutral")
+    parts = (
+        tag(
+            "rect",
+            width=number(wide),
+            height=number(high),
+            rx="7",
+            fill=colour,
+            fill_opacity="0.07",
+            stroke=colour,
+        ),
+        label(_GAP_PX, _HEAD_PX / 2 + 1, title, font_weight="bold"),
+        moved(_GAP_PX, _HEAD_PX, content.markup),
+    )
+    return _Block(tag("g", *parts, class_="quorum-set"), wide, high)
+
+
+def _draw_nodes(chart: QuorumChart, nodes: Sequence[NodeId]) -> list[_Block]:
+    """Of too many nodes, those of the rarest kinds are named."""
+    kinds = {node: chart.nodes[node].kind for node in nodes if node in chart.nodes}
+    frequency = Counter(kinds.values())
+    named = set(sorted(kinds, key=lambda node: frequency[kinds[node]])[:NAMES_MAX])
+    blocks = [_draw_node(each) for node, each in chart.nodes.items() if node in named]
+    counts = {"more": len(kinds) - len(named), "unknown": len(nodes) - len(kinds)}
+    return blocks + [_draw_words(f"+ {count} {what}") for what, count in counts.items() if count]
+
+
+def _draw_node(node: ChartNode) -> _Block:
+    name = shorten(node.name, _NAME_PX)
+    markup = moved(
+        7,
+        _NODE_PX / 2,
+        tag("title", "\n".join(filter(None, (node.name, node.note or node.kind.name)))),
+        _symbol(node.kind),
+        label(10, 0, name),
+    )
+    return _Block(markup, text_width(name) + 26, _NODE_PX)
+
+
+def _draw_words(words: str) -> _Block:
+    return _Block(label(0, _NODE_PX / 2, words), text_width(words) + 6, _NODE_PX)
+
+
+def _symbol(kind: NodeKind) -> Markup:
+    return tag("path", d=SYMBOLS[kind.symbol], transform="scale(5.5)", fill=colour_of(kind.role))
+
+
+def _draw_arrow(length: int, degrees: int) -> Markup:
+    way = f"M0,0H{length}m-6,-4l6,4l-6,4"
+    turn = f"rotate({degrees})"
+    return tag("path", d=way, transform=turn, fill="none", stroke=colour_of("neutral"))
+
+
+def _arrange(blocks: Sequence[_Block], width: float, gap: float) -> _Block:
+    corners, wide, high = flow(((each.width, each.height) for each in blocks), width, gap)
+    placed = (moved(*corner, each.markup) for corner, each in zip(corners, blocks, strict=True))
+    return _Block(join(*placed), wide, high)

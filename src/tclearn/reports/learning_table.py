@@ -1,0 +1,96 @@
+"""What a run learns, from which data, with which model."""
+
+from collections.abc import Iterator
+
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import abbreviate_names, percent, plural
+from tclearn.formatting.parts import Table
+from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.summary import Dimensions
+
+_MODELS = {
+    "logistic": "one linear layer",
+    "mlp": "a multilayer perceptron",
+    "cnn": "a convolutional network",
+    "unet": "a U-Net",
+    "module": "a module of the scenario's author",
+}
+_PARTITIONS = {
+    "iid": "at random",
+    "dirichlet": "with skewed outcomes",
+    "quantity": "in unequal shares",
+    "by-site": "by site",
+}
+_OPTIMISERS = {"sgd": "SGD", "adam": "Adam", "adamw": "AdamW"}
+_NAMES_MAX = 6
+
+
+def learning_table(run: RunResult) -> Table:
+    """Describe the task, the data, the model and its training; older runs have no sizes."""
+    scenario, sizes = run.scenario, run.facts.dimensions
+    rows = (
+        ("task", ", ".join(_describe_task(run))),
+        ("data", _describe_data(scenario, sizes)),
+        ("rows", _describe_rows(scenario, sizes)),
+        ("model", _describe_model(scenario, sizes)),
+        ("training", _describe_training(scenario)),
+    )
+    return Table(("", ""), rows, key="learning", title="Data and model")
+
+
+def _describe_task(run: RunResult) -> Iterator[str]:
+    scenario, facts = run.scenario, run.facts
+    if scenario.validation.score == "return":
+        yield "a dosing policy"
+        return
+    yield scenario.task
+    if facts.dimensions and scenario.task == "classification":
+        yield f"{facts.dimensions.output_count} classes"
+    if facts.performance and facts.performance.positive:
+        yield f"of which {facts.performance.positive} is positive"
+    if scenario.data.targets:
+        yield f"predicting {abbreviate_names(scenario.data.targets, _NAMES_MAX)}"
+
+
+def _describe_data(scenario: Scenario, sizes: Dimensions | None) -> str:
+    data = scenario.data
+    names = [each.name for each in data.files.values()] or [f"{data.source} (built in)"]
+    words = [abbreviate_names(names, _NAMES_MAX)]
+    if sizes is not None and len(sizes.input_shape) > 1:
+        channels, *extents = sizes.input_shape
+        words.append(f"images of {' x '.join(map(str, extents))}, {plural(channels, 'channel')}")
+    elif sizes is not None:
+        words += [plural(each, "feature") for each in sizes.input_shape]
+    hospitals = plural(len(scenario.hospitals), "hospital")
+    return f"{', '.join(words)}; divided over {hospitals} {_PARTITIONS[data.partition]}"
+
+
+def _describe_rows(scenario: Scenario, sizes: Dimensions | None) -> str:
+    if sizes is not None and sizes.row_counts is not None:
+        return ", ".join(f"{name} {count:,}" for name, count in sizes.row_counts.items())
+    data = scenario.data
+    test = "a given fold" if data.test else percent(data.test_fraction_ppm)
+    local = f"L {percent(data.local_fraction_ppm)} of each hospital's"
+    return f"G {percent(data.global_fraction_ppm)}, T {test}, {local}"
+
+
+def _describe_model(scenario: Scenario, sizes: Dimensions | None) -> str:
+    model = scenario.model
+    words = _MODELS[model.kind]
+    if model.kind == "mlp":
+        words += f" with {' + '.join(map(str, model.hidden))} hidden units"
+    return words if sizes is None else f"{words}; {sizes.parameter_count:,} parameters"
+
+
+def _describe_training(scenario: Scenario) -> str:
+    training = scenario.training
+    who = "one hospital in turn" if training.scheme == "sequential" else "every hospital"
+    if training.is_sampled:
+        who = f"a sample of {percent(training.fraction_ppm)} of the hospitals"
+    if training.loop is not None:
+        return f"in each round, {who} runs a loop of the scenario's author"
+    length = plural(training.steps, "step") if training.steps else plural(training.epochs, "epoch")
+    return (
+        f"in each round, {who} trains for {length} with {_OPTIMISERS[training.optimizer]}, "
+        f"learning rate {training.learning_rate:g}, batches of {training.batch_size}"
+    )

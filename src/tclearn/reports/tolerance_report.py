@@ -1,0 +1,157 @@
+"""The page of `tclearn threshold`, and the files in its folder from which it is drawn again."""
+
+import json
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
+from tclearn.formatting.parts import Table
+from tclearn.formatting.shell import command_line
+from tclearn.osutil.directories import ResultDirectory
+from tclearn.osutil.files import read_input
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.store import THRESHOLD_FILE
+from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, ToleranceFacts
+
+from .chart import BarChart, Bars, ChartAxis, Line, LineChart
+from .document import render
+from .drawing import PAPER_PX, svg
+from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .palette import series
+from .tolerance import PAGE_FILE, PICTURE_FILE, advise, describe_evidence, tolerance_table
+
+
+def write_tolerance(result: FaultTolerance) -> dict[str, str]:
+    """Write the result, its picture and its page into its folder; return the last two by name."""
+    directory = ResultDirectory(result.path)
+    advice = advise(result.weakest[0], result.scenario) if result.weakest else ""
+    stated = json.dumps({**result.to_json(), "advice": advice}, indent=2)
+    directory.write(THRESHOLD_FILE, f"{stated}\n".encode())
+    facts = _read_facts(result.path)
+    directory.write(PICTURE_FILE, svg(_chart_thresholds(facts), PAPER_PX, "white").encode())
+    page = render(tolerance_page(result.path))
+    directory.write(PAGE_FILE, page.encode(errors="backslashreplace"))
+    return {"picture": str(result.path / PICTURE_FILE), "page": str(result.path / PAGE_FILE)}
+
+
+def _read_facts(folder: Path) -> ToleranceFacts:
+    file = folder / THRESHOLD_FILE
+    try:
+        facts = TypeAdapter(ToleranceFacts).validate_python(json.loads(read_input(file)))
+    except ValidationError as error:
+        first = error.errors(include_url=False, include_input=False)[0]
+        place = ".".join(map(str, first["loc"])) or "the file"
+        raise ReportError(f"{file} is damaged: {place}: {first['msg']}") from None
+    except (ValueError, RecursionError):
+        raise ReportError(f"{file} is damaged: it is not JSON") from None
+    if facts.thresholds.keys() != FAILURES.keys():
+        raise ReportError(f"{file} is damaged: expected the failures {', '.join(FAILURES)}")
+    return facts
+
+
+def tolerance_page(folder: Path) -> Page:
+    """Lay out the report of a measurement.
+
+    Raises:
+        ReportError: Its result is damaged.
+        StoreError: It cannot be read.
+    """
+    facts = _read_facts(folder)
+    table = replace(tolerance_table(facts.thresholds), key="thresholds")
+    rows = [*describe_evidence(facts, folder), *([("next", facts.advice)] if facts.advice else [])]
+    evidence = Table(("", ""), rows, key="facts")
+    words = "The scenario's own faults are replaced by more and more malicious hospitals."
+    return Page(
+        kicker="tclearn · thresholds of a scenario",
+        title=facts.scenario,
+        story=" ".join(_describe_finding(facts)),
+        description="",
+        verdict=_verdict(facts),
+        facts=(),
+        sections=(
+            PageSection("thresholds", "Thresholds", words, (table, evidence)),
+            PageSection(
+                "model",
+                "Attacks on the model",
+                "Each of the two studies, ledger and model, has a page of its own:",
+                (_chart_scores(facts),),
+                command_line(["tclearn", "report", str(folder / "model")]),
+            ),
+        ),
+        repeat=(("seed", str(facts.seed)),),
+        picture=_chart_thresholds(facts),
+    )
+
+
+def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
+    """The failures in the order in which more attackers cause them."""
+    by_count: dict[int, list[str]] = {}
+    for name, each in facts.thresholds.items():
+        if each.breaks is not None:
+            by_count.setdefault(each.breaks, []).append(FAILURES[name])
+    for number, (count, effects) in enumerate(sorted(by_count.items())):
+        cause = f"With {count}" if count else "Without any attacker"
+        if count and number == (0 in by_count):
+            cause += f" malicious of {plural(facts.hospitals, 'hospital')}"
+        yield f"{cause}, {join_names(effects)}."
+    if not by_count:
+        yield "No attack that was tried breaks this coalition."
+
+
+def _verdict(facts: ToleranceFacts) -> Verdict:
+    thresholds = facts.thresholds
+    if differing := [name for name, each in thresholds.items() if each.agrees is False]:
+        return Verdict("bad", "Not as theory predicts", f"It differs for {join_names(differing)}.")
+    if undecided := [name for name, each in thresholds.items() if not each.decided]:
+        return Verdict("unsure", "Undecided", f"Too few runs to decide {join_names(undecided)}.")
+    agreeing = plural(sum(bool(each.agrees) for each in thresholds.values()), "threshold")
+    limit = "Attacks that were not tried may need fewer hospitals."
+    return Verdict("good", "Measured", f"Theory agrees with {agreeing}. {limit}")
+
+
+def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
+    """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
+    count, measured = facts.hospitals, facts.thresholds.values()
+    tolerated = tuple(each.tolerated or 0 for each in measured)
+    broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
+    notes = tuple(
+        "never broke" if each.breaks is None else f"breaks with {each.breaks}" for each in measured
+    )
+    return BarChart(
+        key="threshold",
+        title="Malicious hospitals that the coalition tolerates",
+        about="A green bar ends at the most that were tolerated.",
+        x=ChartAxis(""),
+        y=ChartAxis(f"malicious hospitals, of {count}", 0, count, whole=True),
+        categories=tuple(FAILURES[each] for each in facts.thresholds),
+        bars=(
+            Bars("tolerated", tolerated, "accepted", notes),
+            Bars("fails", broken, "rejected", notes),
+        ),
+        stacked=True,
+        lying=True,
+    )
+
+
+def _chart_scores(facts: ToleranceFacts) -> Part:
+    scores = facts.scores
+    if scores is None or scores.honest is None:
+        return Absent("The scores", "the scenario has no score on T")
+    lines = []
+    for number, (attack, by_count) in enumerate(scores.attacked.items()):
+        x, y = zip(*sorted({0: scores.honest, **by_count}.items()), strict=True)
+        notes = tuple(f"{attack}, {n}: {percent_of_one(s)}" for n, s in zip(x, y, strict=True))
+        lines.append(Line(attack, x, y, series(number), notes=notes))
+    least, most = scores.honest - scores.margin, max((each.x[-1] for each in lines), default=1)
+    return LineChart(
+        "attacks",
+        "Score on T under each attack",
+        f"Means of {plural(scores.seeds, 'seed')}. The search ends at the first attack that falls "
+        "below the margin.",
+        ChartAxis("malicious hospitals", whole=True),
+        ChartAxis("score on T", percent=True),
+        (*lines, Line("margin", (0, most), (least, least), "neutral", "theory")),
+    )
