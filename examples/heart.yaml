@@ -9,7 +9,7 @@
 scenario: heart
 description: Four real hospitals learn to recognise heart disease.
 seed: 1
-rounds: 5
+rounds: 8
 hospitals: by-site
 
 data:
@@ -23,6 +23,6 @@ data:
   local_fraction: 23.5 %
 
 model: {kind: logistic}
-training: {scheme: fedavg, steps: 30, batch_size: 20, learning_rate: 0.1}
+training: {scheme: fedavg, steps: 10, batch_size: 20, learning_rate: 0.1, weight_decay: 0.5}
 validation: {epsilon_global: auto, epsilon_local: auto}
-proof: {norm_bound: 2}
+proof: {norm_bound: 0.3}   # near the norm of honest updates; a looser bound lets one poisoner outweigh the others

@@ -23,5 +23,5 @@ data:
   local_fraction: 23.5 %
 
 model: {kind: logistic}
-training: {scheme: fedavg, steps: 30, batch_size: 40, learning_rate: 0.1}
-proof: {norm_bound: 2}
+training: {scheme: fedavg, steps: 30, batch_size: 40, learning_rate: 0.3, weight_decay: 0.1}
+proof: {norm_bound: 0.5}   # clips most updates, so that a poisoner's is no longer than an honest one

@@ -18,6 +18,7 @@ from tclearn import Error
 
 from ..checkout import existing_folder
 from . import hippocampus, tabular
+from .cases import CASES, DEFAULT_CASES
 
 PLACES: Final[Mapping[str, Path]] = {
     **{task: Path("flamby", table.file) for task, table in tabular.TABLES.items()},
@@ -33,7 +34,7 @@ def main() -> None:
     )
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=PLACES, default=[*PLACES])
-    parser.add_argument("--cases", nargs="+", choices=tabular.CASES, default=tabular.CASES)
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=DEFAULT_CASES)
     parser.add_argument("--seeds", nargs="+", type=int, help="by default 1 to 5; for images 1 to 3")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()

@@ -12,7 +12,7 @@ import argparse
 import copy
 import json
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean
@@ -33,20 +33,10 @@ from tclearn.fl.unet import UNet
 from tclearn.simulation.runs.results import load_run
 
 from ..checkout import ROOT, existing_folder, tclearn
+from .cases import CASES, DEFAULT_CASES, case_settings
 
 EXAMPLE: Final = ROOT / "examples" / "hippocampus.yaml"
 POISONER: Final = "hospital-4"
-_POISONED: Final = (
-    f"faults=[{{kind: poison, hospital: {POISONER}, attack: sign-flip}}]",
-    "expect={containment: any, learning: any}",
-)
-RUNS: Final[Mapping[str, tuple[str, ...]]] = {
-    "honest": (),
-    "poisoned": _POISONED,
-    "poisoned-no-votes": (*_POISONED, "validation.checks=[]"),
-}
-"""The cases that tclearn runs, each with its settings."""
-CASES: Final = ("plain", *RUNS)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,7 +72,8 @@ def measure(
         return Result(case=case, seed=seed, global_dice=on_global, test_dice=on_test, cpu_s=cpu_s)
     with TemporaryDirectory() as parent:
         out = Path(parent, "run")
-        options = [word for each in (*settings, *RUNS[case]) for word in ("--set", each)]
+        settings += case_settings(case, POISONER)
+        options = [word for each in settings for word in ("--set", each)]
         usage = tclearn(ROOT, "run", EXAMPLE, "--out", out, "--json", *options)
         if audit:
             tclearn(ROOT, "audit", out, "--level", "L5")
@@ -190,7 +181,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=existing_folder)
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=CASES)
+    parser.add_argument(
+        "--cases", nargs="+", choices=("plain", *CASES), default=("plain", *DEFAULT_CASES)
+    )
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--no-audit", action="store_true", help="halves the time")
     options = parser.parse_args()

@@ -14,8 +14,7 @@ from tclearn.fl.tasks import MILLION
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 
 from ..checkout import ROOT
-
-CASES: Final = ("honest", "poisoned", "poisoned-no-votes")
+from .cases import case_settings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,10 +75,7 @@ def measure(
     table = TABLES[task]
     source = f"data.source={json.dumps(str(folder / table.file))}"
     settings = [source, *table.settings, "training.baselines=none", *settings]
-    if case != "honest":
-        settings += [f"faults=[{{kind: poison, hospital: {table.poisoner}, attack: sign-flip}}]"]
-    if case == "poisoned-no-votes":
-        settings += ["validation.checks=[]"]
+    settings += case_settings(case, table.poisoner)
     with TemporaryDirectory() as parent:
         example = ROOT / "examples" / f"{task}.yaml"
         run = tclearn.run(example, Path(parent, "run"), settings=settings, seed=seed)
