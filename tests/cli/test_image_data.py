@@ -4,6 +4,7 @@ import json
 import shutil
 
 import numpy as np
+import onnxruntime
 import pytest
 import torch
 
@@ -77,6 +78,11 @@ def test_the_proposed_scenario_runs_and_is_audited_after_the_data_moved(
     outputs = model(measured).flatten(1)
     expected = model.model(torch.tensor(cohort.test_set.features)).flatten(1)
     assert (expected[:, None] - outputs).abs().amax(2).amin(1).max() < 1e-4
+    if write in (pictures, volumes):  # scaled by channel; by image, with batch normalisation
+        assert called("export-model", tmp_path / "run", "--onnx")[0] == 0
+        inputs = {"features": measured.flatten(1).float().numpy()}
+        (served,) = onnxruntime.InferenceSession("run.onnx").run(None, inputs)
+        torch.testing.assert_close(torch.tensor(served).flatten(1), outputs, atol=1e-4, rtol=1e-4)
 
     monkeypatch.chdir(tmp_path)
     moved = shutil.move(tmp_path / "here", tmp_path / "there") / source.name
