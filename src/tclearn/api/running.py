@@ -65,7 +65,7 @@ def run_from_source(
     if data is None and is_named(source):
         repeat = command_line(strip_directories(repeat_command(str(source), scenario, chosen)))
     with document.locating():
-        result = run(scenario, place, stopping=_catch_signals, repeat=repeat)
+        result = run(scenario, place, stopping=_catch_signals, repeat=repeat, warn=write_stderr)
     if result.stopped_by is not None:
         write_stderr(f"the partial run is in {quote_word(str(result.path))}")
         signal.raise_signal(result.stopped_by)

@@ -1,7 +1,7 @@
 """``tclearn run`` and ``screen``."""
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -79,8 +79,8 @@ def run(
             write_stderr(warning)
     repeat = repeat_command(scenario, loaded, settings)
     stored = command_line(strip_directories(repeat))
-    with document.locating(), _round_printer(loaded, quiet=quiet) as progress:
-        result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored)
+    with document.locating(), _round_printer(loaded, quiet=quiet) as (progress, warn):
+        result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored, warn=warn)
     output = run_output(result, command_line(repeat))
     if quiet:
         notes = [] if out else numbered_run_note(result.path, loaded.name)
@@ -96,15 +96,17 @@ def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
     from tclearn.simulation.runs.running import resume_from
 
     inputs = read_resume_inputs(directory, data)
-    with _round_printer(inputs.scenario, quiet=quiet) as progress:
+    with _round_printer(inputs.scenario, quiet=quiet) as (progress, _):
         result = resume_from(directory, inputs, progress, stopping=_stopping)
     output = run_output(result, result.facts.repeat or "")
     return replace(output, parts=()) if quiet else output
 
 
 @contextmanager
-def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]:
-    """Print rounds above a progress bar as they are decided."""
+def _round_printer(
+    scenario: "Scenario", *, quiet: bool
+) -> Iterator[tuple["Progress", Callable[[str], None]]]:
+    """Yield functions that print decided rounds, and warnings, above a progress bar."""
     from tclearn.reports.console.run import round_line
     from tclearn.simulation.coalition.baselines import watching_baselines
     from tclearn.simulation.runs.summary_text import secrecy_limit
@@ -118,12 +120,15 @@ def _round_printer(scenario: "Scenario", *, quiet: bool) -> Iterator["Progress"]
         if row.height % every == 0 or row.type.value == "rejected":
             bar.tell(round_line(row, scenario))
 
+    def warn(warning: str) -> None:
+        bar.tell(unsure(warning))
+
     with progress_bar(counted=True, on_stdout=True, hidden=quiet) as bar:
         if limit := secrecy_limit(scenario):
-            bar.tell(unsure(limit))
+            warn(limit)
         bar.step("loading torch and the data", total=rounds + 1)
         with watching_baselines(partial(bar.step, "training the baselines")):
-            yield show
+            yield show, warn
 
 
 @command(commands, "screen --cohort ageing --patients 100", "screen", "screen runs/mine")

@@ -48,6 +48,7 @@ from .summary import (
     Summary,
     read_summary,
 )
+from .summary_text import unscored_words
 from .warnings import list_warnings
 
 if TYPE_CHECKING:
@@ -102,6 +103,7 @@ def run(
     *,
     stopping: Stopping = _never_stop,
     repeat: str | None = None,
+    warn: Callable[[str], None] = lambda _: None,
 ) -> RunResult:
     """Run a scenario, and store its results in a new directory.
 
@@ -112,6 +114,7 @@ def run(
         stopping: How it is asked to stop.
         repeat: The command that repeats the run, which is stored in ``run.json``; by
             default the one that runs the scenario of the directory.
+        warn: Receives what a user should know before the first round.
 
     Raises:
         DataError: The data cannot be read or divided.
@@ -122,12 +125,17 @@ def run(
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
     from ..coalition.learning.own_code_trial import try_own_code
+    from ..coalition.learning.scorable import find_unscored
     from .secret_file import write_secret
 
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
-    try_own_code(scenario, coalition.plan.model, coalition.cohort)
+    plan = coalition.plan
+    try_own_code(scenario, plan.model, coalition.cohort)
+    unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
+    if unscored:
+        warn(f"votes {unscored_words(unscored)}")
     beginning = Summary(
         status=RUNNING,
         scenario=scenario.name,
