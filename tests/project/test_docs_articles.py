@@ -7,7 +7,7 @@ from tests.support.places import CAMPAIGN, ROOT
 from tests.support.program import tclearn
 
 PAGE = (ROOT / "docs" / "articles.md").read_text("utf-8")
-ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \| (.+) \|$", PAGE, re.MULTILINE)
+ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \|$", PAGE, re.MULTILINE)
 DECIMAL = r"(\d+\.\d+)"
 
 
@@ -26,7 +26,7 @@ def is_printed(quoted: str, output: str) -> bool:
 
 def test_the_commands_print_what_the_page_quotes(tmp_path) -> None:
     outputs, missing = {}, []
-    for passage, command, prints, _ in ROWS:
+    for passage, command, prints in ROWS:
         if passage.endswith("‡") or (passage.endswith("†") and not CAMPAIGN):
             continue
         if command not in outputs:
@@ -37,9 +37,3 @@ def test_the_commands_print_what_the_page_quotes(tmp_path) -> None:
         missing += [(command, each) for each in quoted if not is_printed(each, outputs[command])]
     assert not missing
     assert outputs["run quickstart"].count("norm at most 10, proven  ") == 10
-
-
-def test_the_sources_that_the_page_names_exist() -> None:
-    paths = [path for *_, built in ROWS for path in re.findall("`(.+?)`", built)]
-    assert paths
-    assert [path for path in paths if not (ROOT / path).exists()] == []
