@@ -5,7 +5,7 @@ in the remarks of the table.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -38,8 +38,10 @@ _VALUE: Final = re.compile(r"[<>≤≥]=?\s*\d|\d[\d.,]*\s*[^\W\d]")
 """The start of a measurement such as `<0.1` or `73 kg`; the unit `10^9/l` does not match."""
 
 
-def drop_non_data(table: Table) -> Table:
+def drop_non_data(table: Table, numbers: Sequence[int] = ()) -> Table:
     """Return a table without the rows and columns that are not data.
+
+    `numbers` are those of its columns in the file, if some are left out already.
 
     Raises:
         DataError: A column with data has no name.
@@ -51,7 +53,7 @@ def drop_non_data(table: Table) -> Table:
         remarks.append(f"{table.place(row)} contains {what} and is skipped")
     table = table.keep(is_data)
     table = replace(table, remarks=(*remarks, *remark_on_repeats(table)))
-    return mark_index_columns(_drop_unnamed(table))
+    return mark_index_columns(_drop_unnamed(table, numbers or range(1, len(table.names) + 1)))
 
 
 def mark_index_columns(table: Table) -> Table:
@@ -74,11 +76,11 @@ def _drop_empty_rows(table: Table) -> Table:
     return table.keep(~empty)
 
 
-def _drop_unnamed(table: Table) -> Table:
+def _drop_unnamed(table: Table, numbers: Sequence[int]) -> Table:
     """Drop unnamed columns that are empty, and leading ones that label the rows."""
     remaining: dict[str, Column] = {}
     remarks = list(table.remarks)
-    for number, (name, column) in enumerate(zip(table.names, table.columns, strict=True), 1):
+    for number, name, column in zip(numbers, table.names, table.columns, strict=True):
         if (not name or _GENERATED_NAME.fullmatch(name)) and _is_empty(column).all():
             continue
         if name:
@@ -87,7 +89,9 @@ def _drop_unnamed(table: Table) -> Table:
             remarks.append(f"column {number} has no name, labels the rows and is skipped")
         else:
             where = f"{table.path}, line {table.header_line}"
-            raise DataError(f"{where}: column {number} has no name; name it in the header")
+            filled = np.flatnonzero(~_is_empty(column))
+            stray = f", or clear its cell in {table.place(filled[0])}" if len(filled) == 1 else ""
+            raise DataError(f"{where}: column {number} has no name; name it in the header{stray}")
     return replace(
         table, names=tuple(remaining), columns=tuple(remaining.values()), remarks=tuple(remarks)
     )

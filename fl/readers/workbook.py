@@ -6,7 +6,7 @@ import zlib
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from itertools import islice, zip_longest
+from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 from xml.etree.ElementTree import ParseError
@@ -86,9 +86,15 @@ def _rows(sheet: Any) -> Iterable[tuple[int, Cells]]:
     """Yield the rows of a sheet that hold something, each with its number."""
     sheet.reset_dimensions()  # some programs state a wrong size, which would cut off rows
     for line, cells in enumerate(sheet.iter_rows(values_only=True), 1):
-        filled = [number for number, cell in enumerate(cells, 1) if cell is not None]
-        if filled:
-            yield line, cells[: filled[-1]]
+        end = len(cells)
+        while end and _is_blank(cells[end - 1]):
+            end -= 1
+        if end:
+            yield line, cells[:end]
+
+
+def _is_blank(cell: Any) -> bool:
+    return cell is None or (isinstance(cell, str) and not cell.strip())
 
 
 def _choose_sheet(path: Path, sheets: Mapping[str, Sequence[tuple[int, Cells]]], label: str) -> str:
@@ -121,7 +127,8 @@ def _has_label(rows: Sequence[tuple[int, Cells]], label: str) -> bool:
 def _table(
     path: Path, rows: Sequence[tuple[int, Cells]], label: str, decimal: DecimalSeparator | None
 ) -> Table:
-    columns = list(zip_longest(*(cells for _, cells in rows)))
+    places = _column_places(rows)
+    columns = [[cells[at] if at < len(cells) else None for _, cells in rows] for at in places]
     beginning = [
         Row(line, 0, [_format_cell(column[index]) for column in columns])
         for index, (line, _) in enumerate(islice(rows, ROWS_ABOVE_MAX))
@@ -138,8 +145,15 @@ def _table(
             header_line=beginning[last].line,
             decimal=decimal,
             remarks=remarks,
-        )
+        ),
+        [at + 1 for at in places],
     )
+
+
+def _column_places(rows: Sequence[tuple[int, Cells]]) -> list[int]:
+    """The columns in use, and one of each run of empty ones: a stray cell may be 16,000 away."""
+    used = {at for _, cells in rows for at, cell in enumerate(cells) if cell is not None}
+    return sorted(used | {at - 1 for at in used if at})
 
 
 def _column(cells: Cells) -> Column:
