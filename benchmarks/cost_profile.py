@@ -36,6 +36,8 @@ from tclearn.crypto.norm_proof import verify as check
 from tclearn.fl.candidate import make_claim
 from tclearn.fl.data import Iid, breast_cancer, split
 from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.net import build_net, convolutions
+from tclearn.fl.operations import count_any
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -93,6 +95,15 @@ def learning(repeat: int) -> dict[str, float]:
         "train_ns": train_ns / (len(share.train) * TRAINING.epochs),
         "validate_ns": median_ns(judge, repeat) / (len(cohort.global_set) + len(share.local)),
     }
+
+
+def convolving(repeat: int) -> dict[str, float]:
+    """Nanoseconds of 10^9 operations, in forward and backward passes of a wide CNN."""
+    shape = (3, 64, 64)
+    net = build_net("cnn", lambda: convolutions(shape, (64, 128, 256, 512), 2), shape, (2,))
+    module, batch = net.build(SEED), torch.randn(TRAINING.batch_size, *shape)
+    step_ns = median_ns(lambda: module(batch).sum().backward(), repeat, time.thread_time_ns)
+    return {"gflop_ns": step_ns * 1e9 / (len(batch) * count_any(net).training)}
 
 
 def signing(provider: str, repeat: int) -> dict[str, float]:
@@ -204,7 +215,7 @@ def document(profile: Mapping[str, int], provider: str) -> str:
         f"# what any takes, and each parameter beside, by the line through {LENGTHS[0]} and",
         f"# {LENGTHS[1]} parameters. One mask of an update, for each parameter. Encrypting one",
         "# ciphertext of 16384 integers, the part of one of four holders in opening it, and adding",
-        "# one of somebody else to a sum.",
+        "# one of somebody else to a sum. 10^9 operations in the training of a CNN.",
         "# A change here changes simulated times, and with them trace digests and core hashes.",
         *(f"{name}: {value}" for name, value in profile.items()),
     )
@@ -225,6 +236,7 @@ def main() -> None:
         **proofs(max(1, options.repeat // 100)),
         **masking(max(1, options.repeat // 100)),
         **encrypting(max(1, options.repeat // 100)),
+        **convolving(max(1, options.repeat // 100)),
     }
     profile = {name: rounded(value) for name, value in measured.items()}
     print(document(profile, options.provider), end="")

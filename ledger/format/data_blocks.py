@@ -34,8 +34,8 @@ class DataBlock:
     """Rounded up to tens."""
     patients: int
     """Rounded up to tens."""
-    quality: Annotated[int, range(101)]
-    """The owner's own measure, in percent."""
+    quality: Annotated[int, range(101)] | None
+    """The owner's own measure, in percent; None with differential privacy, from format 6."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,3 +43,5 @@ class Format:
     """Scores that one verdict may state."""
     keys_records: bool = True
     """Whether record digests are keyed, so that a hospital's list of records confirms no guess."""
+    withholds_quality: bool = True
+    """Whether the data blocks of a run with differential privacy state no quality."""

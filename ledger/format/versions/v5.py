@@ -5,6 +5,7 @@ semantics         always 1
 commitments       none to frozen weights, withdrawal lists or later records
 record digests    not keyed
 witnesses         all members
+data blocks       with a quality, also under differential privacy
 verdicts          without thresholds, and with at most 16 scores
 norm              proofs of the second edition, without bounds for layers
 """
@@ -45,4 +46,5 @@ FORMAT_5 = replace(
     verdicts_state_thresholds=False,
     score_count_max=16,
     keys_records=False,
+    withholds_quality=False,
 )

@@ -10,4 +10,5 @@ from typing import Final
 FIRST_SEMANTICS: Final = 1
 """That of ledger formats 4 and 5."""
 SEMANTICS: Final = 2
-"""That of new runs: ids and codes are text."""
+"""That of new runs: ids and codes are text, the default delta derives from a rounded count, and
+large models take more simulated time."""

@@ -1,5 +1,7 @@
 """Differential privacy in whole runs: what is promised is kept, told, and proven to be short."""
 
+import math
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -7,12 +9,14 @@ import pytest
 from tclearn.config.errors import MisfitError, ScenarioError
 from tclearn.config.load import parse
 from tclearn.ledger.audit import Judgement, audit_run
+from tclearn.ledger.format.versions.v5 import FORMAT_5
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.summary_text import privacy_words
+from tclearn.simulation.runs.walk import walk
 from tests.support.engine import MADE_BY
 from tests.support.fl_only import check_equal
 
@@ -96,10 +100,35 @@ def loss_with_visits(keys):
 
 def test_patients_are_the_default_unit_and_determine_delta():
     loss, cohort = loss_with_visits("epsilon: 2")
-    assert loss.delta == 0.1 / min(len(set(share.train.patients)) for share in cohort.shares)
+    fewest = min(len(set(share.train.patients)) for share in cohort.shares)
+    assert fewest % 10
+    assert loss.delta == 0.1 / (10 * math.ceil(fewest / 10))
     assert privacy_words(loss).startswith(
         f"epsilon 2.00 of each patient, delta {loss.delta:.3g}; not covered: G"
     )
+
+
+def test_no_block_of_a_private_run_states_its_quality(tmp_path):
+    more = "data: {source: ageing, arrivals: {rounds_per_year: 1}, expert_fraction: 10 %}"
+    outcome = run(tmp_path, PRIVATE % "patient" + more)
+    first, *later = (each.block.core.body for each in walk(tmp_path / "run/ledger/hospital-1"))
+    statements = [entry.data for body in later for entry in getattr(body, "updates", ())]
+    arrived = [block for each in statements for block in (*each.new, *each.global_votes)]
+    assert arrived
+    assert {each.quality for each in (*first.data.blocks.hospitals.values(), *arrived)} == {None}
+    assert {"the experts' patients", "patient counts in tens"} < {*outcome.privacy_loss.not_covered}
+    assert audit_run(tmp_path / "run").judgement is Judgement.VALID
+
+
+def test_a_private_run_of_the_last_release_is_rebuilt_with_its_delta_and_qualities():
+    more = "data: {source: ageing, arrivals: {rounds_per_year: 1}, semantics: 1}"
+    scenario = parse(PRIVATE % "patient" + more, "private.yaml")
+    recorded = replace(bootstrap(scenario, MADE_BY).founded, format=FORMAT_5)
+    rebuilt = bootstrap(scenario, MADE_BY, recorded=recorded)
+    fewest = min(len(set(share.train.patients)) for share in rebuilt.cohort.shares)
+    assert fewest % 10
+    assert rebuilt.plan.privacy.delta == 0.1 / fewest
+    assert all(each.quality for each in rebuilt.founded.data.blocks.hospitals.values())
 
 
 def test_level_record_and_a_large_delta_report_what_they_mean_for_a_patient():

@@ -1,10 +1,16 @@
-"""The proofs of a large model do not run into the timeouts of a scenario."""
+"""A large model takes more simulated time, and does not run into the timeouts of a scenario."""
+
+import json
 
 import pytest
 
+from tclearn.config.load import parse
+from tclearn.fl.operations import Operations
+from tclearn.simulation.coalition import bootstrap as bootstrapping
 from tclearn.simulation.coalition import timeouts
-from tclearn.simulation.coalition.costs import CostProfile
-from tests.support.engine import run
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.costs import PROFILES, CostProfile
+from tests.support.engine import MADE_BY, run
 
 MASKED = """
 training: {epochs: 1, scheme: fedavg}
@@ -21,3 +27,42 @@ def test_proofs_as_slow_as_those_of_resnet_18_get_their_time(tmp_path, monkeypat
     if is_large:
         monkeypatch.setattr(timeouts, "UNEXTENDED_MAX", 0)
     assert run(tmp_path, MASKED, rounds=1).outcome.accepted_count == int(is_large)
+
+
+LENIENT = {"epsilon_global": "100 %", "epsilon_local": "100 %"}
+LARGE = {"kind": "mlp", "hidden": [512, 1024]}
+
+
+def slow_profile(folder, line="gflop_ns: 1000000000000"):
+    """By default a processor that takes a microsecond for an operation."""
+    usual = (PROFILES / "default.yaml").read_text().partition("gflop_ns")[0]
+    (folder / "slow.yaml").write_text(usual + line)
+    return str(folder / "slow.yaml")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "protocol: {name: scp}",
+        "protocol: {name: pbft, read_only_after: 3 s}\ntraining: {scheme: fedavg, pipeline: true}",
+        "protocol: {name: majority}\nrecall: {every: 1}",
+    ],
+)
+def test_rounds_of_an_hour_are_not_lost(tmp_path, monkeypatch, text):
+    monkeypatch.setattr(bootstrapping, "count_built_in", lambda _: Operations(10**7, 3 * 10**7))
+    done = run(tmp_path, text, costs=slow_profile(tmp_path), validation=LENIENT)
+    assert (done.outcome.accepted_count, done.outcome.as_expected) == (2, True)
+    assert done.outcome.time_us > 3_600_000_000
+    assert "read-only" not in (tmp_path / "run" / "trace.jsonl").read_text()
+
+
+def test_small_models_earlier_profiles_and_earlier_runs_keep_their_times(tmp_path):
+    def train_ns(**changes):
+        scenario = parse(json.dumps({"scenario": "s", "signature": "Ed25519", **changes}), "s.yaml")
+        return bootstrap(scenario, MADE_BY).costs.train_ns
+
+    usual, slow = train_ns(), slow_profile(tmp_path)
+    assert train_ns(model=LARGE) > 3 * usual
+    assert train_ns(model={"kind": "mlp", "hidden": [3303]}, costs=slow) == usual
+    assert train_ns(model=LARGE, data={"semantics": 1}) == usual
+    assert train_ns(model=LARGE, costs=slow_profile(tmp_path, "")) == usual

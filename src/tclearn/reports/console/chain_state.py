@@ -86,13 +86,14 @@ def data_output(state: ChainState) -> Output:
 
 def _totals(name: str, blocks: Sequence[RecordedBlock]) -> tuple[str, ...]:
     newest = blocks[-1]
+    quality = newest.block.quality if newest.block.rows else None
     return (
         name,
         str(len(blocks)),
         str(sum(each.block.rows for each in blocks)),
         str(sum(each.block.patients for each in blocks)),
         str(newest.height),
-        f"{newest.block.quality} %" if newest.block.rows else "-",
+        "-" if quality is None else f"{quality} %",
         short_digest(newest.block.root.hex()),
     )
 

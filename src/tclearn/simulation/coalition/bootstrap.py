@@ -11,11 +11,13 @@ from tclearn.config.data import cohort_seed, load_timeline, split_cohort
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.load import check_code, committed_scenario_digest
+from tclearn.config.models import ModuleModel
 from tclearn.config.notices import Opinion
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
@@ -27,6 +29,8 @@ from tclearn.fl.attack import Target
 from tclearn.fl.candidate import Candidate
 from tclearn.fl.data import Cohort, samples_digest
 from tclearn.fl.frozen import frozen_digest
+from tclearn.fl.model import ModelSpec
+from tclearn.fl.operations import Operations, count_any, count_built_in
 from tclearn.fl.training.numerics import pin
 from tclearn.ledger.format.block import Block, core_hash, founding_core, launch_id
 from tclearn.ledger.format.genesis import (
@@ -95,7 +99,9 @@ class Coalition:
     genesis: Block
     """The first block of every replica."""
     costs: CostProfile
-    """The simulated time of computations."""
+    """The simulated time of computations, for this model."""
+    operations: Operations
+    """The work of the model for one sample."""
     poisonings: Mapping[NodeId, tuple[Poisoning, ...]]
     """The attacks of the poisoning hospitals."""
     first_secrets: Mapping[NodeId, Digest]
@@ -161,6 +167,7 @@ def bootstrap(
     cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
     plan = make_training_plan(scenario, cohort, None if recorded is None else recorded.norm)
     plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
+    operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_set))
@@ -191,7 +198,8 @@ def bootstrap(
         plan=plan,
         first_model=first_model,
         genesis=_launch(genesis, made_by or provenance(), keys, witness_keys),
-        costs=costs,
+        costs=costs.for_model(forward=operations.forward, training=operations.training),
+        operations=operations,
         poisonings=poisonings,
         first_secrets=derive_first_secrets(scenario, plan.secret, run, nodes),
         sum_keys=derive_sum_keys(scenario, plan.secret, run, nodes, quorum_sets, plan.norm),
@@ -199,6 +207,14 @@ def bootstrap(
         reported=tuple(reported_targets(scenario.recall, cohort)),
         answers=_read_answer_files(scenario),
     )
+
+
+def _count_operations(scenario: Scenario, model: ModelSpec) -> Operations:
+    if scenario.data.semantics == FIRST_SEMANTICS:
+        return Operations()  # all models took the same time
+    if isinstance(scenario.model, ModuleModel) and model.net is not None:
+        return count_any(model.net)
+    return count_built_in(model)
 
 
 def _load_data(
@@ -210,8 +226,15 @@ def _load_data(
     timeline = load_timeline(scenario, seed)
     if scenario.data.random_salts and secrets is None:
         secrets = draw_secrets(scenario.hospitals)
-    lists, keyed = withdrawal_lists(scenario), ledger_format.keys_records
-    data = CommittedData(timeline, scenario.hospitals, seed, secrets, lists=lists, keyed=keyed)
+    data = CommittedData(
+        timeline,
+        scenario.hospitals,
+        seed,
+        secrets,
+        lists=withdrawal_lists(scenario),
+        keyed=ledger_format.keys_records,
+        states_quality=scenario.privacy is None or not ledger_format.withholds_quality,
+    )
     return timeline.cohort_at(scenario.rounds), data
 
 

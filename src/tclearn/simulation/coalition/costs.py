@@ -4,7 +4,7 @@ Two machines therefore give the same trace. ``benchmarks/cost_profile.py`` measu
 profile.
 """
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 
 from tclearn.config.document import read_file
@@ -17,6 +17,8 @@ DEFAULT = "default"
 """The profile that supplies missing keys."""
 _LATER = {"mask_parameter_ns", "encrypt_ns", "decrypt_ns", "add_ns"}
 """The keys that a profile may omit, because those of tclearn 0.1.0 lack them."""
+INCLUDED_OPERATIONS = 10**6
+"""The operations per sample that `train_ns` and `validate_ns` include: overhead dominates them."""
 NANOSECONDS_MAX = 10**12
 """The largest cost: about a quarter of an hour."""
 
@@ -49,8 +51,22 @@ class CostProfile:
     """A holder's decryption share, per ciphertext."""
     add_ns: int
     """Checking and adding the ciphertexts of others, per ciphertext."""
+    gflop_ns: int = 0
+    """10^9 further operations of a model. A profile without it has the same times for any model."""
 
-    def train_us(self, sample_count: int, epoch_count: int) -> int:
+    def extra_ns(self, operation_count: int) -> int:
+        """What this many operations add to the time of a sample."""
+        return self.gflop_ns * max(0, operation_count - INCLUDED_OPERATIONS) // 10**9
+
+    def for_model(self, *, forward: int, training: int) -> "CostProfile":
+        """The profile of a model with these operations per sample."""
+        return replace(
+            self,
+            train_ns=self.train_ns + self.extra_ns(training),
+            validate_ns=self.validate_ns + self.extra_ns(forward),
+        )
+
+    def train_us(self, sample_count: int, epoch_count: int = 1) -> int:
         """Simulated microseconds of a training."""
         return max(1, self.train_ns * sample_count * epoch_count // 1000)
 
@@ -115,6 +131,7 @@ def _read_profile(content: object, path: Path) -> CostProfile:
     names = [field.name for field in fields(CostProfile)]
     if not isinstance(content, dict):
         raise ScenarioError(f"costs: expected {', '.join(names)} in {path}")
+    content = {"gflop_ns": 0, **content}
     unknown = [sanitise_input(str(key)) for key in content if key not in names]
     missing = [name for name in names if name not in content]
     if unknown or not set(missing) <= _LATER:

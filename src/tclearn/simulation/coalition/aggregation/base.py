@@ -120,11 +120,8 @@ class Aggregation(ABC):
         update = slot.mine.trainer.train(
             number, file, slot.rules, slot.mine.validator.threshold, drawn=drawn
         )
-        training = slot.plan.training
-        rows, passes = slot.mine.data.train_count, training.epochs
-        if training.steps is not None:
-            rows, passes = min(rows, training.batch_size), training.steps
-        return update, {Work.TRAIN: slot.costs.train_us(rows, passes)}
+        trained = slot.plan.training.sample_count(slot.mine.data.train_count)
+        return update, {Work.TRAIN: slot.costs.train_us(trained)}
 
     # For subclasses
 

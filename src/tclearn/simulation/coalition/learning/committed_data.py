@@ -59,14 +59,16 @@ class CommittedData:
         *,
         lists: Mapping[str, Sequence[Sequence[str]]] | None = None,
         keyed: bool = True,
+        states_quality: bool = True,
     ) -> None:
         """Take the hospitals' `secrets` if salts are random; otherwise they derive from `seed`.
 
         Args:
             lists: By hospital, the ids of each of its withdrawal lists.
             keyed: False for a ledger before format 6, which has no keyed digests.
+            states_quality: False with differential privacy: a block's quality has no noise.
         """
-        self._lists, self._keyed = lists or {}, keyed
+        self._lists, self._keyed, self._states_quality = lists or {}, keyed, states_quality
         self._records: dict[RecordSet, Records] = {}
         self.timeline = timeline
         self._train = dict(zip(hospitals, timeline.train, strict=True))
@@ -241,11 +243,13 @@ class CommittedData:
             root=self._salts.block_root(records, number, self._list_records(records, rows)),
             rows=rounded_count(len(rows)),
             patients=rounded_count(len(np.unique(number_patients(records.samples)[rows]))),
-            quality=int(100 * self._quality(records, rows)) if len(rows) else 0,
+            quality=int(100 * self._quality(records, rows)) if self._states_quality else None,
         )
 
     def _quality(self, records: RecordSet, rows: Rows) -> float:
         """Of square images the variance that is not noise; else the cells that have a value."""
+        if not len(rows):
+            return 0
         _, *sides = self.timeline.first.image_shape or (0,)
         if len(sides) == 2 and sides[0] == sides[1] >= _IMAGE_SIDE_MIN:
             return image_quality(records.samples.features[rows].reshape(-1, math.prod(sides)))

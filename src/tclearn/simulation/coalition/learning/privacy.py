@@ -9,14 +9,16 @@ import numpy as np
 from tclearn.config.errors import MisfitError
 from tclearn.config.faults import Poison
 from tclearn.config.learning_sections import PrivacySection
-from tclearn.config.notices import Leave
+from tclearn.config.notices import Leave, Unlearn
 from tclearn.config.scenario import Scenario
+from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.fl.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.dp import Level, Privacy, number_patients, step_count
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, parameter_count
 from tclearn.formatting.humanize import plural
+from tclearn.ledger.format.data_blocks import rounded_count
 
 from ...engine.findings import Finding, Invariant, Status
 from .committed_data import CommittedData
@@ -63,7 +65,7 @@ def calibrate_privacy(
             raise MisfitError(("privacy",), f"{why}; use GroupNorm, or the level 'hospital'")
         sampling = section.sampling_ppm / 1_000_000
         steps = step_count(scenario.training.epochs, sampling)
-    delta = section.delta or 0.1 / min(len(_row_counts(share.train)) for share in cohort.shares)
+    delta = section.delta or _default_delta(scenario, cohort)
     updates = _planned_updates(scenario)
     try:
         noise = calibrate_noise(section.epsilon, sampling, updates * steps, delta)
@@ -94,6 +96,12 @@ def _level(section: PrivacySection, cohort: Cohort) -> Level:
         advice = "name their column in data.patient, or use 'record' if each has one row"
         raise MisfitError(("privacy", "level"), f"the data identify no patients; {advice}")
     return section.level or ("patient" if identified else "record")
+
+
+def _default_delta(scenario: Scenario, cohort: Cohort) -> float:
+    """Delta is published, so it derives from a count as the ledger rounds it."""
+    fewest = min(len(_row_counts(share.train)) for share in cohort.shares)
+    return 0.1 / (fewest if scenario.data.semantics == FIRST_SEMANTICS else rounded_count(fewest))
 
 
 def _row_counts(samples: Samples) -> list[int]:
@@ -178,7 +186,13 @@ def _list_uncovered(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
     yield "G and L"
     if len(cohort.root_set):
         yield "the root set"
+    if cohort.expert_sets:
+        yield "the experts' patients"
     yield "row counts and data digests"
+    if scenario.keeps_blocks:
+        yield "patient counts in tens"
+    if any(isinstance(each, Unlearn) for each in scenario.notices):
+        yield "which block an unlearned patient was in"
     if len(cohort.test_set):
         yield "results on T and their baselines"
     if any(isinstance(fault, Poison) for fault in scenario.faults):
