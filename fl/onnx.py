@@ -12,6 +12,7 @@ from typing import Any, Final
 import torch
 from torch import nn
 
+from tclearn.errors import raise_if_out_of_memory
 from tclearn.installing import pip_install
 
 from .errors import SpecError
@@ -42,6 +43,7 @@ def to_onnx(module: nn.Module, input_count: int, metadata: Mapping[str, Any]) ->
                 verbose=False,
             )
     except Exception as error:
+        raise_if_out_of_memory(error.__cause__ or error)
         cause = error.__cause__ or error  # the outer error only names the exporter's step
         raise SpecError(f"the model cannot be written as ONNX: {_reason(cause)}") from cause
     if program is None:

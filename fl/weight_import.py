@@ -16,6 +16,7 @@ from typing import Final
 import safetensors.torch
 import torch
 
+from tclearn.errors import raise_if_out_of_memory
 from tclearn.installing import pip_install
 
 from .errors import WeightsError
@@ -91,6 +92,7 @@ def _read_tensors(data: bytes) -> Mapping[str, torch.Tensor]:
             "it contains Python objects, which are never loaded; save the state_dict() alone"
         ) from None
     except Exception as error:  # the three parsers have no common base of errors
+        raise_if_out_of_memory(error)
         raise WeightsError(str(error).partition("\n")[0][:200] or "it is truncated") from None
     raise WeightsError("expected safetensors, a PyTorch state_dict or ONNX")
 

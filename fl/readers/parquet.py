@@ -3,17 +3,22 @@
 import json
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 import pyarrow as arrow
 from pyarrow import parquet
+
+from tclearn.errors import raise_if_out_of_memory
 
 from ..errors import DataError
 from ..text import normalise_text
 from .files import FILE_BYTES_MAX
 from .non_data_rows import mark_index_columns
 from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, is_text, normalise_column
+
+CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
+"""As many as fill the largest file with float64; repeated values take no room in Parquet."""
 
 
 def read_parquet(path: Path) -> Table:
@@ -27,6 +32,7 @@ def read_parquet(path: Path) -> Table:
             _check_size(path, file.metadata)
             arrow_table = file.read(use_threads=False)
     except (OSError, arrow.ArrowException) as error:
+        raise_if_out_of_memory(error)
         reason = str(error).partition("\n")[0]
         raise DataError(f"{path}: not a readable Parquet file ({reason}); write it again") from None
     return typed_table(path, arrow_table)
@@ -107,6 +113,7 @@ def _check_size(path: Path, stated: Any) -> None:
     for actual, limit, what in (
         (row_count, ROW_COUNT_MAX, "rows"),
         (column_count, COLUMN_COUNT_MAX, "columns"),
+        (row_count * column_count, CELL_COUNT_MAX, "cells (rows times columns)"),
         (size_bytes, FILE_BYTES_MAX, "bytes"),
     ):
         if actual > limit:

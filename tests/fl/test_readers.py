@@ -9,15 +9,18 @@ from typing import Any
 import numpy as np
 import openpyxl
 import pandas as pd
+import pyarrow as arrow
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from pyarrow import parquet
 
 from tclearn.fl.data import Dataset
 from tclearn.fl.data.sources import read_files
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
 from tclearn.fl.readers.delimited import read_delimited
+from tclearn.fl.readers.workbook import read_workbook
 
 NAMES = ("patient_id", "site", "ward", "age", "weight", "outcome")
 SPEC = TableSpec("outcome", site="site", patient="patient_id", categories=("ward",))
@@ -263,6 +266,31 @@ def test_a_workbook_says_what_the_same_text_says(tmp_path: Path, clean: Dataset)
     (tmp_path / "clinics.xlsx").write_bytes(b"PK\x03\x04")
     with pytest.raises(DataError, match="not a readable workbook"):
         read_files({"": tmp_path / "clinics.xlsx"}, SPEC)
+
+
+@pytest.mark.parametrize("cell", ["XFD7", "XFD1", "ALL30"])
+def test_a_stray_cell_is_ignored_if_blank_and_else_named(tmp_path, clean, cell):
+    book, files = openpyxl.Workbook(), {"": tmp_path / "x.xlsx"}
+    for row in (NAMES, *ROWS):
+        book.active.append(list(row))
+    stray = book.active[cell]
+    stray.value = " "
+    book.save(files[""])
+    assert same(read_files(files, SPEC), clean)
+    stray.value = "x"
+    book.save(files[""])
+    if stray.row == 1:  # it names an empty column
+        assert read_workbook(files[""], "outcome").names == (*NAMES, "x")
+    else:
+        with pytest.raises(DataError, match=f"column {stray.column} has no .* in row {stray.row}$"):
+            read_files(files, SPEC)
+
+
+def test_a_small_parquet_file_of_too_many_cells_is_refused_by_its_footer(tmp_path):
+    nothing = arrow.nulls(10**6)
+    parquet.write_table(arrow.table({f"c{n}": nothing for n in range(135)}), tmp_path / "x.parquet")
+    with pytest.raises(DataError, match=r"135000000 cells \(rows times columns\), over the limit"):
+        read_files({"": tmp_path / "x.parquet"}, SPEC)
 
 
 def test_the_index_of_a_frame_is_no_feature(tmp_path: Path) -> None:

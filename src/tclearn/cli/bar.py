@@ -16,6 +16,7 @@ from rich.progress import (
     TimeRemainingColumn,
 )
 
+from tclearn.formatting.humanize import rough_time
 from tclearn.formatting.parts import Part
 from tclearn.formatting.terminal import write
 from tclearn.osutil.signals import write_stderr
@@ -24,6 +25,8 @@ from .output import console
 
 SILENCE_MAX_S: Final = 60
 """Without a terminal, the longest time between two progress lines."""
+_SPEED_PERIOD_S: Final = 86_400
+"""The steps behind the remaining time; rich's half minute may hold no round at all."""
 
 
 class Bar(Progress):
@@ -31,13 +34,22 @@ class Bar(Progress):
 
     def __init__(self, *columns: ProgressColumn, terminal: Console, hidden: bool) -> None:
         moves = terminal.is_terminal and not hidden
-        super().__init__(*columns, console=terminal, transient=True, disable=not moves)
+        super().__init__(
+            *columns,
+            console=terminal,
+            transient=True,
+            disable=not moves,
+            speed_estimate_period=_SPEED_PERIOD_S,
+            get_time=monotonic,
+        )
+        self._shows_remaining = any(isinstance(each, TimeRemainingColumn) for each in columns)
         self._speaks = not moves and not hidden
         self._spoke_s = monotonic()
 
     def tell(self, line: Part) -> None:
         """Print a line or a table above the bar."""
-        self._spoke_s = monotonic()
+        if not self._shows_remaining:  # which no other line tells
+            self._spoke_s = monotonic()
         write(self.console, line)
 
     def step(self, what: str, done: int = 0, total: int | None = None) -> None:
@@ -62,7 +74,9 @@ class Bar(Progress):
             self._spoke_s = monotonic()
             task = self._tasks[task_id]
             done = "" if task.total is None else f", {task.percentage:.0f} %"
-            write_stderr(task.description + done)
+            left_s = task.time_remaining if self._shows_remaining else None
+            left = f", about {rough_time(left_s)} left" if left_s else ""
+            write_stderr(task.description + done + left)
 
 
 def progress_bar(

@@ -12,6 +12,7 @@ from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_
 from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, good, unsure
 from tclearn.installing import pip_install
+from tclearn.reports.address_space import explain_address_limit
 
 from .libraries import MODULES, find_import_failures
 
@@ -48,6 +49,7 @@ def examine(*, load: bool = True) -> Output:
     missing = sorted(name for name, state in needed.items() if state is None)
     healthy = signer is not None and not missing and not broken
     ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
+    address_limit = explain_address_limit()
     data = {
         "healthy": healthy,
         "loaded": load,
@@ -60,6 +62,7 @@ def examine(*, load: bool = True) -> Output:
         "signer": signer,
         "ml_kem": ml_kem,
         "obstacle": obstacle,
+        "address_limit": address_limit,
         "providers": [_describe_provider(each) for each in signers],
     }
     rows = [
@@ -77,6 +80,8 @@ def examine(*, load: bool = True) -> Output:
         again = pip_install("--force-reinstall", name)
         parts += ["", f"{name} cannot be loaded: {reason}", f"install it again: {again}"]
         parts += _hints([name])
+    if address_limit is not None:
+        parts += ["", unsure(address_limit)]
     chosen = f"runs are signed by {signer}; channels use the ML-KEM of {ml_kem}"
     parts += ["", *_providers(signers), "", obstacle or chosen, ""]
     verdict = "ready" if load else "installed; only versions were read, loading was not tested"

@@ -15,6 +15,7 @@ from io import TextIOWrapper
 from types import FrameType
 from typing import Never, TextIO
 
+from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory
 from tclearn.osutil.gc_tuning import collect_rarely
 from tclearn.osutil.signals import SIGNALS, write_stderr
 
@@ -65,10 +66,14 @@ def run() -> None:
     except OutputError as error:
         _drop_output()
         fail(error)
-    except (*ours, MemoryError) as error:
+    except ours as error:
         fail(error)
     except OSError as error:
         _check_libraries(error)
+        fail(error)
+    except (MemoryError, RuntimeError) as error:
+        if not is_out_of_memory(error):
+            raise
         fail(error)
 
 
@@ -119,9 +124,7 @@ def _sentence(error: Exception) -> str:
     if isinstance(error, OSError):
         what = error.strerror or str(error)
         return what if error.filename is None else f"{error.filename}: {what}"
-    if isinstance(error, MemoryError):
-        return "out of memory; use fewer hospitals, a smaller model or a smaller data file"
-    return str(error)
+    return OUT_OF_MEMORY if is_out_of_memory(error) else str(error)
 
 
 def _handle(handler: Callable[[int, FrameType | None], None] | signal.Handlers) -> None:

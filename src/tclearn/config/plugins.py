@@ -19,6 +19,7 @@ from types import FrameType, ModuleType
 from typing import Any, Final, Never
 
 from tclearn.crypto.digest import sha256
+from tclearn.errors import raise_if_out_of_memory
 
 from .document import read_bytes
 from .errors import ScenarioError, sanitise_input
@@ -118,6 +119,7 @@ class Plugin:
             error.add_note(f"{self.place_of(error)}: did not finish, {where}")
             raise
         except (Exception, SystemExit) as error:
+            raise_if_out_of_memory(error)
             raise PluginError(
                 f"{self.place_of(error)}: {_describe_error(error)}, {where}"
             ) from error

@@ -39,13 +39,21 @@ def duration(time_us: float) -> str:
     return f"{time_us / 1000:.1f} ms" if time_us < 1_000_000 else seconds(time_us)
 
 
+def rough_time(time_s: float) -> str:
+    """A span of real time, as exact as an estimate is."""
+    for unit, length_s in (("days", 86_400), ("h", 3600), ("min", 60)):
+        if time_s >= 2 * length_s:
+            return f"{time_s / length_s:.0f} {unit}"
+    return f"{time_s:.0f} s"
+
+
 def size(byte_count: float) -> str:
     """A number of bytes."""
-    for unit in ("B", "kB", "MB"):
+    for unit in ("B", "kB", "MB", "GB"):
         if byte_count < 1000:
             return f"{byte_count:.0f} B" if unit == "B" else f"{byte_count:.1f} {unit}"
         byte_count /= 1000
-    return f"{byte_count:.1f} GB"
+    return f"{byte_count:.1f} TB"
 
 
 def plural(count: int, word: str) -> str:

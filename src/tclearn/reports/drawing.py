@@ -14,6 +14,7 @@ from tclearn.installing import pip_install
 from tclearn.ledger.storage.durability import replace_file
 from tclearn.simulation.runs.errors import ReportError
 
+from .address_space import explain_address_limit
 from .chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
 from .diagrams.quorums import draw_quorums
 from .diagrams.radar import draw_radar
@@ -45,7 +46,7 @@ def svg(chart: Chart, width_px: int, background: str | None = None) -> str:
     """Draw a chart as an SVG element.
 
     Raises:
-        ReportError: Vl-convert is not installed.
+        ReportError: Vl-convert is not installed, or has no room.
     """
     match chart:
         case RadarChart():
@@ -79,7 +80,7 @@ def write_figures(charts: Sequence[Chart | Diagram], folder: Path, form: Format)
 
     Raises:
         OSError: A file cannot be written.
-        ReportError: Vl-convert is not installed.
+        ReportError: Vl-convert is not installed, or has no room.
     """
     _vega()
     folder.mkdir(parents=True, exist_ok=True)
@@ -135,6 +136,8 @@ def _paper_width(chart: Chart) -> int:
 
 
 def _vega() -> ModuleType:
+    if obstacle := explain_address_limit():
+        raise ReportError(obstacle)
     try:
         import vl_convert  # loaded only where it is needed
     except ImportError:

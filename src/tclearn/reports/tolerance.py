@@ -18,6 +18,8 @@ from tclearn.formatting.parts import Facts, Part, Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, Tolerance, ToleranceFacts
 
+from .address_space import explain_address_limit
+
 PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
 NAMES_MAX: Final = 6
@@ -68,8 +70,12 @@ def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
     if scenario.faults:
         rows.append(("faults", "the scenario's own were left out"))
     studies = (quote_word(str(result.path / f"{name}.yaml")) for name in ("ledger", "model"))
-    rows += [("studies", ", ".join(studies)), ("picture", str(result.path / PICTURE_FILE))]
-    rows.append(("page", str(result.path / PAGE_FILE)))
+    rows.append(("studies", ", ".join(studies)))
+    if obstacle := explain_address_limit():
+        rows.append(("picture", unsure(obstacle)))
+    else:
+        rows.append(("picture", str(result.path / PICTURE_FILE)))
+        rows.append(("page", str(result.path / PAGE_FILE)))
     yield from (Facts(rows), "", describe_weakest(result))
 
 

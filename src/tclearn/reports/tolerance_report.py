@@ -16,6 +16,7 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.store import THRESHOLD_FILE
 from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, ToleranceFacts
 
+from .address_space import explain_address_limit
 from .chart import BarChart, Bars, ChartAxis, Line, LineChart
 from .document import render
 from .drawing import PAPER_PX, svg
@@ -24,12 +25,17 @@ from .palette import series
 from .tolerance import PAGE_FILE, PICTURE_FILE, advise, describe_evidence, tolerance_table
 
 
-def write_tolerance(result: FaultTolerance) -> dict[str, str]:
-    """Write the result, its picture and its page into its folder; return the last two by name."""
+def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
+    """Write the result, its picture and its page into its folder; return the last two by name.
+
+    They are None if this process cannot draw: the result is too dear to be lost for that.
+    """
     directory = ResultDirectory(result.path)
     advice = advise(result.weakest[0], result.scenario) if result.weakest else ""
     stated = json.dumps({**result.to_json(), "advice": advice}, indent=2)
     directory.write(THRESHOLD_FILE, f"{stated}\n".encode())
+    if explain_address_limit():
+        return {"picture": None, "page": None}
     facts = _read_facts(result.path)
     directory.write(PICTURE_FILE, svg(_chart_thresholds(facts), PAPER_PX, "white").encode())
     page = render(tolerance_page(result.path))

@@ -13,6 +13,7 @@ from typing import Any
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.permission import code_is_allowed
+from tclearn.errors import is_out_of_memory, raise_if_out_of_memory
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.osutil.directories import iter_numbered_paths
@@ -41,8 +42,8 @@ from .summary import summarise
 
 STUDIES_FOLDER = Path("studies")
 """Where studies go unless ``--out`` says otherwise."""
-_TRANSIENT = (MemoryError, OSError, StoreError, WorkersLost)
-"""Failures after which resuming may succeed."""
+_TRANSIENT = (OSError, StoreError, WorkersLost)
+"""Failures after which resuming may succeed, as it may after a lack of memory."""
 
 
 class StudyInterruptedError(StudyError):
@@ -172,8 +173,9 @@ def _status_recorded(directory: StudyDirectory, record: StudyRecord, end: str) -
     except Exception as error:
         with suppress(StoreError):
             record.write(directory, "failed", reason=str(error) or type(error).__name__)
-        if isinstance(error, _TRANSIENT):
+        if isinstance(error, _TRANSIENT) or is_out_of_memory(error):
             error.add_note(f"finished work is saved; {advice}")
+        raise_if_out_of_memory(error)
         raise
     record.write(directory, end)
 

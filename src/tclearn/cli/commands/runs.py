@@ -96,8 +96,8 @@ def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
     from tclearn.simulation.runs.running import resume_from
 
     inputs = read_resume_inputs(directory, data)
-    with _round_printer(inputs.scenario, quiet=quiet) as (progress, _):
-        result = resume_from(directory, inputs, progress, stopping=_stopping)
+    with _round_printer(inputs.scenario, quiet=quiet) as (progress, warn):
+        result = resume_from(directory, inputs, progress, stopping=_stopping, warn=warn)
     output = run_output(result, result.facts.repeat or "")
     return replace(output, parts=()) if quiet else output
 
@@ -123,7 +123,7 @@ def _round_printer(
     def warn(warning: str) -> None:
         bar.tell(unsure(warning))
 
-    with progress_bar(counted=True, on_stdout=True, hidden=quiet) as bar:
+    with progress_bar(counted=True, remaining=True, on_stdout=True, hidden=quiet) as bar:
         if limit := secrecy_limit(scenario):
             warn(limit)
         bar.step("loading torch and the data", total=rounds + 1)

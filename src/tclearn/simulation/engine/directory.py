@@ -18,6 +18,7 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import Evidence, encode_evidence
 from tclearn.ledger.format.block import Block
+from tclearn.ledger.storage.barrier import read_barrier
 from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
 from tclearn.ledger.storage.durability import flush_tree
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
@@ -177,6 +178,13 @@ class RunDirectory(ResultDirectory):
     def forget_barriers(self) -> None:
         """Remove the saved barriers of a finished run."""
         forget_barriers(self.path)
+
+    def last_barrier(self) -> Barrier:
+        """The barrier that `go_back` restores; it raises the same if there is none."""
+        try:
+            return read_barrier(self.path)[0]
+        except StoreError as error:
+            raise StoreError(f"{self.path} cannot be resumed: {error}") from None
 
     def go_back(self) -> Barrier:
         """Restore the ledgers to their state at the last barrier.

@@ -21,6 +21,7 @@ from tclearn.config.provenance import provenance
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.keys.providers.choice import choose
+from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory, raise_if_out_of_memory
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
@@ -119,13 +120,14 @@ def run(
     Raises:
         DataError: The data cannot be read or divided.
         ScenarioError: The scenario does not fit its data, or a file of it cannot be read.
-        StoreError: The directory holds something, or cannot be written.
+        StoreError: The directory holds something, cannot be written, or has no room.
     """
     # torch takes seconds to load, and errors in a scenario should be reported before that.
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
     from ..coalition.learning.own_code_trial import try_own_code
     from ..coalition.learning.scorable import find_unscored
+    from .estimate import check_room, estimate_run
     from .secret_file import write_secret
 
     made_by = provenance()
@@ -133,6 +135,8 @@ def run(
     check_device(scenario.training)
     plan = coalition.plan
     try_own_code(scenario, plan.model, coalition.cohort)
+    if sentence := check_room(estimate_run(scenario, coalition), out or RUNS_FOLDER):
+        warn(sentence)
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
     if unscored:
         warn(f"votes {unscored_words(unscored)}")
@@ -195,9 +199,15 @@ def resume_from(
     progress: Progress = _ignore_progress,
     *,
     stopping: Stopping = _never_stop,
+    warn: Callable[[str], None] = lambda _: None,
 ) -> RunResult:
     """Resume a run whose inputs have already been read."""
+    from .estimate import check_room, estimate_run
+
     directory, earlier = RunDirectory(out), read_summary(out)
+    left = estimate_run(inputs.scenario, inputs.coalition, directory.last_barrier().height)
+    if sentence := check_room(left, out):
+        warn(sentence)
     with stopping() as stop:
         barrier = directory.go_back()
         shutil.rmtree(directory.metrics, ignore_errors=True)
@@ -313,11 +323,12 @@ def _record_failure(directory: RunDirectory, beginning: Summary) -> Iterator[Non
         failure = error
     else:
         return
-    reason = str(failure) or type(failure).__name__
+    reason = OUT_OF_MEMORY if is_out_of_memory(failure) else str(failure) or type(failure).__name__
     with suppress(StoreError):
         directory.write_summary(replace(beginning, status=FAILED, reason=reason).as_json())
     audit = command_line(["tclearn", "audit", str(directory.path)])
     failure.add_note(f"the blocks recorded so far are on disk: {audit}")
+    raise_if_out_of_memory(failure)
     raise failure
 
 
