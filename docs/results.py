@@ -45,6 +45,8 @@ MAIN_MEASURES = {"test_score", "test_gain", "rejected", *BESIDE["test_score"]}
 """Kept in addition to the measures of the question and the table."""
 SCALES = {"ppm": 1e-4, "us": 1e-3, "bytes": 1e-6}
 """Tables show percent, milliseconds and megabytes."""
+PROSE = {"two-faced": "equivocating"}
+"""The manual's words for labels of axes."""
 
 Tree = Mapping[str, Any]
 
@@ -180,13 +182,15 @@ def section(results: Tree, table: Tree) -> str:
     """One table in Markdown, followed by the expectations that were not met."""
     entries = _select_entries(results["thresholds"] or results["cells"], table.get("where", {}))
     columns = _columns(results, table)
-    lines = [[table["title"], *columns], ["---"] * (len(columns) + 1)]
+    headings = (table.get("heading", "{}").format(each) for each in columns)
+    lines = [[table["title"], *headings], ["---"] * (len(columns) + 1)]
     for row in dict.fromkeys(tuple(e["axes"][axis] for axis in table["rows"]) for e in entries):
         where = {**table.get("where", {}), **dict(zip(table["rows"], row, strict=True))}
         values = (_format_value(results, {**where, **column}) for column in columns.values())
-        lines.append([", ".join(map(str, row)), *values])
+        lines.append([", ".join(PROSE.get(each, str(each)) for each in row), *values])
     unmet = [f"\nNot met: {e['expects']}." for e in results["expectations"] if not e["met"]]
-    return "\n".join([*("|" + "|".join(line) + "|" for line in lines), *unmet])
+    caption = [f"{table['caption']}:\n"] if "caption" in table else []
+    return "\n".join([*caption, *("|" + "|".join(line) + "|" for line in lines), *unmet])
 
 
 def _tables() -> Tree:

@@ -1,18 +1,26 @@
 # The table that docs/results.md shows of each study.
+#   caption   what the cells hold, unless the headings say so
+#   title     the heading of the first column
+#   heading   a pattern for the other headings
 #   rows      the axes that label the rows
 #   where     the values of axes that are shown
 #   columns   an axis, or headings with values of axes and with `of`: a measure, `difference` or `worst`
 #   keep      further measures to keep
 two-thirds:
-  title: tolerated, of n =
+  caption: Faulty hospitals tolerated, by the size n of the coalition
+  title: fault
+  heading: "n={}"
   rows: [adversary]
   columns: hospitals
 majority-is-not-two-thirds:
-  title: tolerated, of n =
+  caption: Faulty hospitals tolerated
+  title: rule and fault
+  heading: "n={}"
   rows: [protocol.rule, adversary]
   columns: hospitals
 hierarchical-trust:
-  title: tolerated, of 12
+  caption: Faulty hospitals tolerated, of 12
+  title: trust
   rows: [trust]
   columns: {"silent, targeted": {faults: targeted}, "silent, random": {faults: random}, equivocating: {faults: two-faced}}
 weighted-votes:
@@ -21,7 +29,8 @@ weighted-votes:
   keep: [attack_cost]
   columns: {equivocating tolerated: {aim: fork}, silent tolerated: {aim: halt}, cost of a fork: {aim: fork, of: attack_cost}}
 rational-hospitals:
-  title: least deposit
+  caption: The least deposit that deters a fork
+  title: protocol
   rows: [agreement]
   where: {faulty: 6, faulty.incentives.reward: 0, hospitals: 13}
   columns:
@@ -30,7 +39,8 @@ rational-hospitals:
     n = 13, r = 150: {faulty.incentives.reward: 150}
     cost of a fork, n = 13, deposit 100: {of: attack_cost}
 gradual-corruption:
-  title: n; % without a fork, partition of
+  caption: Percent of runs without a fork, by the length of the partition
+  title: hospitals
   rows: [hospitals]
   columns:
     35 s: {faulty.corruption.heal: 35 s}
@@ -39,42 +49,54 @@ gradual-corruption:
     95 s: {faulty.corruption.heal: 95 s}
     cost of a fork: {of: attack_cost}
 weak-network:
-  title: "% forked, n ="
+  caption: Percent of runs that fork
+  title: rule
+  heading: "n={}"
   rows: [protocol.rule]
   columns: hospitals
 liveness:
-  title: tolerated, of 16, within
+  caption: Faulty hospitals tolerated, of 16, by deadline
+  title: protocol and fault
   rows: [protocol.name, leaders]
   where: {protocol.round_timeout: 2 s}
   columns: time_limit
 adaptive:
-  title: extra ms; silent hospitals
+  caption: Extra milliseconds
+  title: protocol
+  heading: "{} silent"
   rows: [protocol.name]
   where: {chosen: after a look, faulty: [1, 3, 5]}
   columns: faulty
 random-liars:
-  title: "% surviving; probability of a fault"
+  caption: Percent of runs that survive, by the probability of a fault
+  title: trust and fault
   rows: [trust, fault]
   where: {together: alone, chance: [10 %, 30 %]}
   columns: chance
 committee:
-  title: Byzantine share; % without a fork, n =
+  caption: Percent of runs without a fork
+  title: Byzantine share
+  heading: "n={}"
   rows: [liars]
   where: {hospitals: [7, 16, 31]}
   columns: hospitals
 real-trust-graphs:
-  title: "% surviving; probability of a fault"
+  caption: Percent of runs that survive, by the probability of a fault
+  title: fault
   rows: [fault, together]
   where: {chance: [10 %, 25 %]}
   columns: chance
 round-latency:
-  title: median ms, n = 16
+  caption: Median milliseconds for 16 hospitals, by their links
+  title: protocol
   rows: [protocol.name]
   where: {hospitals: 16, agreement: alone}
   keep: [two_thirds_us]
   columns: links
 network-loss:
-  title: "% decided in 10 s; loss"
+  caption: Percent of runs that decide in 10 s
+  title: protocol
+  heading: "{} lost"
   rows: [protocol.name]
   where: {agreement: after verdicts, said again after: 2 s, time_limit: 10 s, network.loss: [10 %, 30 %, 50 %]}
   columns: network.loss
@@ -115,7 +137,8 @@ heart-disease:
   rows: [combined by]
   columns: *gain-and-loss
 honest-majority:
-  title: gain; rule, attackers' knowledge
+  caption: Gain, by the number of attackers
+  title: rule and what attackers know
   rows: [combined by, colluders know]
   keep: [lowest_score]
   columns:
@@ -180,7 +203,8 @@ second-source:
   rows: [defence]
   columns: {accuracy: {}}
 zkfl-pq:
-  title: accuracy; learning rate
+  caption: Accuracy, by learning rate
+  title: protocol
   rows: [protocol]
   columns: training.learning_rate
 peer-review:
