@@ -116,9 +116,6 @@ def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple
             repeats = 1 if options.quick or name in LONG else REPEATS
             yield from (("workloads", row) for row in rows_of(workload, checkouts, repeats))
     peers = [f"--{name}={path}" for name in ("byzfl", "flower") if (path := vars(options)[name])]
-    if options.byzfl:
-        words = "-m", "benchmarks.learning_speed", "--only=aggregation", peers[0]
-        yield "rules", "\n" + python(ROOT, *words).output
     if peers:
         yield "training", "\n" + python(ROOT, "-m", "benchmarks.training", *peers).output
 
