@@ -16,7 +16,7 @@ from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
 from ..storage.segments import WITNESS_STATE_FILE
 from ..storage.sign_state import read_cosigned_sizes
 from ..transparency.anchor import Anchor
-from ..transparency.policy import Policy
+from ..transparency.policy import Policy, default_policy
 from .chains import Chains
 from .compare import find_policy_violation
 from .finding import Coverage, Level, ReplicaReport
@@ -157,7 +157,7 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         yield _OPERATOR_KEYS
     if any(each.protocol == OWN for each in founded):
         yield _OWN_PROTOCOL
-    yield from _report_few_witnesses(scan.ours)
+    yield from _report_few_witnesses(scan.ours, options.level)
     if options.anchor is None:
         yield _NO_ANCHOR
     if Level.L0 < options.level < Level.L3:
@@ -193,15 +193,29 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
         )
 
 
-def _report_few_witnesses(replicas: Sequence[ReplicaAudit]) -> Iterator[str]:
-    """Yield a sentence if the longest replica has members that are no witnesses."""
+def _report_few_witnesses(replicas: Sequence[ReplicaAudit], level: Level) -> Iterator[str]:
+    """If only some members are witnesses, name them, and the logs that too few of them cosigned.
+
+    That changes no verdict: witnesses may be offline, and an owner cannot make them sign.
+    """
     states = (each.state for each in replicas if each.state is not None)
     state = max(states, key=lambda each: each.height, default=None)
-    if state is not None and len(state.witnesses) < len(state.members.nodes):
+    if state is None or len(state.witnesses) == len(state.members.nodes):
+        return
+    yield (
+        f"The genesis limits the witnesses to {len(state.witnesses)} of "
+        f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
+        "hospital could have shown different logs, or removed checkpoints."
+    )
+    unwitnessed = [
+        each.name
+        for each in (replicas if level >= Level.L2 else ())
+        if each.state is not None and find_policy_violation(each, default_policy(each.state))
+    ]
+    if unwitnessed:
         yield (
-            f"The genesis limits the witnesses to {len(state.witnesses)} of "
-            f"{len(state.members.nodes)} members: {', '.join(state.witnesses)}. With their help, a "
-            "hospital could have shown different logs, or removed checkpoints."
+            f"Too few witnesses cosigned the newest checkpoint of {', '.join(unwitnessed)} to rule "
+            "out a second log; that takes more than two thirds of them."
         )
 
 

@@ -1,5 +1,7 @@
 """`ledger.witnesses`: few members cosign, the ledger says which, and the audit says the cost."""
 
+import shutil
+
 import pytest
 
 import tclearn as api
@@ -30,6 +32,11 @@ def signers(note):
     return {each.name.rpartition("/")[2] for each in parse_note(note.read_bytes()).cosignatures}
 
 
+def drop_cosignature(file, witness):
+    lines = file.read_text().splitlines(keepends=True)
+    file.write_text("".join(line for line in lines if f"/{witness} " not in line))
+
+
 def test_the_longest_standing_members_cosign_and_the_next_replaces_one_that_leaves(run):
     assert signers(run / "ledger/h12/checkpoints/00000002.note") == {"h12", "h2", "h3"}
     for replica in (run / "ledger").iterdir():
@@ -45,8 +52,7 @@ def test_the_policy_of_the_ledger_requires_these_witnesses_and_no_others(run, tm
     assert tclearn("ledger", "prove", run, "1", "--replica", "h12", "--out", proof).returncode == 0
     check = ("ledger", "verify-proof", proof, proof.with_suffix(".record"), "--genesis", genesis)
     assert tclearn(*check).returncode == 0
-    lines = proof.read_text().splitlines(keepends=True)
-    proof.write_text("".join(line for line in lines if "/h10 " not in line))
+    drop_cosignature(proof, "h10")
     assert "missing: witness-h10" in tclearn(*check).stdout
 
 
@@ -54,3 +60,11 @@ def test_an_audit_names_the_witnesses_and_what_they_could_hide(run):
     report = one_object(tclearn("audit", run, "--json").stdout)
     assert report["verdict"] == "VALID"
     assert any("to 2 of 5 members: h3, h10." in each for each in report["not_ruled_out"])
+    assert "two thirds" not in str(report)
+
+
+def test_an_audit_lists_a_log_that_too_few_witnesses_cosigned(run, tmp_path):
+    copy = shutil.copytree(run, tmp_path / "run")
+    for note in (copy / "ledger/h12/checkpoint", *copy.glob("ledger/h12/checkpoints/*")):
+        drop_cosignature(note, "h10")
+    assert "cosigned the newest checkpoint of h12 to" in tclearn("audit", copy).stdout

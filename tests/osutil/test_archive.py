@@ -143,3 +143,13 @@ def test_a_file_that_changes_meanwhile_is_noticed(later, tmp_path):
         archive.write_archive(
             tmp_path, io.BytesIO(), lambda *_: (tmp_path / "a").write_bytes(later)
         )
+
+
+def test_a_changed_byte_in_a_file_that_does_not_compress_is_noticed(unpack, tmp_path_factory):
+    folder, file = tmp_path_factory.mktemp("run"), io.BytesIO()
+    (folder / "a").write_bytes(random.Random(0).randbytes(10**4))
+    archive.write_archive(folder, file, lambda *_: None)
+    changed = bytearray(file.getvalue())
+    changed[5000] ^= 1
+    with pytest.raises(StoreError, match="checksum"):
+        unpack(changed)
