@@ -2,7 +2,7 @@
 
 python docs/figures/draw.py                  the quorums, and the studies in docs/results
 tclearn run quickstart --out runs/figure
-python docs/figures/draw.py runs/figure      also `quickstart.svg` and, with chromium, `report.png`
+python docs/figures/draw.py runs/figure      also `report.png`, with chromium
 """
 
 import json
@@ -16,7 +16,6 @@ from tclearn.reports.chart import Chart
 from tclearn.reports.document import render
 from tclearn.reports.drawing import PAPER_PX, svg
 from tclearn.reports.page_parts import Choice
-from tclearn.reports.run_charts import learning_charts
 from tclearn.reports.run_report import run_page
 from tclearn.reports.study_thresholds import threshold_parts
 from tclearn.reports.trust_chart import trust_chart
@@ -29,13 +28,11 @@ STUDIES = {"two-thirds": "two-faced", "voting-coalitions": "two-thirds"}
 """Each study that has a figure, and the value by which its chart is chosen."""
 
 
-def draw(folder: Path, run: Path | None = None) -> None:
-    """Write the figures to a folder; without a run, those that need none."""
+def draw(folder: Path) -> None:
+    """Write the charts to a folder."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
-    if run is not None:
-        charts["quickstart"] = next(learning_charts(load_run(run)))
     for name, chart in charts.items():
         (folder / f"{name}.svg").write_text(svg(chart, PAPER_PX, "white"), "utf-8")
 
@@ -58,6 +55,6 @@ def _thresholds(name: str, value: str) -> Chart:
 
 
 if __name__ == "__main__":
-    draw(FOLDER, Path(sys.argv[1]) if sys.argv[1:] else None)
+    draw(FOLDER)
     if sys.argv[1:]:
         photograph(Path(sys.argv[1]), FOLDER / "report.png")

@@ -21,7 +21,6 @@ from pathlib import Path
 
 import pytest
 
-import tclearn
 from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
@@ -292,9 +291,8 @@ def test_the_default_cost_profile_names_the_command_that_measured_it() -> None:
 
 
 def test_the_figures_are_drawn_by_their_script(tmp_path: Path) -> None:
-    tclearn.run("quickstart", tmp_path / "run", settings=["rounds=5", "signature=Ed25519"])
     figures = ROOT / "docs" / "figures"
-    runpy.run_path(str(figures / "draw.py"))["draw"](tmp_path, tmp_path / "run")
+    runpy.run_path(str(figures / "draw.py"))["draw"](tmp_path)
     drawn = {path.name for path in tmp_path.glob("*.svg")}
     assert drawn == {path.name for path in figures.glob("*.svg")}
     committed = (figures / "two-thirds.svg").read_text("utf-8")
