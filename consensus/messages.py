@@ -127,12 +127,14 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class Broadcast:
-    """Send the recorded statement to every other node."""
+    """Send the recorded statement to other nodes."""
 
     statement: Statement
     """A statement recorded before."""
     supporting: tuple[tuple[NodeId, Statement], ...] = ()
     """Received statements of other nodes, which the receivers process first."""
+    to: frozenset[NodeId] | None = None
+    """The receivers; None for all."""
 
 
 @dataclass(frozen=True, slots=True)

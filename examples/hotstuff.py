@@ -1,8 +1,8 @@
 """Basic HotStuff for one slot.
 
 Algorithm 2 of Yin, Malkhi, Reiter, Golan Gueta and Abraham, "HotStuff: BFT consensus in the lens of
-blockchain", arXiv 1803.05069. Votes go to all instead of the leader alone: safety and thresholds
-are the paper's, the number of messages is not.
+blockchain", arXiv 1803.05069. In `Protocol`, votes go to all; in `Linear`, to the leader alone, as
+in the paper.
 """
 
 from tclearn.protocols import (
@@ -33,7 +33,7 @@ class Protocol:
             case Begin():
                 self.slot, self.first = event.slot, self.me.hospitals.index(event.leader)
                 self.justified = []  # values that may be decided
-                self.messages = {}  # (phase, view) to {hospital: its first message}
+                self.messages = {}  # (phase, view) to a list of (hospital, message)
                 self.mine = set()  # what this hospital has said: phase and view
                 self.high = self.locked = NOTHING  # the last quorum of prepare, of pre-commit
                 self.decided = False
@@ -64,13 +64,18 @@ class Protocol:
         return (timer, *self.say("new-view", self.high[1], self.high[0]), *self.look())
 
     def take(self, sender, message):
-        """Record a hospital's first message of each phase and view."""
-        self.messages.setdefault((message.phase, message.round), {}).setdefault(sender, message)
+        """Record a message. Both votes of a liar count: another's lock may rest on the second."""
+        self.messages.setdefault((message.phase, message.round), []).append((sender, message))
+
+    def proposal(self, view):
+        """The first proposal of a view's leader, or None."""
+        heard = self.messages.get(("proposal", view), ())
+        return next((message for node, message in heard if node == self.leader(view)), None)
 
     def votes(self, phase, view, value):
         """The matching messages for a value, with their senders."""
-        heard = self.messages.get((phase, view), {})
-        return [(node, message) for node, message in heard.items() if message.value == value]
+        heard = dict.fromkeys(self.messages.get((phase, view), ()))
+        return [(node, message) for node, message in heard if message.value == value]
 
     def quorum(self, phase, view, value):
         """Whether enough hospitals say this of a value."""
@@ -83,9 +88,11 @@ class Protocol:
         self.mine.add((phase, self.view))
         message = Message(self.slot, phase, self.view, value, more)
         self.take(self.me.name, message)
-        return say(
-            message, *(self.votes("prepare", more[0], value) if more and more[0] >= 0 else ())
-        )
+        proof = self.votes("prepare", more[0], value) if more and more[0] >= 0 else ()
+        return say(message, *proof, to=self.receivers(phase))
+
+    def receivers(self, phase):
+        """Who gets a message of this view; None for all."""
 
     def look(self):
         """Apply the rules until none applies."""
@@ -99,8 +106,8 @@ class Protocol:
         for phase, view in sorted(self.messages):
             if phase not in ("prepare", "pre-commit", "commit"):
                 continue
-            votes = self.messages[phase, view].values()
-            for value in {each.value: None for each in votes if each.value}:
+            votes = self.messages[phase, view]
+            for value in {each.value: None for _, each in votes if each.value}:
                 if not self.quorum(phase, view, value):
                     continue
                 if phase == "commit":
@@ -116,15 +123,35 @@ class Protocol:
 
     def on_leader(self):
         """Propose as the leader; agree to a proposal that is safe."""
-        opened = self.messages.get(("new-view", self.view), {})
+        opened = [node for node, _ in self.messages.get(("new-view", self.view), ())]
         if self.leader(self.view) == self.me.name and self.me.convinced(opened):
             value = self.high[1] or next(iter(self.justified), None)
             if value is not None and (outputs := self.say("proposal", value, self.high[0])):
                 return outputs
-        match self.messages.get(("proposal", self.view), {}).get(self.leader(self.view)):
+        match self.proposal(self.view):
             case Message(value=value, more=(int(since),)) if value in self.justified:
                 shown = since < 0 or (since < self.view and self.quorum("prepare", since, value))
                 free = self.locked == NOTHING or value == self.locked[1] or since > self.locked[0]
                 if shown and free:
                     return self.say("prepare", value)
         return ()
+
+
+class Linear(Protocol):
+    """Only the leader gets the votes. It sends each quorum of them to all."""
+
+    def receivers(self, phase):
+        """Who gets a message of this view; None for all."""
+        return None if phase == "proposal" else self.leader(self.view)
+
+    def on_votes(self):
+        """As the leader, announce a new quorum before acting on it."""
+        for phase in ("prepare", "pre-commit", "commit"):
+            for view in sorted(view for each, view in self.messages if each == phase):
+                mine = self.proposal(view) if self.leader(view) == self.me.name else None
+                is_new = mine is not None and (f"{phase} quorum", view) not in self.mine
+                if is_new and self.quorum(phase, view, mine.value):
+                    self.mine.add((f"{phase} quorum", view))
+                    message = Message(self.slot, f"{phase} quorum", view, mine.value)
+                    return say(message, *self.votes(phase, view, mine.value))
+        return super().on_votes()

@@ -1,4 +1,4 @@
-"""Tendermint for one slot, and a twin of it with a bug.
+"""Tendermint for one slot, and two twins of it with a bug each.
 
 Algorithm 1 of Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus", arXiv 1807.04938;
 the comments name its lines. Its PRECOMMIT is the `commit` here, of which a quorum shows a decision.
@@ -13,7 +13,9 @@ from tclearn.protocols import (
     Receive,
     SetTimer,
     TimerExpired,
+    always,
     say,
+    sometimes,
 )
 
 NEVER = -1
@@ -33,7 +35,7 @@ class Protocol:
                 self.first = self.me.hospitals.index(event.leader)
                 self.justified = []  # values that may be decided
                 self.locked = self.valid = (NEVER, None)  # a round, and what was committed in it
-                self.messages = {}  # (phase, round) to {hospital: its first message}
+                self.messages = {}  # (phase, round) to a list of (hospital, message)
                 self.done = set()  # what is done once in a round
                 self.decided = False
                 return self.enter(0)
@@ -91,14 +93,16 @@ class Protocol:
         return self.say(phase, value)
 
     def take(self, sender, message):
-        """Record a hospital's first message of each phase and round."""
-        self.messages.setdefault((message.phase, message.round), {}).setdefault(sender, message)
+        """Record a message. Both votes of a liar count: another's lock may rest on the second."""
+        self.messages.setdefault((message.phase, message.round), []).append((sender, message))
         return self.look()
 
     def recall(self, mine):
         """Recover after a crash: restore the signed messages and the lock."""
         for message in mine:
-            self.messages.setdefault((message.phase, message.round), {})[self.me.name] = message
+            self.messages.setdefault((message.phase, message.round), []).append(
+                (self.me.name, message)
+            )
             if message.phase == "proposal":
                 self.done.add(("propose", message.round))
             if message.phase == "commit" and message.value and message.round > self.locked[0]:
@@ -117,28 +121,27 @@ class Protocol:
 
     def quorum(self, phase, number, *value):
         """Whether enough say this in a round: for a value, for nothing (None), or for anything."""
-        by_sender = self.messages.get((phase, number), {})
-        return self.me.convinced(
-            n for n, m in by_sender.items() if not value or m.value == value[0]
-        )
+        heard = self.messages.get((phase, number), ())
+        return self.me.convinced(n for n, m in heard if not value or m.value == value[0])
 
     def look(self):
         """Apply the first rule that applies: what it says is looked at again."""
         if self.decided or self.round == NEVER:
             return ()
         for phase, number in sorted(self.messages):
-            by_sender = self.messages[phase, number]
-            for value in {m.value: None for m in by_sender.values() if m.value}:
+            heard = self.messages[phase, number]
+            for value in {m.value: None for _, m in heard if m.value}:
                 if phase == "commit" and self.quorum(phase, number, value):  # lines 49 to 54
                     self.decided = True
                     return (Externalize(self.slot, value),)
-            if number > self.round and self.me.blocked(by_sender):  # lines 55 and 56
+            if number > self.round and self.me.blocked(n for n, _ in heard):  # lines 55 and 56
                 return self.enter(number)
         return self.on_proposal() or self.on_votes()
 
     def on_proposal(self):
         """Vote on what was proposed (lines 22 to 43)."""
-        proposal = self.messages.get(("proposal", self.round), {}).get(self.proposer(self.round))
+        heard = self.messages.get(("proposal", self.round), ())
+        proposal = next((m for n, m in heard if n == self.proposer(self.round)), None)
         if proposal is None or proposal.value is None or len(proposal.more) != 1:
             return ()
         value, since = proposal.value, proposal.more[0]
@@ -147,11 +150,14 @@ class Protocol:
                 0 <= since < self.round and self.quorum("prevote", since, value)
             )
             if shown:
-                free = self.locked[0] <= since or self.locked[1] == value
-                return self.vote("prevote", value if free else None)
+                return self.vote("prevote", value if self.is_free(value, since) else None)
         if self.phase != "propose" and self.quorum("prevote", self.round, value):
             return self.once("lock", lambda: self.lock(value))
         return ()
+
+    def is_free(self, value, since):
+        """Whether the lock allows a value that a quorum voted for in a round (lines 23 and 29)."""
+        return self.locked[0] <= since or self.locked[1] == value
 
     def lock(self, value):
         """Commit to a value that a quorum has voted for (lines 36 to 43)."""
@@ -171,6 +177,16 @@ class Protocol:
             return self.once("commits", lambda: self.wait("commit"))
         return ()
 
+    @always
+    def valid_is_as_new_as_the_lock(self):
+        """An invariant of each honest hospital."""
+        return self.locked[0] <= self.valid[0]
+
+    @sometimes
+    def decides_in_a_later_round(self):
+        """A state that a search must reach, or it has not tested the change of rounds."""
+        return self.decided and self.round > 0
+
 
 class Forgetful(Protocol):
     """The same with a bug: a hospital forgets with each round what it is locked on."""
@@ -179,3 +195,11 @@ class Forgetful(Protocol):
         """Begin a round."""
         self.locked = (NEVER, None)
         return super().enter(number)
+
+
+class Stubborn(Protocol):
+    """The same with another bug: a hospital never releases its lock, so two locks stall all."""
+
+    def is_free(self, value, since):
+        """Whether the lock allows a value."""
+        return self.locked[1] in (None, value)

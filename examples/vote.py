@@ -6,6 +6,8 @@ from tclearn.protocols import Begin, Externalize, Justified, Message, Recall, Re
 class Protocol:
     """One hospital's side of it."""
 
+    terminates = False  # split votes are never decided
+
     def __init__(self, me):
         self.me = me
 

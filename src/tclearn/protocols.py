@@ -5,11 +5,12 @@
         def step(self, event): ...      # takes an input in, returns what is to be done
 
 Inputs are `Begin`, `Justified`, `Receive`, `TimerExpired` and, after a crash, `Recall`. Outputs are
-``say(Message(…))``, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. docs/own-code.md is the
-guide, and examples/ has Tendermint and HotStuff.
+``say(Message(…))``, `Externalize`, `SetTimer`, `CancelTimer` and `Reject`. `always` and `sometimes`
+declare properties. docs/own-code.md is the guide, and examples/ has Tendermint and HotStuff.
 """
 
 import sys
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from tclearn.consensus import messages
@@ -26,6 +27,7 @@ from tclearn.consensus.messages import (
 from tclearn.consensus.statements import Growing, Message, OwnStatement
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.engine.node_config import Me
+from tclearn.simulation.engine.own_properties import always, sometimes
 
 __all__ = [
     "Begin",
@@ -40,7 +42,9 @@ __all__ = [
     "Reject",
     "SetTimer",
     "TimerExpired",
+    "always",
     "say",
+    "sometimes",
 ]
 
 
@@ -68,10 +72,17 @@ class SetTimer(messages.SetTimer):
     line: int = field(default_factory=_line, repr=False, compare=False)
 
 
-def say(message: OwnStatement, *supporting: tuple[NodeId, OwnStatement]) -> tuple[Output, ...]:
-    """Sign a message, record it, and send it to all other hospitals.
+def say(
+    message: OwnStatement,
+    *supporting: tuple[NodeId, OwnStatement],
+    to: NodeId | Iterable[NodeId] | None = None,
+) -> tuple[Output, ...]:
+    """Sign a message, record it, and send it to other hospitals.
 
     Args:
         supporting: Messages of others, with their authors, that receivers process first.
+        to: One receiver or several; by default all. The sender never receives its own message.
     """
-    return _Record(message, sys._getframe(1).f_lineno), messages.Broadcast(message, supporting)
+    receivers = None if to is None else frozenset([to] if isinstance(to, str) else to)
+    record = _Record(message, sys._getframe(1).f_lineno)
+    return record, messages.Broadcast(message, supporting, receivers)

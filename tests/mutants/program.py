@@ -1,18 +1,21 @@
 """The command `tclearn` with a mutant: TCLEARN_MUTANT=NAME python -m tests.mutants.program ...
 
-The mutant is applied on import, because the workers of a study import this module too.
+A study runs in this process, because workers would not have the mutant.
 """
 
 import os
 from contextlib import ExitStack
+from unittest.mock import patch
 
 from tclearn.cli.main import main
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.held_out import HELD_OUT
+from tests.support.studies import Here
 
 applied = ExitStack()
 if name := os.environ.get("TCLEARN_MUTANT"):
     applied.enter_context((MUTANTS | HELD_OUT)[name].applied())
+    applied.enter_context(patch("tclearn.studies.engines.choice.LocalEngine", lambda _: Here()))
 
 if __name__ == "__main__":
     main()

@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 
 from tclearn.analysis.exploration.limits import Limit
-from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.config.load import library, load, resolved_yaml, scenario_digest
 from tclearn.config.network import NetworkSection
 from tclearn.config.scenario import Scenario

@@ -41,8 +41,8 @@ def allowed() -> Iterator[None]:
 
 
 def machine(name: str, node: NodeId = H1, arguments: Mapping[str, Any] | None = None) -> Restorable:
-    """The machine of one of four hospitals."""
-    return protocol_kind(name).make(
+    """The machine of one of four hospitals in a full run."""
+    return protocol_kind(name, ledger=True).make(
         Me(node, CompiledQuorumSets(coalition(4)), 1_000_000), arguments or {}
     )
 

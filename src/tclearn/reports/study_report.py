@@ -52,6 +52,7 @@ def study_page(study: StudyResults) -> Page:
         words = "The estimate for each cell, plotted along the axes of the study."
         sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
     words = "The expectations of the study's author, compared with the results."
+    words += "".join(f" {each}." for each in results.notes)
     sections.append(
         PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
     )

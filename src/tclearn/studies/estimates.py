@@ -46,7 +46,7 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
         values = [row[name] for row in rows]
         if MEASURES[name].kind == "status":
             held = values.count("held")
-            interval = _bound_rate(name, cell.question, rows, held, sequential=sequential)
+            interval = bound_rate(name, cell.question, rows, held, sequential=sequential)
             summaries[name] = {
                 "held": held,
                 "violated": values.count("violated"),
@@ -62,20 +62,17 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
 def count_violations(rows: Rows, question: Question) -> dict[str, Violations]:
     """Of each property of safety that was violated, or that is asked for: how often, and where.
 
-    `at_most` is the upper limit of the violation rate (Clopper and Pearson). Without a violation,
-    only distinct runs count.
+    `at_most` is the upper limit of the violation rate (Clopper and Pearson).
     """
     violations: dict[str, Violations] = {}
     for name in rows[0] if rows else ():
         if name in SAFETY:
             violated = [row["replication"] for row in rows if row[name] == "violated"]
             if violated or name == question.of:
-                count = len(rows) if violated else distinct_runs(rows, name)
-                limit = highest_rate(len(violated), count, question.confidence)
                 violations[name] = {
                     "count": len(violated),
                     "replications": len(rows),
-                    "at_most": limit if question.has_rates else None,
+                    "at_most": bound_failures(name, question, rows, len(violated)),
                     "first": violated[:NAMED_MAX],
                 }
     return violations
@@ -89,6 +86,18 @@ def distinct_runs(rows: Rows, of: str) -> int:
     ignored = {"replication", "seed", "adversary"}
     ignored |= {key for row in rows[:1] for key in row if of in SAFETY and key.endswith("_us")}
     return len({repr([row[key] for key in row if key not in ignored]) for row in rows})
+
+
+def _count_evidence(rows: Rows, of: str, failures: int) -> int:
+    """The runs that bound a rate. Without a failure, a repeated run adds no evidence."""
+    return len(rows) if failures else distinct_runs(rows, of)
+
+
+def bound_failures(of: str, question: Question, rows: Rows, failures: int) -> float | None:
+    """The upper limit of a failure rate; None if the runs estimate no rate."""
+    if not question.has_rates:
+        return None
+    return highest_rate(failures, _count_evidence(rows, of, failures), question.confidence)
 
 
 def stops_early(family: Family) -> bool:
@@ -113,9 +122,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
         case "rate" | "threshold":
             hits = sum(row[question.of] == question.status for row in rows)
             value: float | None = hits / len(rows) if rows else None
-            interval = _bound_rate(
-                question.of, question, rows, hits, sequential=stops_early(family)
-            )
+            interval = bound_rate(question.of, question, rows, hits, sequential=stops_early(family))
             theory = predict_cell(cell)
         case "mean":
             numbers = _drop_missing(row[question.of] for row in rows)
@@ -172,15 +179,15 @@ def difference(
     return fmean(gaps) if gaps else None, interval
 
 
-def _bound_rate(
+def bound_rate(
     of: str, question: Question, rows: Rows, hits: int, *, sequential: bool
 ) -> Interval | None:
-    """The interval of a cell's rate. Where one failure decides, only distinct runs count."""
+    """The interval of a cell's rate; None if the runs estimate no rate."""
     if not question.has_rates:
         return None
     count = len(rows)
     if question.breaks_once and hits == count:
-        hits = count = distinct_runs(rows, of)
+        hits = count = _count_evidence(rows, of, 0)
     return estimate_rate_interval(of, question, hits, count, sequential=sequential)
 
 

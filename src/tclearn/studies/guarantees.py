@@ -5,11 +5,14 @@
 | accountability | any number |
 | agreement | split the others: 2T - n |
 | validity, consistency, chain | split the others, or are v-blocking for one: n - T + 1 |
+| termination, where the guided search checks it | the same |
 """
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import Final
 
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 
@@ -20,6 +23,8 @@ from .family import Cell
 from .measures import SAFETY
 from .results_schema import ExpectationResult
 from .task import Task
+
+_NO_PROMISE: Final = "; a protocol that promises none declares 'terminates = False'"
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,17 +39,19 @@ class Breach:
     """The run in it."""
     liars: int
     """How many hospitals were Byzantine in that run."""
+    own: bool
+    """Whether the protocol is a user's."""
 
 
 def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
     """Yield the violations of a cell that lie within the fault bound."""
+    protocol = cell.task.scenario.protocol.name
     for row in rows:
         # The guided search checks termination only where the protocol promises it.
         for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
-            if row.get(of) == "violated":
-                liars = _count_liars(cell.task, row["seed"])
-                if _is_guaranteed(of, cell.task, liars):
-                    yield Breach(of, cell.id, row["replication"], liars)
+            if row.get(of) == "violated" and is_within_bound(of, cell.task, row["seed"]):
+                liars, own = _count_liars(cell.task, row["seed"]), is_plugin(protocol)
+                yield Breach(of, cell.id, row["replication"], liars, own)
 
 
 def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
@@ -52,13 +59,14 @@ def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
     for of in sorted({each.of for each in breached}):
         runs = [each for each in breached if each.of == of]
         first = runs[0]
+        advice = _NO_PROMISE if of == "termination" and first.own else ""
         yield ExpectationResult(
             expects="evidence never convicts an honest hospital"
             if of == "accountability"
             else f"{of} holds within the fault bound",
             met=False,
             found=f"violated in {len(runs)} of the runs, first with {first.liars} Byzantine: "
-            f"--show {first.cell} {first.replication}",
+            f"--show {first.cell} {first.replication}{advice}",
         )
 
 
@@ -67,11 +75,12 @@ def _count_liars(task: Task, seed: int) -> int:
     return len(named) + (task.faulty if task.adversaries else 0)
 
 
-def _is_guaranteed(of: str, task: Task, liars: int) -> bool:
+def is_within_bound(of: str, task: Task, seed: int) -> bool:
+    """Whether a property is guaranteed in the run of a seed."""
     if of == "accountability":
         return True
     if task.scenario.notices:
         return False  # membership may change, and the bound with it
-    quorums = quorums_of(task.scenario)
+    quorums, liars = quorums_of(task.scenario), _count_liars(task, seed)
     unsplit = liars < (quorums.fewest_splitting or 0)
     return unsplit and (of == "agreement" or liars < quorums.fewest_blocking)

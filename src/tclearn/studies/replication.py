@@ -14,6 +14,7 @@ from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Finding, Status
+from tclearn.simulation.engine.protocols import protocol_kind
 
 from .incentives import PRICED
 from .judgement import judge_decisions
@@ -58,6 +59,7 @@ def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
         "culprits": len(outcome.culprits),
         "wrongly_convicted": len(outcome.wrongly_convicted),
         **dict.fromkeys(PRICED),  # a cell with incentives fills these in
+        **protocol_kind(trial.protocol).properties.report(outcome.marks),
     }
 
 

@@ -198,7 +198,7 @@ class ExpectationResult(_Shape):
     met: bool
     found: str
     undecided: bool = False
-    """It is not met only because a threshold was not decided."""
+    """It is not met only because the runs were too few to decide it."""
 
 
 class QuestionAsked(_Shape):
@@ -249,6 +249,8 @@ class StudyFacts(_Shape):
     thresholds: list[ThresholdResult]
     provisional: str | None = None
     """How few runs the results of an early pass rest on; None after the last pass."""
+    notes: list[str] = []
+    """Remarks on users' protocols that refute nothing."""
 
     @property
     def refuted(self) -> bool:

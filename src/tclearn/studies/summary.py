@@ -12,6 +12,7 @@ from .family import Cell
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
 from .margins import group_rivals, margin_result
+from .own_properties import PropertyTallies
 from .plan import StudyPlan
 from .results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from .store import StudyDirectory
@@ -39,6 +40,7 @@ def summarise_rows(
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
+    tallies = PropertyTallies()
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
     compared = Comparisons(planned, lambda cell: read_rows(cell) or ())
     controls = {each.number: group[0] for group in group_rivals(plan.families) for each in group}
@@ -50,13 +52,14 @@ def summarise_rows(
                 continue
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
+            tallies.add(cell, rows)
             if plan.searches:
                 probes[cell.task.faulty] = rows
         if family.question.margin_ppm is not None:
             control = read_rows(controls[family.number].cell(0)) or ()
             thresholds.append(margin_result(family, probes, control))
         elif plan.searches:
-            counts = {each: count_probe(family.cell(each), probes[each]) for each in probes}
+            counts = {each: count_probe(family, probes[each]) for each in probes}
             thresholds.append(threshold_result(family, counts, tentative=runs_max is not None))
     question = _describe_question(plan)
     measured = StudyFacts(
@@ -74,13 +77,15 @@ def summarise_rows(
         cells=cells,
         thresholds=thresholds,
     )
+    if notes := tallies.notes():
+        measured = measured.model_copy(update={"notes": notes})
     if runs_max is not None:
         measured = _mark_provisional(measured, runs_max)
     expectations = [
         each if each.met or runs_max is None else each.model_copy(update={"undecided": True})
         for each in judge_expectations(plan.study.expect, measured, compared.paired)
     ]
-    expectations += report_breaches(breached)
+    expectations += (*report_breaches(breached), *tallies.expectations())
     as_expected = all(each.met for each in expectations)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 

@@ -66,6 +66,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if not results.provisional:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
+    yield from ((unsure("note   "), f"  {each}") for each in results.notes)
     for outcome in results.expectations:
         unmet = unsure("open   ") if outcome.undecided else bad("not met")
         mark = good("met    ") if outcome.met else unmet

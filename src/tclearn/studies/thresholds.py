@@ -8,11 +8,11 @@ from typing import Final
 from tclearn.formatting.humanize import plural
 
 from .errors import StudyError
-from .estimates import Rows, distinct_runs, estimate_rate_interval, stops_early
-from .family import Cell, Family
+from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
+from .family import Family
 from .measures import SAFETY
 from .results_schema import AttackCounts, ProbeResult, ThresholdResult
-from .statistics import Decision, ThresholdBracket, bracket_threshold, highest_rate, runs_to_show
+from .statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
 from .stopping import count_hits, decision
 from .theory import family_theory, predict_cell, verdicts_hide_forks
 
@@ -42,27 +42,30 @@ class ProbeCounts:
     """Where one failure decides: the replications that do not repeat another one."""
     guided: Mapping[str, int] | None = None
     """The coverage of the longest guided search among them."""
+    interval: Interval | None = None
+    """Of the rate at which the property holds; None if the runs estimate no rate."""
+    at_most: float | None = None
+    """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
 
-    def highest_rate(self, confidence: float) -> float:
-        """The upper limit of the violation rate. A repeated run adds no evidence."""
-        count = self.count if self.hits or self.distinct is None else self.distinct
-        return highest_rate(self.hits, count, confidence)
 
-
-def count_probe(cell: Cell, rows: Rows) -> ProbeCounts:
+def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
-    of = cell.question.of
-    violated = [row for row in rows if cell.question.fails(row[of])]
+    question, of = family.question, family.question.of
+    hits = count_hits(rows, question)
+    held = len(rows) - hits if question.breaks_once else hits
+    violated = [row for row in rows if question.fails(row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     violations = Counter(row["adversary"] for row in violated if "adversary" in row)
     return ProbeCounts(
-        hits=count_hits(rows, cell.question),
+        hits=hits,
         count=len(rows),
         first=violated[0]["replication"] if violated else None,
         tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
-        distinct=distinct_runs(rows, of) if cell.question.breaks_once else None,
+        distinct=distinct_runs(rows, of) if question.breaks_once else None,
         guided=max(searches, key=lambda each: each["runs"], default=None),
+        interval=bound_rate(of, question, rows, held, sequential=stops_early(family)),
+        at_most=bound_failures(of, question, rows, hits) if question.breaks_once else None,
     )
 
 
@@ -138,7 +141,7 @@ def _explain_provisional(
     if not question.breaks_once or question.of in SAFETY or held is None:
         return None
     probe, rate = probes[held], _required_rate(len(family.task.scenario.hospitals))
-    if probe.highest_rate(question.confidence) <= 1 - rate:
+    if probe.at_most is None or probe.at_most <= 1 - rate:
         return None
     needed = runs_to_show(rate, question.confidence)
     advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
@@ -153,29 +156,23 @@ def _summarise_probe(
 ) -> ProbeResult:
     question = family.question
     held = counts.count - counts.hits if question.breaks_once else counts.hits
-    evidence = (held, counts.count)
-    if counts.distinct is not None and not counts.hits:
-        evidence = (counts.distinct, counts.distinct)
-    interval = estimate_rate_interval(
-        question.of, question, *evidence, sequential=stops_early(family)
-    )
+    interval = counts.interval
     probe: ProbeResult = {
         "faulty": faulty,
         "held": held,
         "replications": counts.count,
-        "low": interval.low if question.has_rates else None,
-        "high": interval.high if question.has_rates else None,
+        "low": None if interval is None else interval.low,
+        "high": None if interval is None else interval.high,
     }
     if not question.breaks_once:
         return probe
-    most = counts.highest_rate(question.confidence) if question.has_rates else None
     if tried:
         potent = (count for name, (_, count) in counts.tried.items() if tried[name]["violations"])
         probe["potent"] = sum(potent)
     return {
         **probe,
         "violations": counts.hits,
-        "at_most": most,
+        "at_most": counts.at_most,
         "first": counts.first,
         "distinct": counts.distinct,
         "guided": None if counts.guided is None else dict(counts.guided),
@@ -190,9 +187,7 @@ def _describe_failures(
     if bounds.held is not None:
         count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
         last = probes[bounds.held]
-        question = family.question
-        most = last.highest_rate(question.confidence) if question.has_rates else None
-        limit = limit_words(most, last.distinct)
+        limit = limit_words(last.at_most, last.distinct)
         words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
     if bounds.broken is not None:
         cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.attacks import count_reversals
 from tclearn.analysis.exploration.schedules.execution import execute
 from tclearn.analysis.exploration.schedules.guided import GuidedSearch
+from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import Schedule, parse_schedule
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule, trace
 from tclearn.analysis.exploration.system import ExplorationError, build_system

@@ -7,10 +7,10 @@ from itertools import product
 
 import pytest
 
-from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.execution import execute
 from tclearn.analysis.exploration.schedules.features import Features
 from tclearn.analysis.exploration.schedules.replica import receipts, signed_in
+from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import Action, Move, Schedule, Setup
 from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
 from tclearn.analysis.exploration.system import value_digests

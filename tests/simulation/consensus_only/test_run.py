@@ -216,6 +216,14 @@ def test_evidence_is_kept_for_a_bounded_number_of_slots() -> None:
     assert evidence.certificate(1499, A, NodeId("h01"), coalition(4)) is not None
 
 
+def test_both_votes_of_an_equivocator_count_in_certificates() -> None:
+    evidence, other = Evidence("majority"), derive_slot_values(1).rejected
+    evidence.take(names(1)[0], Vote(1, other))
+    for node in names(3):
+        evidence.take(node, Vote(1, A))
+    assert evidence.certificate(1, A, NodeId("h02"), coalition(4)) is not None
+
+
 def test_colluders_below_a_quorum_do_not_get_a_poisoned_candidate_accepted() -> None:
     poison = {"kind": "poison", "hospital": "h01", "attack": "sign-flip"}
     rejected, accepted = derive_slot_values(1).rejected, derive_slot_values(1).accepted

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from tclearn.simulation.consensus_only.run import without_collector
+from tclearn.simulation.engine.own_properties import NO_MARKS, Marks
 
 from .findings import Counterexample
 from .limits import Limit
@@ -45,6 +46,8 @@ class Exploration:
     guided: Coverage | None = None
     systematic: ClassCoverage | None = None
     found: Counterexample[Case | Schedule] | None = None
+    marks: Marks = NO_MARKS
+    """What was observed of a user's protocol."""
 
     @property
     def complete(self) -> bool:
@@ -98,6 +101,7 @@ class Exploration:
             lockstep, space, limit, live=live, stop=self.stop, show=show, workers=self.workers
         )
         self.twins, self.found = report.coverage, report.found
+        self.marks |= report.coverage.marks
 
     def search_guided(self, testbed: Testbed, faulty: int, limit: Limit) -> None:
         """Run the guided search."""
@@ -110,6 +114,7 @@ class Exploration:
         with closing(guided.runs(self.workers)) as runs:
             while not (self.found or coverage.runs == limit.cases or time_is_up() or self.stop()):
                 run = next(runs)
+                self.marks |= run.marks
                 done = coverage.runs, limit.cases
                 self.show(f"{coverage.runs:,} runs, {coverage.states:,} states", *done)
                 if run.violation is not None and run.schedule is not None:

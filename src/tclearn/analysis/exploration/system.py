@@ -17,6 +17,7 @@ from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.engine.nodes import configure_node
+from tclearn.simulation.engine.own_properties import OwnProperties
 from tclearn.simulation.engine.protocols import protocol_kind
 
 HOSPITALS_MAX = 10
@@ -52,6 +53,11 @@ class System:
     def hospitals(self) -> tuple[NodeId, ...]:
         """The hospitals in the order in which they lead and ids number them."""
         return tuple(sorted(self.quorum_sets, key=natural_sort_key))
+
+    @property
+    def properties(self) -> OwnProperties:
+        """The properties that a user's protocol declares."""
+        return protocol_kind(self.protocol).properties
 
     @property
     def led(self) -> bool:

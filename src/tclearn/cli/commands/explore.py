@@ -112,10 +112,10 @@ def explore(
     option of one search selects that search.
 
     Exit status: 0 nothing found in a whole class of cases, or a violation that the scenario
-    expects; 1 a violation; 2 usage; 3 nothing found in a sample.
+    expects; 1 a violation; 2 usage; 3 nothing found in a sample, or a `sometimes` not reached.
     """
     from tclearn.analysis.exploration.limits import Limit, parse_limit
-    from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+    from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
     from tclearn.analysis.exploration.schedules.systematic import SystematicSearch
     from tclearn.analysis.exploration.searches import Exploration
     from tclearn.analysis.exploration.system import build_system, faulty_count

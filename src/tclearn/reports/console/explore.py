@@ -1,6 +1,6 @@
 """An exploration, or one of its cases, as text and JSON."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -20,10 +20,18 @@ from tclearn.analysis.exploration.twins.trace import trace
 from tclearn.config.permission import code_is_allowed
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import plural
-from tclearn.formatting.parts import Facts, Output, Part, expectation, good, unsure
+from tclearn.formatting.parts import Facts, Output, Part, bad, expectation, good, unsure
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.consensus_only.properties import Property, Violation
+from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NOTES
 from tclearn.studies.bounds.quorums import quorums_of
+
+_OWN_RESULTS = {
+    ("always", True): good("held"),
+    ("always", False): bad("violated"),
+    ("sometimes", True): good("reached"),
+    ("sometimes", False): unsure("not reached"),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,6 +68,7 @@ class ExplorationView:
         else:
             ending = "exhausted" if done.complete else "sampled"
             result = self._nothing_found(done, faulty)
+        own = self.testbed.properties.report(done.marks)
         twins = done.twins or CaseCount(Space(self.testbed.system, bounds).size if bounds else 0)
         data = {
             "scenario": self.scenario.name,
@@ -83,10 +92,13 @@ class ExplorationView:
                 else None,
             },
             "violation": result.data,
+            **own,
         }
         undrawn = done.found is None and bool(self.page or self.figures)
-        parts = [*result.parts, *["no diagram is written without a counterexample"] * undrawn]
-        return Output([*self._covered(done, faulty, bounds), *parts], data, result.status)
+        parts = [*self._covered(done, faulty, bounds), *_describe_own(own), *result.parts]
+        parts += ["no diagram is written without a counterexample"] * undrawn
+        is_missed = not (done.found or all(own.get("properties", {}).get("sometimes", {}).values()))
+        return Output(parts, data, result.status or 3 * is_missed)
 
     def case(self, text: str) -> Output:
         """Show the trace of the case with this id."""
@@ -187,7 +199,8 @@ class ExplorationView:
         """The properties that were checked in every case."""
         unblocked = done.systematic is None and not (done.guided and done.guided.blocked)
         yield from ("agreement", *["validity"] * unblocked, "consistency")
-        if unblocked and (self.termination if done.twins else self.testbed.live):
+        live = self.termination if done.twins else self.testbed.live
+        if unblocked and live and EXCUSED_STALL not in done.marks:
             yield "termination"
 
     def _twins_bounds(self, bounds: Bounds) -> dict[str, Any]:
@@ -251,6 +264,14 @@ def _trace_as_json(played: CaseTrace, files: Sequence[tuple[str, str]]) -> dict[
         "states": dict(played.history.states),
         **dict(files),
     }
+
+
+def _describe_own(own: Mapping[str, Any]) -> Iterator[Part]:
+    """The properties of a user's protocol, and the notes on it."""
+    for kind, results in own.get("properties", {}).items():
+        for name, met in results.items():
+            yield f"{kind} {name}: ", _OWN_RESULTS[kind, met]
+    yield from ((unsure("note"), f": {note}") for mark, note in NOTES.items() if mark in own)
 
 
 def _is_expected(scenario: Scenario, violation: Violation) -> bool:

@@ -27,30 +27,30 @@ class Evidence:
 
     def __init__(self, protocol: str) -> None:
         self._kinds = frozenset(deciding_kinds(protocol))
-        self._slots: dict[int, dict[tuple[NodeId, int], Statement]] = {}
+        self._slots: dict[int, dict[tuple[NodeId, int, Digest], Statement]] = {}
 
     def take(self, node: NodeId, statement: Statement) -> None:
-        """Keep a statement if it can be part of a certificate: the last one of each node."""
-        if type(statement) not in self._kinds or decided_value(statement) is None:
+        """Keep a statement if it can be part of a certificate: a node's last one for each value."""
+        if type(statement) not in self._kinds or (value := decided_value(statement)) is None:
             return
         held = self._slots.get(statement.slot)
         if held is None:
             held = self._slots[statement.slot] = {}
             if len(self._slots) > SLOTS_KEPT_MAX:
                 del self._slots[min(self._slots)]
-        # Commits count by view (PBFT), so that one of each view is kept.
-        view = attempt_of(statement)
-        before = held.get((node, view))
+        # Commits count by view (PBFT), and both votes of an equivocator count (ADR 0003).
+        key = node, attempt_of(statement), value
+        before = held.get(key)
         if before is None or _rank(statement) > _rank(before):
-            held[node, view] = statement
+            held[key] = statement
 
     def certificate(
         self, slot: int, value: Digest, node: NodeId, quorum_sets: QuorumSets
     ) -> tuple[Signed, ...] | None:
         """The statements that decide a value for a node; None if too few are held."""
         views: dict[int, dict[NodeId, Statement]] = {}
-        for (voter, view), statement in self._slots.get(slot, {}).items():
-            if decided_value(statement) == value:
+        for (voter, view, voted), statement in self._slots.get(slot, {}).items():
+            if voted == value:
                 views.setdefault(view, {})[voter] = statement
         for _, statements in sorted(views.items()):
             try:

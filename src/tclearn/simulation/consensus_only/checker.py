@@ -97,7 +97,7 @@ class Checker:
         if not self._watched:
             self._done()
 
-    def _follows(self, instance: str, slot: int) -> bool:
+    def follows(self, instance: str, slot: int) -> bool:
         """Whether an instance follows the protocol in a slot."""
         return instance in self.honest and not any(
             first <= slot and (last is None or slot <= last)
@@ -106,7 +106,7 @@ class Checker:
 
     def justified(self, instance: str, slot: int, value: Digest) -> None:
         """Note that an instance may decide a value."""
-        if self._follows(instance, slot):
+        if self.follows(instance, slot):
             self._justified.add((slot, value))
 
     def said(self, instance: str, statement: Statement, time_us: int) -> None:
@@ -114,13 +114,13 @@ class Checker:
         if isinstance(statement, Prepare) and statement.commit_counter:
             self._prepared.add((statement.slot, statement.ballot.value))
         before = self._statements(instance, statement.slot)
-        if self._follows(instance, statement.slot):
+        if self.follows(instance, statement.slot):
             for earlier in before:
                 reason = self._contradiction(earlier, statement)
                 if reason is not None:
                     self.inconsistent.add(NodeId(hospital_of(instance)))
                     where = f"{instance} said {kind_of(statement)}"
-                    self._violate(Property.CONSISTENCY, f"{where}: {reason}", time_us)
+                    self.violate(Property.CONSISTENCY, f"{where}: {reason}", time_us)
             if isinstance(statement, _COMMITS):
                 self._check_prepared(instance, statement, time_us)
         before.append(statement)
@@ -133,18 +133,18 @@ class Checker:
 
     def decided(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
         """Check a decision."""
-        if not self._follows(instance, slot):
+        if not self.follows(instance, slot):
             return
         before = self._decisions.setdefault((slot, instance), value)
         if before != value:
             reason = f"{instance} decided slot {slot} twice: {short(before)} and {short(value)}"
-            self._violate(Property.SINGLE_DECISION, reason, time_us)
+            self.violate(Property.SINGLE_DECISION, reason, time_us)
         if (slot, value) not in self._justified:
             reason = (
                 f"{instance} decided {short(value)} in slot {slot}, which was justified at no "
                 "honest hospital"
             )
-            self._violate(Property.VALIDITY, reason, time_us)
+            self.violate(Property.VALIDITY, reason, time_us)
         self._check_agreement(instance, slot, value, time_us)
         if slot == self._slots and instance in self._watched:
             self._waiting.discard(instance)
@@ -200,7 +200,7 @@ class Checker:
             reason = (
                 f"{instance} accepted commit of {short(ballot.value)}, which no hospital prepared"
             )
-            self._violate(Property.COMMIT_AFTER_PREPARE, reason, time_us)
+            self.violate(Property.COMMIT_AFTER_PREPARE, reason, time_us)
 
     def _check_agreement(self, instance: str, slot: int, value: Digest, time_us: int) -> None:
         first, who = self._decided.setdefault(slot, (value, instance))
@@ -211,9 +211,10 @@ class Checker:
         reason = (
             f"in slot {slot} {who} decided {short(first)} and {instance} decided {short(value)}"
         )
-        self._violate(Property.AGREEMENT, reason, time_us)
+        self.violate(Property.AGREEMENT, reason, time_us)
 
-    def _violate(self, which: Property, reason: str, time_us: int) -> None:
+    def violate(self, which: Property, reason: str, time_us: int) -> None:
+        """Note a violation; the first one of a property counts."""
         self._violations.setdefault(which, Finding(Status.VIOLATED, reason, time_us))
 
 

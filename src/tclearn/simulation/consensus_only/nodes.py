@@ -48,18 +48,19 @@ def build_trial_node(
     node: NodeId,
     own: QuorumSet | None,
     justified: Callable[[int, Digest], None],
+    watch: Callable[[Agreement], Agreement] = lambda agreement: agreement,
 ) -> Node:
     """Make a new or recovering node of a trial.
 
     It runs with the quorum set `own`, if given, instead of its declared one. `justified` is called
-    with slot and value when the verdicts justify a value.
+    with slot and value when the verdicts justify a value. `watch` may wrap the agreement.
     """
     trust = declared if own is None else compile_trial_trust({**trial.quorum_sets, node: own})
     waits = trial.waits
     wait_us = waits.view_us if trial.protocol == "pbft" else waits.ballot_us
     counted = compile_trial_trust(counted_sets(trial)) if trial.protocol == "authority" else trust
     me = Me(node, counted, wait_us, authority_of(trial), waits.view_cap_us)
-    inside = protocol_kind(trial.protocol).make(me, trial.arguments)
+    inside = watch(protocol_kind(trial.protocol).make(me, trial.arguments))
     if trial.mode == "bare":
         return as_bare_node(inside)
     timeouts = Timeouts(waits.proposal_us, waits.verdict_us)

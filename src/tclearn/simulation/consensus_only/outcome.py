@@ -8,6 +8,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from ..engine.findings import Finding
+from ..engine.own_properties import NO_MARKS, Marks
 from .checker import Fork
 from .properties import Property
 
@@ -64,6 +65,8 @@ class TrialOutcome:
     forks: tuple[tuple[Fork, ForkFinding | None], ...]
     """Each forked slot with its culprits; None if the signed statements contain no two
     certificates."""
+    marks: Marks = NO_MARKS
+    """What was observed of a user's protocol."""
 
     @property
     def wrongly_convicted(self) -> frozenset[NodeId]:

@@ -23,7 +23,7 @@ class Property(StrEnum):
     SINGLE_DECISION = "single-decision"
     """No honest instance decides a slot twice. Studies and searches report it as consistency."""
     CONSISTENCY = "consistency"
-    """No honest instance signs two statements that would convict it."""
+    """No honest instance signs two statements that would convict it, or fails an invariant."""
     COMMIT_AFTER_PREPARE = "commit-after-prepare"
     """SCP, in trials: no honest instance accepts the commit of a ballot that none has prepared."""
     TERMINATION = "termination"

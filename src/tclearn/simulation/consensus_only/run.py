@@ -32,6 +32,7 @@ from .checker import Checker, Fork, group_by_hospital
 from .fast_path import run_fast_path, supports_fast_path
 from .nodes import build_trial_node, compile_trial_trust, counted_sets
 from .outcome import Decision, SlotLatency, TrialOutcome
+from .own_monitor import OwnMonitor
 from .payload import TrialContext, TrialPayload
 from .trial import Trial
 
@@ -100,7 +101,8 @@ def _run(
     watched = plan.correct if plan.lying or plan.adversary else plan.awaited
     checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
     adversary = _start_adversary(trial, plan, clock, checker, trust)
-    network, hosts = _start_hosts(trial, plan, clock, checker, hear, wrap)
+    monitor = OwnMonitor(protocol_kind(trial.protocol).properties, checker, clock)
+    network, hosts = _start_hosts(trial, plan, clock, checker, monitor, hear, wrap)
     if adversary is not None:
         for host, _ in hosts:
             adversary.join(host)
@@ -127,6 +129,7 @@ def _run(
         plan.lying | held,
         _find_culprits(trial, checker, plan.lying | held),
         tuple((fork, _analyse_fork(trial, checker, fork)) for fork in checker.forks),
+        monitor.marks,
     )
 
 
@@ -156,6 +159,7 @@ def _start_hosts(
     plan: RunPlan,
     clock: Clock,
     checker: Checker,
+    monitor: OwnMonitor,
     hear: TraceListener | None,
     wrap: NodeWrapper | None,
 ) -> tuple[Network, list[tuple[Host, TrialPayload]]]:
@@ -173,8 +177,9 @@ def _start_hosts(
         payload = TrialPayload(config.instance, shared)
         own = None if config.interposer is None else config.interposer.trusts
         on_justified = partial(checker.justified, config.instance)
+        watch = partial(monitor.watch, config.instance)
         node = NodeId(hospital_of(config.instance))
-        make = partial(build_trial_node, trial, shared.trust, node, own, on_justified)
+        make = partial(build_trial_node, trial, shared.trust, node, own, on_justified, watch)
         if wrap is not None:
             make = partial(_make_wrapped, wrap, config.instance, make)
         host = Host(config, context, payload, make)

@@ -28,6 +28,7 @@ class Broadcaster:
         "_interposer",
         "_payload",
         "_processor",
+        "_receivers",
         "_supporting",
         "holder",
         "peers",
@@ -50,37 +51,54 @@ class Broadcaster:
         self._processor = processor
         self._interposer = interposer
         self._supporting: dict[Statement, Supporting] = {}
+        self._receivers: dict[Statement, frozenset[NodeId]] = {}
+        """Of the statements that are not for all."""
         self.holder: AdversaryPlugin | None = None
         """The adversary that sends instead of the node, if it has corrupted the hospital."""
 
     def forget(self) -> None:
-        """Forget the supporting statements when another slot opens."""
+        """Forget the supporting statements and receivers when another slot opens."""
         self._supporting.clear()
+        self._receivers.clear()
 
     def mute(self, slot: int) -> bool:
         """Whether the host is silent in this slot."""
         return self._interposer is not None and self._interposer.is_silent(slot)
 
-    def say(self, statement: Statement, supporting: Supporting, *, again: bool = False) -> None:
-        """Send a recorded statement to every peer, once it is signed."""
+    def say(
+        self,
+        statement: Statement,
+        supporting: Supporting,
+        to: frozenset[NodeId] | None = None,
+        *,
+        again: bool = False,
+    ) -> None:
+        """Send a recorded statement to some hospitals or to every peer, once it is signed."""
+        peers = self.peers
+        if to is not None:
+            peers = tuple(each for each in peers if hospital_of(each) in to)
+            self._receivers[statement] = to.union(self._receivers.get(statement, ()))
+        elif self._receivers:
+            self._receivers.pop(statement, None)
         if supporting:
             self._supporting[statement] = supporting
         if self.holder is not None:
             self.holder.speaks(self._instance, statement, self._payload.values())
         elif self._interposer is not None:
-            self._lie(self._interposer, statement, supporting, again=again)
+            self._lie(self._interposer, statement, supporting, peers, again=again)
         elif (message := self._payload.wrap(statement, supporting, again=again)) is not None:
             if self._context.hear is not None:
                 self._trace_send(statement, message)
             if again or not self._payload.signing:
-                self.post(self.peers, message)
+                self.post(peers, message)
             else:
-                self._processor.after(self._payload.signing, self.post, self.peers, message)
+                self._processor.after(self._payload.signing, self.post, peers, message)
 
     def repeat(self, statement: Statement) -> None:
         """Retransmit a statement with its supporting statements."""
         if self.holder is None:
-            self.say(statement, self._supporting.get(statement, ()), again=True)
+            supporting, to = self._supporting.get(statement, ()), self._receivers.get(statement)
+            self.say(statement, supporting, to, again=True)
 
     def dictate(self, statement: Statement, receivers: Iterable[str] | None) -> None:
         """Sign and send an adversary's statement, to some peers or to all."""
@@ -101,7 +119,13 @@ class Broadcaster:
         network.broadcast(self._instance, receivers, message, message.size_bytes, message.slot)
 
     def _lie(
-        self, interposer: Interposer, statement: Statement, supporting: Supporting, *, again: bool
+        self,
+        interposer: Interposer,
+        statement: Statement,
+        supporting: Supporting,
+        peers: tuple[str, ...],
+        *,
+        again: bool,
     ) -> None:
         """Send each peer the interposer's version of a statement, validly signed."""
         if self.mute(statement.slot):
@@ -109,10 +133,10 @@ class Broadcaster:
         message = self._payload.wrap(statement, supporting, again=again)
         if message is None:
             return
-        outgoing = interposer.outgoing_to(self.peers, statement, self._payload.values())
+        outgoing = interposer.outgoing_to(peers, statement, self._payload.values())
         signed: dict[Statement, Message | None] = {statement: message}
         sent: list[tuple[tuple[str, ...], Message]] = []
-        for version, neighbours in groupby(zip(self.peers, outgoing, strict=True), itemgetter(1)):
+        for version, neighbours in groupby(zip(peers, outgoing, strict=True), itemgetter(1)):
             if version is None:
                 continue
             if version not in signed:

@@ -139,8 +139,8 @@ class NodeDriver:
                     if self._context.hear is not None:
                         kind, slot = kind_of(statement), statement.slot
                         self.note(kind, slot=slot, **statement_fields(statement))
-                case Broadcast(statement=statement, supporting=supporting):
-                    self._broadcaster.say(statement, supporting)
+                case Broadcast(statement=statement, supporting=supporting, to=to):
+                    self._broadcaster.say(statement, supporting, to)
                 case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
                     self._timers.set(timer, slot, delay_us)
                 case CancelTimer(timer=timer):

@@ -18,8 +18,8 @@ def configure_node(protocol: ProtocolSection, node: NodeId, trust: CompiledQuoru
 
 
 def agreement(protocol: ProtocolSection, node: NodeId, trust: CompiledQuorumSets) -> Restorable:
-    """The agreement machine that a scenario specifies."""
-    return protocol_kind(protocol.name).make(
+    """The agreement machine that a scenario specifies for a full run."""
+    return protocol_kind(protocol.name, ledger=True).make(
         configure_node(protocol, node, trust), protocol.arguments
     )
 

@@ -10,7 +10,7 @@ enforces them on outgoing messages:
 1. A hospital sends one message of each phase in a round. To send an update, it increases `round`
    or sends a `Growing`; two of those conflict only if the protocol's own `contradicts` says so.
 2. A hospital decides a value only after it sent `commit` for it, or received that from a quorum
-   in one round.
+   in one round. Only a ledger needs this: elsewhere, another decision is noted as uncertified.
 
 A breach is reported as an error in the file, with its line, and never counts against a hospital.
 """
@@ -87,25 +87,39 @@ class ProtocolPlugin:
     """Runs a user's protocol, and enforces the conventions that ledger and audit rely on."""
 
     def __init__(
-        self, protocol: Plugin, states: PluginSnapshots, me: Me, arguments: Mapping[str, Any]
+        self,
+        protocol: Plugin,
+        states: PluginSnapshots,
+        me: Me,
+        arguments: Mapping[str, Any],
+        *,
+        ledger: bool,
     ) -> None:
         """Instantiate `protocol` with `me` and `arguments`.
 
-        Hospitals whose snapshots are compared or exchanged must share `states`.
+        Hospitals whose snapshots are compared or exchanged must share `states`. With `ledger`,
+        a decision needs a certificate.
 
         Raises:
             OwnCodeError: The constructor failed, or the object has no method `step`.
         """
         self._file = protocol
         self._me = me
+        self._ledger = ledger
         self._rule = build_contradiction_rule(protocol)
-        self._protocol = protocol.calling(
+        self.protocol = protocol.calling(
             lambda: protocol.made(me, **arguments), "during construction", STEP_SECONDS_MAX
         )
-        if not callable(getattr(self._protocol, "step", None)):
+        """The user's object."""
+        if not callable(getattr(self.protocol, "step", None)):
             protocol.refuse("an object with a method 'step(event)'", "one without")
         self._states = states
-        self._slot = 0
+        self.slot = 0
+        """The open slot; 0 before the first."""
+        self.uncertified = False
+        """Whether it has decided without a certificate."""
+        self.has_waited = False
+        """Whether the user's object has ever set a timer; no snapshot holds this."""
         self._sent: dict[tuple[str, int], tuple[OwnStatement, ...]] = {}
         self._heard: dict[tuple[NodeId, str, int], tuple[OwnStatement, ...]] = {}
 
@@ -118,7 +132,7 @@ class ProtocolPlugin:
         before: tuple[Output, ...] = ()
         match event:
             case Receive(sender=sender, statement=Message() | Growing() as message):
-                if message.slot != self._slot:
+                if message.slot != self.slot:
                     return (Reject(sender, f"slot {message.slot} is not open"),)
                 accusations = self._hear(sender, message)
                 if accusations is None:
@@ -127,7 +141,7 @@ class ProtocolPlugin:
             case Receive(sender=sender):
                 return (Reject(sender, "no message of this protocol"),)
             case Begin(slot=slot):
-                self._slot, self._sent, self._heard = slot, {}, {}
+                self.slot, self._sent, self._heard = slot, {}, {}
             case Recall(statements=statements):
                 for each in statements:
                     self._remember(each)
@@ -139,7 +153,7 @@ class ProtocolPlugin:
             case Justified():
                 pass
         where = f"at {self._me.name}, given {_describe(event)}"
-        protocol = self._protocol
+        protocol = self.protocol
         outputs = self._file.calling(
             lambda: list(_flatten(protocol.step(event))), where, STEP_SECONDS_MAX
         )
@@ -172,7 +186,7 @@ class ProtocolPlugin:
 
         match output:
             case Record(statement=Message() | Growing() as message):
-                fault = _find_defect(message, self._slot)
+                fault = _find_defect(message, self.slot)
                 if fault is not None:
                     refuse(fault)
                 if message in self._sent.get((message.phase, message.round), ()):
@@ -183,20 +197,29 @@ class ProtocolPlugin:
                         refuse(f"says {reason}; {_ADVICE}")
                 self._remember(message)
                 yield Record(message)
-            case Broadcast(statement=Message() | Growing() as message, supporting=supporting):
-                yield Broadcast(message, supporting)
+            case Broadcast(
+                statement=Message() | Growing() as message, supporting=supporting, to=to
+            ):
+                if to is not None and (strangers := to.difference(self._me.hospitals)):
+                    found = min(map(repr, strangers))
+                    refuse(f"expected hospitals as receivers of a {message.phase}, found {found}")
+                yield Broadcast(message, supporting, to)
             case SetTimer(slot=slot, timer=timer, delay_us=delay_us):
                 if type(delay_us) is not int or delay_us < 1:
                     refuse(f"expected a timer of whole microseconds from 1, found {delay_us!r}")
+                self.has_waited = True
                 yield SetTimer(slot, _timer_name(timer), delay_us)
             case CancelTimer(slot=slot, timer=timer):
                 yield CancelTimer(slot, _timer_name(timer))
             case Externalize(value=value):
-                if not self._is_provable(value):
+                if not isinstance(value, bytes):
+                    refuse(f"expected a value to decide, found {value!r:.100}")
+                self.uncertified = self.uncertified or not self._is_provable(value)
+                if self.uncertified and self._ledger:
                     refuse(
                         f"decides what neither it nor a quorum in one round has said: {_PROOF_RULE}"
                     )
-                yield Externalize(self._slot, value)
+                yield Externalize(self.slot, value)
             case Reject():
                 yield output
             case _:
@@ -224,7 +247,7 @@ class ProtocolPlugin:
         Raises:
             OwnCodeError: The state cannot be pickled, for example because of a local function.
         """
-        state = self._protocol, self._slot, self._sent, self._heard
+        state = self.protocol, self.slot, self._sent, self._heard, self.uncertified
         snapshot: bytes = self._file.calling(
             lambda: self._states.save(state), "when its state was saved", STEP_SECONDS_MAX
         )
@@ -232,7 +255,8 @@ class ProtocolPlugin:
 
     def restore(self, snapshot: bytes, /) -> None:
         """Return to the state of a snapshot."""
-        self._protocol, self._slot, self._sent, self._heard = self._states.restore(snapshot)
+        state = self._states.restore(snapshot)
+        self.protocol, self.slot, self._sent, self._heard, self.uncertified = state
 
 
 @lru_cache(_CHECKED_MAX)

@@ -18,6 +18,7 @@ from tclearn.consensus.protocols.pbft import PbftNode, PbftTimeouts
 from tclearn.consensus.protocols.scp import ScpNode, ScpTimeouts
 
 from .node_config import Me
+from .own_properties import OwnProperties, find_properties
 from .plugin_snapshot import PluginSnapshots
 from .protocol_plugin import ProtocolPlugin, build_contradiction_rule
 
@@ -37,6 +38,11 @@ class ProtocolKind:
     """The names of its kinds of statement; a trial determines them for a user's protocol."""
     contradicts: Rule = contradiction
     """The rule for two statements that convict their signer."""
+    terminates: bool | None = False
+    """Whether it promises a decision despite liars, once the network has healed; None if a user's
+    file does not say."""
+    properties: OwnProperties = OwnProperties()  # noqa: RUF009 (immutable)
+    """The properties that a user's file declares."""
 
 
 BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
@@ -48,18 +54,22 @@ BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
         lambda me, _: PbftNode(me.name, me.trust, PbftTimeouts(me.wait_us, me.wait_max_us)),
         "order",
         ("pre-prepare", "view-prepare", "view-commit", "view-change", "new-view"),
+        terminates=True,
     ),
     "scp": ProtocolKind(
         lambda me, _: ScpNode(me.name, me.trust, ScpTimeouts(*4 * (me.wait_us,))),
         "lots",
         ("nominate", "prepare", "confirm", "externalize"),
+        terminates=True,
     ),
 }
 """The protocols that are built in: those of `config.sections.BuiltIn`."""
 
 
-def protocol_kind(name: str) -> ProtocolKind:
+def protocol_kind(name: str, *, ledger: bool = False) -> ProtocolKind:
     """The description of a built-in protocol, or of the one in a user's file.
+
+    With `ledger`, a user's protocol may decide only what it can certify.
 
     Raises:
         OwnCodeError: The file may not run, cannot be run, or has no protocol.
@@ -67,9 +77,13 @@ def protocol_kind(name: str) -> ProtocolKind:
     if name in BUILT_IN:
         return BUILT_IN[name]
     protocol = load_plugin(name, "Protocol")
+    terminates = getattr(protocol.made, "terminates", None)
+    if not isinstance(terminates, bool | None):
+        protocol.fail(f"expected True or False as 'terminates', found {terminates!r:.100}")
     return ProtocolKind(
-        partial(ProtocolPlugin, protocol, PluginSnapshots()),
-        "order",
-        (),
-        build_contradiction_rule(protocol),
+        make=partial(ProtocolPlugin, protocol, PluginSnapshots(), ledger=ledger),
+        turns="order",
+        contradicts=build_contradiction_rule(protocol),
+        terminates=terminates,
+        properties=find_properties(protocol),
     )

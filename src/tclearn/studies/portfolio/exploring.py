@@ -1,14 +1,16 @@
 """The searches of `tclearn explore` as adversaries."""
 
 from dataclasses import asdict
+from functools import lru_cache
 from typing import Any, Final
 
 from tclearn.analysis.exploration.findings import CaseTrace
 from tclearn.analysis.exploration.schedules import witness
-from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
 from tclearn.analysis.exploration.schedules.attacks import AttackResult
-from tclearn.analysis.exploration.schedules.guided import Coverage, GuidedSearch, scale_run_count
+from tclearn.analysis.exploration.schedules.guided import GuidedSearch, scale_run_count
+from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule
+from tclearn.analysis.exploration.searches import count_default_runs
 from tclearn.analysis.exploration.system import build_system
 from tclearn.analysis.exploration.twins.case import Case
 from tclearn.analysis.exploration.twins.configurations import RoundTiming
@@ -16,8 +18,10 @@ from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import decision_rounds, find_case_violation
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.analysis.exploration.twins.trace import trace
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
-from tclearn.simulation.consensus_only.properties import Violation
+from tclearn.simulation.consensus_only.properties import Property, Violation
+from tclearn.simulation.engine.protocols import protocol_kind
 
 from ..measures import SAFETY, measures_of
 from ..task import Task
@@ -28,6 +32,8 @@ RUNS_ALONE: Final = 1_000
 """Runs of each search if there is no other adversary, so that every attack is a search."""
 RUNS_MAX: Final = 10_000
 """The most runs of one search: a study cannot be resumed within it."""
+OWN_SIZE_MAX: Final = 7
+"""Up to this many hospitals, a user's protocol with liars gets the search of `tclearn explore`."""
 _UNCHECKED: Final = ("termination", "judgement")
 """Measures that a search never reports as held."""
 
@@ -62,8 +68,9 @@ class TwinsAdversary:
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Play a case; what is not measured in lock-step is null."""
         lockstep, case = self._drawn(turn, seed)
-        violation = find_case_violation(lockstep.play(case), case, lockstep, live=False)
-        return {**search_row(violation), "case": str(case)}
+        played = lockstep.play(case)
+        row = search_row(find_case_violation(played, case, lockstep, live=False))
+        return {**row, "case": str(case), **lockstep.properties.report(played.marks)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
         """The arguments with which `tclearn explore SCENARIO` plays the same case."""
@@ -85,37 +92,52 @@ class GuidedAdversary:
     name: Final = "guided"
 
     def __init__(self, task: Task) -> None:
-        self._testbed = prepare_testbed(build_system(task.scenario))
-        self._faulty = task.faulty
+        protocol, count = task.scenario.protocol.name, len(task.scenario.hospitals)
+        live = protocol_kind(protocol).terminates is not False
+        self._testbed = prepare_testbed(build_system(task.scenario), live=live)
+        self._task = task
+        self._search = lru_cache(1)(self._run_search)  # `--show` asks twice
         runs = min(RUNS_MAX, task.budget * (RUNS_PER_ATTACK if task.faulty else 1))
         if set(task.adversaries) == {self.name}:
             runs = RUNS_ALONE
-        self._runs = scale_run_count(runs, len(task.scenario.hospitals), power=3)
+        self._runs = scale_run_count(runs, count, power=3)
+        self._explores = is_plugin(protocol) and task.faulty > 0 and count <= OWN_SIZE_MAX
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Search, and return the result with the coverage."""
-        last, coverage = self._search(seed)
-        row = search_row(last.violation)
+        last, search = self._search(*self._plan(turn, seed))
+        row, coverage = search_row(last.violation), search.coverage
         if coverage.blocked == coverage.runs:
             row["validity"] = "undecided"
-        return {**row, "coverage": asdict(coverage)}
+        own = self._testbed.properties.report(search.marks)
+        return {**row, "coverage": asdict(coverage), **own}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
         """The options of `tclearn explore` that replay the violation, or else the search."""
-        last, _ = self._search(seed)
+        runs, seed = self._plan(turn, seed)
+        last, _ = self._search(runs, seed)
         if last.violation is None or last.schedule is None:
-            return "--search", self.name, "--faulty", str(self._faulty), "--limit", str(self._runs)
-        return "--case", str(minimise_schedule(self._testbed, last.schedule, last.violation).case)
+            size = "--faulty", str(self._task.faulty), "--limit", str(runs)
+            live = ["--termination"] * self._testbed.live
+            return "--search", self.name, *size, *live, "--set", f"seed={seed}"
+        case = minimise_schedule(self._testbed, last.schedule, last.violation).case
+        stalls = last.violation.property is Property.TERMINATION
+        return *["--termination"] * stalls, "--case", str(case)
 
     def trace(self, turn: int, seed: int) -> CaseTrace | None:
         """The events of the minimised violation; None if the search finds none."""
-        last, _ = self._search(seed)
+        last, _ = self._search(*self._plan(turn, seed))
         if last.violation is None or last.schedule is None:
             return None
         smallest = minimise_schedule(self._testbed, last.schedule, last.violation).case
         return witness.trace(self._testbed, smallest)
 
-    def _search(self, seed: int) -> tuple[AttackResult, Coverage]:
-        search = GuidedSearch(self._testbed, self._faulty, seed)
-        last = next(e for e in search.runs() if e.violation or search.coverage.runs == self._runs)
-        return last, search.coverage
+    def _plan(self, turn: int, seed: int) -> tuple[int, int]:
+        """The runs and the seed of a search; that of `explore` has the study's seed."""
+        if turn or not self._explores:
+            return self._runs, seed
+        return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed
+
+    def _run_search(self, runs: int, seed: int) -> tuple[AttackResult, GuidedSearch]:
+        search = GuidedSearch(self._testbed, self._task.faulty, seed)
+        return next(e for e in search.runs() if e.violation or search.coverage.runs == runs), search

@@ -6,6 +6,9 @@ lies         the statements that liars can sign
 replica      one honest hospital
 execution    plays moves and checks the properties
 attacker     draws moves at random
+sampling     prepares a testbed, with the messages of a user's protocol
+slicing      cuts a schedule down to the causes of a decision
+double_votes finds the lies that excuse a stall
 attacks      plays one run of the guided search
 guided       the coverage-guided search
 steps        the lockstep class of each built-in protocol

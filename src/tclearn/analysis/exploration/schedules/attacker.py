@@ -7,20 +7,18 @@ nothing disturbs the group. The others draw their own tactics.
 """
 
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import product
 from random import Random
 from typing import Final
 
 from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import PluginError
-from tclearn.consensus.statements import OwnStatement, values_of
+from tclearn.consensus.statements import values_of
 from tclearn.crypto.digest import Digest
 
-from ..system import System, value_digests
-from .execution import Execution, Testbed, execute
-from .schedule import ACCEPTS, LIAR, REJECTS, Action, Move, Schedule, Setup
+from ..system import value_digests
+from .execution import Execution
+from .schedule import ACCEPTS, LIAR, REJECTS, Action, Move, Setup
 
 _EXCHANGES: Final = (1, 1, 2, 2, 3, 3, 4, 5, 6, 8, 12)
 """The lengths of episodes, in exchanges of messages."""
@@ -29,8 +27,6 @@ _FINAL_KINDS: Final = {"confirm": 0.2, "externalize": 0.05}
 """The chances of lies that are told rarely, since SCP ignores a liar's PREPARE after them."""
 _STALE_TIMERS_MAX: Final = 4
 """Timers that expire in a row at a hospital that does not react."""
-_SAMPLING_WORK: Final = 1000
-"""Runs that sample the messages of a user's protocol, times the square of the hospitals."""
 
 
 def draw_setup(hospital_count: int, faulty: int, rng: Random) -> Setup:
@@ -144,10 +140,11 @@ class Episode:
         names = [run.replicas[index].hospital for index in order]
         quorum = max(1, run.liars.quorum_with(names, names[0]))
         size = rng.choice((quorum, len(order), rng.randint(1, len(order))))
-        size = quorum if self._focused else size
+        if self._focused:  # a fast path takes all
+            size = len(order) if not run.decisions and self._flip_coin(0.3) else quorum
         *usual, unjustified = value_digests()
         values = [each for each in usual if each not in run.decisions[:1]]
-        if self._flip_coin(0.85 if size <= quorum else 0.5):
+        if self._flip_coin(0.85 if size <= quorum or self._focused else 0.5):
             values = [unjustified if self._flip_coin(0.05) else rng.choice(values)]
         return {index: rng.choice(values) for index in order[:size]}
 
@@ -221,9 +218,10 @@ class Episode:
             if (current, target) not in self._lies:
                 self._lies[current, target] = list(self._draw_lies(current, target))
             for number in self._lies[current, target]:
-                yield Move(receiver, Action.LIE, 0, current, number)
+                if tactics.early or run.can_back(run.lies.of_round(current)[number], receiver):
+                    yield Move(receiver, Action.LIE, 0, current, number)
         if tactics.echoes:
-            for features, number, _ in replica.sent[-2:]:
+            for features, number, *_ in replica.sent[-2:]:
                 yield Move(receiver, Action.ECHO, receiver, features.round, number)
 
     def _favourite(self, current: int) -> Digest | None:
@@ -251,27 +249,6 @@ class Episode:
             yield Move(receiver, Action.LIE, 0, current, rng.randrange(len(lies)))
         sender = rng.choice(list(run.replicas))
         if sender != receiver and run.replicas[sender].sent:
-            features, number, _ = rng.choice(run.replicas[sender].sent)
+            features, number, *_ = rng.choice(run.replicas[sender].sent)
             action = rng.choice((Action.HEAR, Action.ECHO, Action.FLIP))
             yield Move(receiver, action, sender, features.round, number)
-
-
-def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
-    """Prepare a system for attacks. Termination is checked if asked for, and for PBFT and SCP."""
-    samples = _sample_messages(system) if is_plugin(system.protocol) else ()
-    return Testbed(system, samples, live=live or system.protocol in ("pbft", "scp"))
-
-
-def _sample_messages(system: System) -> list[OwnStatement]:
-    """The messages that a user's protocol sends in some runs without liars."""
-    testbed, count = Testbed(system), len(system.hospitals)
-    rng = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
-    with suppress(PluginError):  # the search meets it again, and reports it with a schedule
-        for _ in range(max(2, _SAMPLING_WORK // count**2)):
-            run = execute(testbed, Schedule(draw_setup(count, 0, rng)))
-            for _ in range(3):
-                Episode(run, rng).play()
-            run.heal()
-    samples = [each for each in testbed.table if isinstance(each, OwnStatement)]
-    samples.sort(key=lambda each: (each.round, each.value is None))
-    return list({(each.phase, each.value is None, each.more): each for each in samples}.values())

@@ -1,5 +1,6 @@
 """Plays one run of the guided search, and reports what it has reached in plain values."""
 
+from collections import Counter
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass
 from itertools import pairwise
@@ -8,16 +9,19 @@ from random import Random
 from tclearn.config.plugins import PluginError
 from tclearn.crypto.digest import Digest
 from tclearn.simulation.consensus_only.properties import Violation
+from tclearn.simulation.engine.own_properties import Marks
 
 from .attacker import Episode
-from .execution import Execution, Testbed
+from .execution import Execution, Testbed, execute
 from .features import Milestone
 from .replica import Replica
 from .schedule import Schedule
+from .slicing import slice_schedule
 from .witness import minimise_error
 
-State = tuple[frozenset[tuple[int, Milestone]], tuple[Digest, ...]]
-"""The milestones that honest hospitals have reached in each round, and their decisions."""
+State = tuple[frozenset[tuple[int, Milestone]], tuple[Digest, ...], int]
+"""The milestones that honest hospitals have reached in each round, their decisions, and
+`_count_exposure`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +65,7 @@ class AttackResult:
     blocked: bool
     decided: bool
     """Whether an honest hospital decided."""
+    marks: Marks
 
 
 class AttackPlayer:
@@ -83,11 +88,17 @@ class AttackPlayer:
         try:
             run.play(attack.start)
             for _ in range(attack.episodes):
+                undecided = not run.decisions
                 Episode(run, rng).play()
+                if undecided and run.decisions and not run.over:
+                    run = self._slice(run)
                 discoveries.append(self._discover(run))
                 if run.over:
                     break
             run.heal()
+            if (plainer := run.without_double_votes()) is not None:
+                retry = execute(self._testbed, plainer)
+                run = run if retry.violation is None else retry
         except PluginError as error:
             raise minimise_error(self._testbed, run.schedule(), error) from None
         replicas = run.replicas.values()
@@ -100,13 +111,22 @@ class AttackPlayer:
             round=max(each.round for each in replicas),
             blocked=run.blocked,
             decided=bool(run.decisions),
+            marks=run.marks,
         )
+
+    def _slice(self, run: Execution) -> Execution:
+        """Go back to the first decision with only its causes."""
+        sliced = slice_schedule(run)
+        if len(sliced.moves) == len(run.moves):
+            return run
+        return execute(self._testbed, sliced)
 
     def _discover(self, run: Execution) -> Discovery | None:
         replicas = run.replicas.values()
         signed = {each for replica in replicas for each in replica.signed}
         reached = frozenset((each.round, stage) for each in signed for stage in each.milestones)
-        state, transitions = (reached, tuple(run.decisions)), self._take_transitions(run)
+        state = reached, tuple(run.decisions), _count_exposure(run)
+        transitions = self._take_transitions(run)
         if state in self._states and not transitions:
             return None
         self._states.add(state)
@@ -122,6 +142,18 @@ class AttackPlayer:
         new = frozenset(run.transitions - self._transitions)
         self._transitions |= new
         return new
+
+
+def _count_exposure(run: Execution) -> int:
+    """The most stages of the decided value that one undecided hospital has reached in one round."""
+    counts = Counter(
+        (index, number)
+        for index, replica in run.replicas.items()
+        if replica.decided is None
+        for number, (_, value) in {(e.round, m) for e in replica.signed for m in e.milestones}
+        if value in run.decisions[:1]
+    )
+    return max(counts.values(), default=0)
 
 
 def count_reversals(replicas: Iterable[Replica]) -> int:

@@ -2,12 +2,14 @@
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
+from itertools import product
 from typing import Final
 
 from tclearn.config.faults.equivocation import equivocate_statement
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.consensus.messages import Input, Justified, Node, Propose, Recall
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
-from tclearn.consensus.statements import OwnStatement, Statement, replacement_key
+from tclearn.consensus.statements import Statement, replacement_key
 from tclearn.consensus.validity import Timeouts, ValidatingNode
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -18,15 +20,20 @@ from tclearn.simulation.consensus_only.properties import (
     find_violation,
 )
 from tclearn.simulation.engine.nodes import as_bare_node
+from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NO_MARKS, UNCERTIFIED
+from tclearn.simulation.engine.protocol_plugin import ProtocolPlugin
+from tclearn.simulation.engine.protocols import protocol_kind
 
 from ..system import VALUES, System, open_slot, value_digests
+from .double_votes import find_hiding_moves
 from .features import Features, FeatureTable
-from .lies import Liars, Lies, proposals
+from .lies import Liars, Lie, Lies, collect_votes, proposals
 from .replica import Replica, receipts, signed_in
 from .schedule import LIAR, REJECTS, Action, Move, Schedule, Setup
 
 TIMEOUTS_MAX: Final = 24
 """Timeouts within which a healed network must decide, plus four for each liar that may lead."""
+_LIES: Final = (Action.LIE, Action.ECHO, Action.FLIP)
 _TIMEOUTS_AFTER_DECISION: Final = 1
 """Timeouts that are still played once a hospital has decided."""
 _EXCHANGES_MAX: Final = 100
@@ -39,14 +46,13 @@ Observer = Callable[[Move | None, Sequence[Input], Replica], None]
 class Testbed:
     """Everything that the runs of one system share."""
 
-    def __init__(
-        self, system: System, samples: Sequence[OwnStatement] = (), *, live: bool = False
-    ) -> None:
+    def __init__(self, system: System, samples: Sequence[Lie] = (), *, live: bool = False) -> None:
         """Prepare a system; `samples` are for `Lies`, and `live` asks to check termination."""
         self.system = system
         self.live = live
         self.hospitals = system.hospitals
         self.trust = CompiledQuorumSets(system.quorum_sets)
+        self.properties = system.properties
         self.table = FeatureTable()
         self.opening = cache(partial(open_slot, system))
         self.lies = cache(lambda slot: Lies(system.protocol, slot, samples))
@@ -67,6 +73,8 @@ class Execution:
         self.lies: Lies = testbed.lies(self.begin.slot)
         roles = list(zip(testbed.hospitals, setup.roles, strict=True))
         self.liars = Liars(tuple(name for name, role in roles if role == LIAR), testbed.trust)
+        self.plugins: dict[NodeId, ProtocolPlugin] = {}
+        """The honest hospitals' machines, if the protocol is a user's."""
         self.replicas = {
             index: Replica(name, self._make_node(name), testbed.table, accepts=role != REJECTS)
             for index, (name, role) in enumerate(roles)
@@ -80,12 +88,17 @@ class Execution:
         self.pending: dict[int, dict[Move, Features]] = {index: {} for index in self.replicas}
         """By receiver, the undelivered messages in the order in which they were sent."""
         self.moves: list[Move] = []
+        self.log: list[tuple[Sequence[Input], int]] = []
+        """For each move, the inputs of its receiver, and how many statements that had signed."""
         self.transitions: set[Hashable] = set()
         """The milestones of each two consecutive statements, and whether the round rose."""
         self.violation: Violation | None = None
+        self.marks = NO_MARKS
+        """What was observed of a user's protocol."""
         self._justified: set[Digest] = set()
         self._justified_numbers: dict[int, set[int]] = {index: set() for index in self.replicas}
         self._healed_at = 0
+        self._hiding: set[Move] = set()
         self._observer = observer
 
     def play(self, schedule: Schedule) -> None:
@@ -118,19 +131,61 @@ class Execution:
         if self.violation is not None or not (events := self._inputs(move)):
             return False
         self.moves.append(move)
+        self.log.append((events, len(self.replicas[move.receiver].signed)))
         return self._deliver(move.receiver, move, events)
 
     def heal(self) -> None:
         """Silence the liars and deliver everything; timers expire only when nothing is in transit.
 
-        One decision counts as termination, since a run passes its certificate to the others.
+        One decision counts as termination, since a run passes its certificate to the others. A
+        user's protocol may rely on gossip, as Tendermint does: if it stalls, all hospitals get the
+        lies that any of them got, and more time. Unless it promises termination explicitly, a
+        stall after `double_votes` is excused.
         """
         self._healed_at = len(self.moves)
         for number, value in enumerate(value_digests()):
             for index in self.replicas if value in self._justified else ():
                 self.apply(Move(index, Action.JUSTIFY, number=number))
+        timeouts = TIMEOUTS_MAX + 4 * len(self.liars.names)
+        self._wait(timeouts)
+        if self._is_stalled() and is_plugin(self.testbed.system.protocol):
+            lies = dict.fromkeys(e._replace(receiver=0) for e in self.moves if e.action in _LIES)
+            for lie, index in product(lies, self.replicas):
+                self.apply(lie._replace(receiver=index))
+            self._wait(2 * timeouts)
+        if not self._is_stalled():
+            return
+        if protocol_kind(self.testbed.system.protocol).terminates is None:
+            played = ((move, each[0]) for move, each in zip(self.moves, self.log, strict=True))
+            self._hiding = find_hiding_moves(self._honest, self.liars, played)
+        if self._hiding:
+            self.marks |= {EXCUSED_STALL}
+        else:
+            reason = "no honest hospital decided after the network had healed"
+            self.violation = Violation(Property.TERMINATION, reason)
+
+    def without_double_votes(self) -> Schedule | None:
+        """After an excused stall, the schedule that shows whether the excuse was its cause."""
+        moves = tuple(each for each in self.moves[: self._healed_at] if each not in self._hiding)
+        return Schedule(self.setup, moves, heals=True) if len(moves) < self._healed_at else None
+
+    def can_back(self, lie: Lie, receiver: int) -> bool:
+        """Whether the liars hold a quorum of the messages that a leader collects for a lie."""
+        if not lie.collects:
+            return True
+        collected = collect_votes(lie, partial(signed_in, self._honest))
+        voters = self.testbed.trust.members(node for node, _ in collected) | self._lying
+        return self.testbed.trust.convinces(self.replicas[receiver].hospital, voters)
+
+    def _is_stalled(self) -> bool:
+        if not self.testbed.live or self.violation or self.decisions or self.blocked:
+            return False
+        # A restarted hospital depends on the state sync of a run, which is not played here.
+        return not self._has_played(Action.RESTART)
+
+    def _wait(self, timeouts: int) -> None:
         previous = None
-        for count in range(TIMEOUTS_MAX + 4 * len(self.liars.names)):
+        for count in range(timeouts):
             self._deliver_all()
             waiting = {i: e.round for i, e in self.replicas.items() if e.timers and not e.decided}
             settled = self.decisions or self.blocked
@@ -142,11 +197,6 @@ class Execution:
                 if number == lowest or waiting == previous:
                     self.apply(Move(index, Action.TIMEOUT))
             previous = waiting
-        # A restarted hospital depends on the state sync of a run, which is not played here.
-        excused = self.blocked or self._has_played(Action.RESTART)
-        if self.testbed.live and not (self.violation or self.decisions or excused):
-            reason = "no honest hospital decided after the network had healed"
-            self.violation = Violation(Property.TERMINATION, reason)
 
     def _deliver_all(self) -> None:
         for _ in range(_EXCHANGES_MAX):
@@ -161,10 +211,13 @@ class Execution:
 
     def _make_node(self, hospital: NodeId) -> Node:
         system = self.testbed.system
+        agreement = system.make(hospital)
+        if isinstance(agreement, ProtocolPlugin):
+            self.plugins[hospital] = agreement
         if not self.setup.judged:
-            return as_bare_node(system.make(hospital))
+            return as_bare_node(agreement)
         timeouts = Timeouts(system.timeout_us, system.timeout_us)
-        return ValidatingNode(hospital, self.testbed.trust, timeouts, system.make(hospital))
+        return ValidatingNode(hospital, self.testbed.trust, timeouts, agreement)
 
     def _first_inputs(self, index: int) -> Sequence[Input]:
         if not self.setup.judged:
@@ -201,12 +254,12 @@ class Execution:
                 return self._restart(replica)
 
     def _message(self, move: Move) -> Sequence[Input]:
-        for features, number, events in reversed(self.replicas[move.sender].sent):
-            if number == move.number and features.round == move.round:
+        for sent in reversed(self.replicas[move.sender].sent):
+            if sent.number == move.number and sent.features.round == move.round:
                 if move.action is Action.HEAR:
                     self.pending[move.receiver].pop(move, None)
-                    return events
-                statement = features.statement
+                    return sent.events if sent.is_for(self.replicas[move.receiver].hospital) else ()
+                statement = sent.features.statement
                 if move.action is Action.FLIP:
                     statement = equivocate_statement(statement, value_digests()[:2])
                 return receipts(self.liars.sign(statement))
@@ -231,17 +284,29 @@ class Execution:
             self.violation = (
                 self.violation or find_violation(self._honest) or self._check_validity()
             )
+        if self.plugins:
+            self._observe(self.plugins[replica.hospital])
         return replica.sent is not sent or replica.decided != decided
+
+    def _observe(self, stepped: ProtocolPlugin) -> None:
+        if stepped.uncertified:
+            self.marks |= {UNCERTIFIED}
+        properties = self.testbed.properties
+        if properties.declared:
+            opened = [each.protocol for each in self.plugins.values() if each.slot]
+            self.marks = properties.observe(opened, self.marks)
+            if self.violation is None and (failure := properties.failure(self.marks)):
+                self.violation = Violation(Property.CONSISTENCY, failure)
 
     def _post(self, sender: int, first: int) -> None:
         sent = self.replicas[sender].sent
         for position in range(first, len(sent)):
-            features, number, _ = sent[position]
+            features, number, *_ = sent[position]
             before = sent[max(0, position - 1)].features
             advances = features.round > before.round
             self.transitions.add((before.milestones, advances, features.milestones))
             for receiver, waiting in self.pending.items():
-                if receiver != sender:
+                if receiver != sender and sent[position].is_for(self.replicas[receiver].hospital):
                     waiting[Move(receiver, Action.HEAR, sender, features.round, number)] = features
 
     def _check_validity(self) -> Violation | None:

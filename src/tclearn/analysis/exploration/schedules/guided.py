@@ -16,6 +16,7 @@ from random import Random
 from typing import Final
 
 from tclearn.config.rng import stream_seed
+from tclearn.simulation.engine.own_properties import NO_MARKS
 
 from ..workers import HERE, Workers
 from .attacker import draw_setup
@@ -64,7 +65,7 @@ class Coverage:
 
 @dataclass(slots=True)
 class _Niche:
-    """The schedules that reach the same round, milestones, reversals and number of decisions."""
+    """The schedules that reach the same round, milestones, reversals, decisions and exposure."""
 
     weight: float
     schedules: list[Schedule] = field(default_factory=list)
@@ -76,6 +77,8 @@ class GuidedSearch:
 
     def __init__(self, testbed: Testbed, faulty: int, seed: int) -> None:
         self.coverage = Coverage()
+        self.marks = NO_MARKS
+        """Those of all runs."""
         self._testbed = testbed
         self._faulty = min(faulty, len(testbed.hospitals) - 1)
         self._rng = Random(stream_seed(seed, "guided"))  # noqa: S311 (no secret)
@@ -126,7 +129,7 @@ class GuidedSearch:
             return
         self._states.add(found.state)
         self._transitions |= found.transitions
-        schedule, (reached, decisions) = found.schedule, found.state
+        schedule, (reached, decisions, exposure) = found.schedule, found.state
         if (
             schedule is None
             or found.round > _ROUND_KEPT_MAX + bool(found.reversals)
@@ -135,9 +138,10 @@ class GuidedSearch:
             return
         milestones = frozenset(stage for _, stage in reached)
         progress = None if schedule.setup.judged else milestones
-        key = (found.round, len(decisions), found.reversals, progress)
+        key = (found.round, len(decisions), found.reversals, progress, exposure)
         if key not in self._niches:
-            self._niches[key] = _Niche(_rate_niche(milestones, len(decisions), found.reversals))
+            weight = _rate_niche(milestones, len(decisions), found.reversals, exposure)
+            self._niches[key] = _Niche(weight)
             self._corpus.setdefault(found.round, []).append(self._niches[key])
         niche = self._niches[key]
         niche.schedules.append(schedule)
@@ -148,6 +152,7 @@ class GuidedSearch:
     def _count(self, run: AttackResult) -> None:
         coverage = self.coverage
         self._transitions |= run.transitions
+        self.marks |= run.marks
         self._histories.add(run.history)
         coverage.runs += 1
         coverage.distinct = len(self._histories)
@@ -172,8 +177,11 @@ def scale_run_count(runs: int, hospital_count: int, *, power: int) -> int:
     return max(1, int(runs * 4**power // max(4, hospital_count) ** power))
 
 
-def _rate_niche(milestones: frozenset[Milestone], decided: int, reversals: int) -> int:
-    """A fork needs a second value that advances, and a decision that few hospitals know."""
+def _rate_niche(
+    milestones: frozenset[Milestone], decided: int, reversals: int, exposure: int
+) -> float:
+    """A fork needs a second value that advances, and a decision that left few traces."""
     progress = sorted(Counter(value for _, value in milestones).values())
     rival = progress[-2] if len(progress) > 1 else 0
-    return (1 + rival + 2 * reversals) ** 2 * (4 if decided == 1 else 1)
+    secrecy = (8 if decided == 1 else 2) * (2 / max(2, exposure)) ** 2 if decided else 1
+    return (1 + rival + 2 * reversals) ** 2 * secrecy

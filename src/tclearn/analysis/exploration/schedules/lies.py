@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import islice, product
-from typing import Final
+from typing import Final, cast
 
 from tclearn.consensus.proofs.forensics import Signed
 from tclearn.consensus.protocols.scp.order import find_defect
@@ -74,6 +74,21 @@ class Lie:
     """For a new view: the liars' own view change."""
     basis: Basis = Basis.LOWEST
     """For a new view: the other view changes."""
+    collects: frozenset[str] = frozenset()
+    """For a user's protocol: the phases of its round that are sent to a leader, who forwards them
+    with this statement."""
+
+
+def collect_votes(lie: Lie, transcript: Transcript) -> list[Signed]:
+    """The honest messages that a lying leader forwards with a lie."""
+    if not lie.collects or not isinstance(lie.statement, OwnStatement):
+        return []
+    signed = transcript(lie.statement.round)
+    return [
+        (node, each)
+        for node, each in signed
+        if isinstance(each, OwnStatement) and each.phase in lie.collects
+    ]
 
 
 def proposals(slot: int) -> tuple[Proposal, Proposal]:
@@ -86,7 +101,7 @@ def proposals(slot: int) -> tuple[Proposal, Proposal]:
 class Lies:
     """The numbered lies of one protocol in one slot."""
 
-    def __init__(self, protocol: str, slot: int, samples: Sequence[OwnStatement]) -> None:
+    def __init__(self, protocol: str, slot: int, samples: Sequence[Lie]) -> None:
         self._make = _BUILT_IN.get(protocol, self._variations)
         self._slot = slot
         self._samples = samples
@@ -124,10 +139,12 @@ class Lies:
                 return range(min(atom, 0), max(number, 1) + 1)
             return (value,) if atom in value_digests() else (atom,)
 
-        for sample in self._samples:
+        for lie in self._samples:
+            sample = cast(OwnStatement, lie.statement)
             supported = None if sample.value is None else value
             for more in islice(product(*map(options, sample.more)), _VARIATIONS_MAX):
-                yield Lie(replace(sample, slot=slot, round=number, value=supported, more=more))
+                varied = type(sample)(slot, sample.phase, number, supported, more)
+                yield Lie(varied, collects=lie.collects)
 
 
 def _judging(slot: int) -> Iterator[Lie]:
@@ -200,7 +217,10 @@ class Liars:
         """A lie, preceded by the best evidence for it that exists."""
         statement = lie.statement
         if not isinstance(statement, NewView) or lie.change is None:
-            return self._evidence(statement, transcript) + self.sign(statement)
+            votes = collect_votes(lie, transcript)
+            alike = dict.fromkeys(e for _, e in votes if values_of(e) <= values_of(statement))
+            votes += [each for vote in alike for each in self.sign(vote)]
+            return self._evidence(statement, transcript) + votes + self.sign(statement)
         changes = self._basis(lie.basis, receiver, transcript(statement.view))
         changes += self.sign(lie.change)
         claims = dict.fromkeys(change for _, change in changes)

@@ -37,6 +37,12 @@ class Sent(NamedTuple):
     """Its position among the sender's broadcasts of the same round."""
     events: tuple[Receive, ...]
     """The inputs of a receiver: supporting statements, then the statement itself."""
+    to: frozenset[NodeId] | None
+    """The receivers; None for all."""
+
+    def is_for(self, hospital: NodeId) -> bool:
+        """Whether it is sent to a hospital."""
+        return self.to is None or hospital in self.to
 
 
 @dataclass(slots=True, eq=False)
@@ -83,7 +89,7 @@ class Replica:
                 features = self.table[output.statement]
                 number = sum(each.features.round == features.round for each in self.sent)
                 signed = (*output.supporting, (self.hospital, features.statement))
-                self.sent += (Sent(features, number, receipts(signed)),)
+                self.sent += (Sent(features, number, receipts(signed), output.to),)
             case Reject():
                 pass
             case Accuse():

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Violation
+from tclearn.simulation.engine.own_properties import Marks
 
 from .case import Cut, Mutation
 from .instance import Inputs, State, Step
@@ -57,6 +58,8 @@ class Configuration:
     round_number: int
     """Its number; 0 is the opening."""
     violation: Violation | None
+    marks: Marks
+    """What was observed of a user's protocol up to here."""
     next: dict[Hashable, "Configuration"] = field(default_factory=dict)
     """The next configuration, by the faults of the next round."""
     end: "Configuration | None" = None

@@ -8,8 +8,8 @@ step once; the two instances of a hospital share their states.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, ClassVar
+from dataclasses import dataclass, field, replace
+from typing import Any, ClassVar, cast
 
 from tclearn.consensus.errors import ConsensusError
 from tclearn.consensus.messages import (
@@ -40,6 +40,7 @@ from tclearn.simulation.engine.payload import (
     SlotOpened,
     SyncRequest,
 )
+from tclearn.simulation.engine.protocol_plugin import ProtocolPlugin
 from tclearn.simulation.engine.timers import Due
 from tclearn.simulation.engine.trace import TraceField
 
@@ -69,6 +70,8 @@ class Outgoing:
     statement: Statement
     supporting: tuple[Signed, ...] = ()
     """See `Broadcast`."""
+    to: tuple[str, ...] | None = None
+    """The receiving hospitals; None for all."""
     slot: ClassVar[None] = None
     size_bytes: ClassVar[int] = 0
     waiting: ClassVar[bool] = False
@@ -92,6 +95,8 @@ class InstanceSnapshot:
     """The hospitals that it caught equivocating."""
     broken: str | None
     """The rule that this instance broke by itself."""
+    uncertified: bool
+    """Whether a user's protocol decided without a certificate."""
 
 
 class AssignedValues(MemoryPayload):
@@ -188,7 +193,8 @@ class StoppedClock:
 class Outbox:
     """The network of one instance, which only collects the messages that it sends."""
 
-    def __init__(self) -> None:
+    def __init__(self, peers: tuple[str, ...]) -> None:
+        self._peers = peers
         self.sent: list[Outgoing] = []
         self.receive: Callable[[str, Any], None]
 
@@ -210,8 +216,8 @@ class Outbox:
         size_bytes: int,
         slot: int | None = None,
     ) -> None:
-        """Collect a message; the round decides who receives it."""
-        self.sent.append(message)
+        """Collect a message; the round decides when its receivers get it."""
+        self.sent.append(message if receivers == self._peers else replace(message, to=receivers))
 
     def traffic(self) -> Mapping[tuple[str, str], Traffic]:
         """Report no traffic: an exploration does not count it."""
@@ -230,7 +236,12 @@ class Instance:
     """A host that can be restored to a snapshot."""
 
     def __init__(
-        self, hospital: NodeId, node: Restorable, begin: Begin, values: Iterable[Digest]
+        self,
+        hospital: NodeId,
+        peers: tuple[NodeId, ...],
+        node: Restorable,
+        begin: Begin,
+        values: Iterable[Digest],
     ) -> None:
         """Open the slot, with some values justified."""
         justified = tuple(Justified(begin.slot, value) for value in values)
@@ -240,10 +251,10 @@ class Instance:
         self._hospital = hospital
         self._node = node
         self._payload = AssignedValues(hospital, opening)
-        self._clock, self._outbox = StoppedClock(), Outbox()
+        self._clock, self._outbox = StoppedClock(), Outbox(peers)
         context = RunContext(self._clock, self._outbox, self._payload.decide, None, 0)
         self._host = Host(
-            InstanceConfig(hospital, ()), context, self._payload, lambda: as_bare_node(node)
+            InstanceConfig(hospital, peers), context, self._payload, lambda: as_bare_node(node)
         )
         self._run_checked(self._host.start)
 
@@ -287,6 +298,7 @@ class Instance:
             tuple(payload.signed),
             frozenset(payload.accused),
             payload.broken,
+            isinstance(self._node, ProtocolPlugin) and self._node.uncertified,
         )
         return snapshot, sent
 
@@ -310,6 +322,8 @@ class State:
     """All that its later steps depend on."""
     steps: dict[tuple[int, tuple[Inputs, ...]], "Step"] = field(default_factory=dict)
     """The next step, by time and inputs."""
+    protocol: object = None
+    """The cache of `States.protocol_in`."""
 
     @property
     def hospital(self) -> NodeId:
@@ -380,7 +394,8 @@ class States:
         step = self._roots.get(key)
         if step is None:
             node = self._system.make(hospital)
-            self._instances[hospital] = Instance(hospital, node, begin, values)
+            peers = tuple(each for each in self._system.hospitals if each != hospital)
+            self._instances[hospital] = Instance(hospital, peers, node, begin, values)
             step = self._roots[key] = self._record_step(hospital, ())
         return step
 
@@ -395,6 +410,14 @@ class States:
             expired = instance.play(now_us, parcels)
             step = state.steps[key] = self._record_step(state.hospital, expired)
         return step
+
+    def protocol_in(self, state: State) -> object:
+        """The user's object as it is in a state."""
+        if state.protocol is None:
+            node = cast(ProtocolPlugin, self._system.make(state.hospital))
+            node.restore(cast(bytes, state.snapshot.node))
+            state.protocol = node.protocol
+        return state.protocol
 
     def parcel(self, events: Iterable[Input]) -> Inputs:
         """The parcel of these events."""

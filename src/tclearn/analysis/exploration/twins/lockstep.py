@@ -21,7 +21,8 @@ from tclearn.config.faults import Delivery, Mutate
 from tclearn.consensus.messages import Begin, Justified
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.simulation.consensus_only.properties import find_violation
+from tclearn.simulation.consensus_only.properties import Property, Violation, find_violation
+from tclearn.simulation.engine.own_properties import NO_MARKS, UNCERTIFIED, Marks
 
 from ..system import System, check_small, instance_names, open_slot, value_digests
 from .case import Case, Mutation
@@ -44,6 +45,7 @@ class Lockstep:
         self.system = system
         self.values = value_digests()
         """The values that the letters of an id stand for."""
+        self.properties = system.properties
         self._pace = pace
         self._round_us = max(1, system.timeout_us // pace.patience)
         self._judges = Judges(system)
@@ -146,7 +148,7 @@ class Lockstep:
             self._post(roster, steps, faults, mail)
             states = tuple(step.state for step in steps)
             configuration = self._openings[key] = self._intern_configuration(
-                roster, states, mail, 0, 0
+                roster, states, mail, 0, 0, NO_MARKS
             )
             if watch is not None:
                 watch(Round(faults, ((),) * len(steps), tuple(steps), configuration))
@@ -178,7 +180,7 @@ class Lockstep:
         self._post(configuration.roster, steps, faults, pending)
         number = configuration.round_number + 1
         successor = self._intern_configuration(
-            configuration.roster, states, pending, now_us, number
+            configuration.roster, states, pending, now_us, number, configuration.marks
         )
         configuration.next[faults] = successor
         if watch is not None:
@@ -247,6 +249,8 @@ class Lockstep:
                     lie = _mutate(step.sent, number, mutation, self.values)
                     other = (sender, self._states.carried(lie))
                 for peer in roster.peers[sender]:
+                    if outgoing.to is not None and roster.hospitals[peer] not in outgoing.to:
+                        continue
                     turned = mutation is not None and mutation.receiver in (None, peer)
                     mail[peer].append(other if turned else item)
 
@@ -257,14 +261,25 @@ class Lockstep:
         mail: Sequence[Sequence[tuple[int, Inputs]]],
         now_us: int,
         number: int,
+        marks: Marks,
     ) -> Configuration:
         fields = (roster, states, tuple(map(tuple, mail)), now_us, number)
-        configuration = self._configurations.get(fields)
+        configuration = self._configurations.get(key := (*fields, marks))
         if configuration is None:
+            honest = [states[index] for index in roster.honest]
             twins = [state for index, state in enumerate(states) if index not in roster.honest]
-            violation = find_violation([states[index] for index in roster.honest], twins)
-            configuration = self._configurations[fields] = Configuration(*fields, violation)
+            violation, marks = find_violation(honest, twins), self._observe(honest, marks)
+            if violation is None and marks and (failure := self.properties.failure(marks)):
+                violation = Violation(Property.CONSISTENCY, failure)
+            configuration = self._configurations[key] = Configuration(*fields, violation, marks)
         return configuration
+
+    def _observe(self, honest: Sequence[State], marks: Marks) -> Marks:
+        if any(each.snapshot.uncertified for each in honest):
+            marks |= {UNCERTIFIED}
+        if not self.properties.declared:
+            return marks
+        return self.properties.observe(list(map(self._states.protocol_in, honest)), marks)
 
 
 def _mutation_in(case: Case, number: int) -> Mutation | None:

@@ -11,6 +11,7 @@ from tclearn.crypto.digest import digest
 from tclearn.simulation.consensus_only.properties import Property, Violation, find_invalid_decision
 from tclearn.simulation.consensus_only.run import without_collector
 from tclearn.simulation.consensus_only.shrinking import shrink
+from tclearn.simulation.engine.own_properties import NO_MARKS, Marks
 
 from ..findings import Counterexample
 from ..limits import Limit
@@ -43,6 +44,8 @@ class CaseCount:
     """Of these, cases in which an honest hospital did not decide."""
     seconds: float = 0.0
     """Processor time that it took."""
+    marks: Marks = NO_MARKS
+    """Those of all played cases."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,10 +92,10 @@ def search(
         OwnCodeError: A user's protocol went wrong; with the smallest case in which it does.
     """
     time_is_up = limit.timer()
-    began_s, explored, undecided = workers.cpu_s(), 0, 0
+    began_s, explored, undecided, marks = workers.cpu_s(), 0, 0, NO_MARKS
 
     def reached() -> CaseCount:
-        return CaseCount(space.size, explored, undecided, workers.cpu_s() - began_s)
+        return CaseCount(space.size, explored, undecided, workers.cpu_s() - began_s, marks)
 
     shares = _share_cases(space, lockstep.system.seed, limit)
     player = partial(_play_case, lockstep, live=live)
@@ -102,6 +105,7 @@ def search(
             if (result := next(results, None)) is None:
                 break
             explored += 1
+            marks |= result.marks
             if result.found is not None:
                 return TwinsResult(reached(), _minimise_case(*result.found, lockstep, live=live))
             undecided += result.undecided
@@ -114,6 +118,7 @@ def search(
 class _CaseResult:
     found: tuple[Case, Violation] | None
     undecided: bool
+    marks: Marks
 
 
 def _play_case(lockstep: Lockstep, case: Case, *, live: bool) -> _CaseResult:
@@ -123,7 +128,7 @@ def _play_case(lockstep: Lockstep, case: Case, *, live: bool) -> _CaseResult:
         raise _minimise_error(case, error, lockstep) from None
     violation = find_case_violation(configuration, case, lockstep, live=live)
     found = None if violation is None else (case, violation)
-    return _CaseResult(found, bool(configuration.undecided))
+    return _CaseResult(found, bool(configuration.undecided), configuration.marks)
 
 
 def _minimise_error(case: Case, error: PluginError, lockstep: Lockstep) -> PluginError:

@@ -1,0 +1,72 @@
+"""Prepares a testbed. What liars can say in a user's protocol is learned from runs without them."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from random import Random
+from typing import Final
+
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.plugins import PluginError
+from tclearn.consensus.statements import OwnStatement
+from tclearn.simulation.engine.protocols import protocol_kind
+
+from ..system import System
+from .attacker import Episode, draw_setup
+from .execution import Execution, Testbed, execute
+from .lies import Lie
+from .replica import Sent
+from .schedule import Schedule
+
+_SAMPLING_WORK: Final = 1000
+"""Runs that sample the messages of a user's protocol, times the square of the hospitals."""
+
+
+def prepare_testbed(system: System, *, live: bool = False) -> Testbed:
+    """Prepare a system for attacks.
+
+    Termination is checked if asked for, or if the protocol promises it. A user's protocol that
+    does not say so promises it by setting a timer.
+    """
+    promises = protocol_kind(system.protocol).terminates
+    if not is_plugin(system.protocol):
+        return Testbed(system, live=live or bool(promises))
+    testbed = Testbed(system)
+    runs = _sample_runs(testbed)
+    if promises is None:
+        promises = any(e.has_waited for run in runs for e in run.plugins.values())
+    sent = [each for run in runs for replica in run.replicas.values() for each in replica.sent]
+    collects = _find_collected_phases(sent)
+    said = [each for each in testbed.table if isinstance(each, OwnStatement)]
+    said.sort(key=lambda each: (each.round, each.value is None))
+    kinds = {(each.phase, each.value is None, each.more): each for each in said}
+    samples = [Lie(each, collects=frozenset(collects[each.phase])) for each in kinds.values()]
+    return Testbed(system, samples, live=live or promises)
+
+
+def _sample_runs(testbed: Testbed) -> list[Execution]:
+    runs, count = [], len(testbed.hospitals)
+    rng = Random(0)  # noqa: S311 (no secret; fixed, so that ids do not depend on the seed)
+    with suppress(PluginError):  # the search meets it again, and reports it with a schedule
+        for _ in range(max(2, _SAMPLING_WORK // count**2)):
+            run = execute(testbed, Schedule(draw_setup(count, 0, rng)))
+            runs.append(run)
+            for _ in range(3):
+                Episode(run, rng).play()
+            run.heal()
+    return runs
+
+
+def _find_collected_phases(sent: Sequence[Sent]) -> defaultdict[str, set[str]]:
+    """By phase, the phases of the same round that it forwards and that are not sent to all."""
+    own = [
+        (e, e.features.statement) for e in sent if isinstance(e.features.statement, OwnStatement)
+    ]
+    directed = {statement.phase for each, statement in own if each.to is not None}
+    collects: defaultdict[str, set[str]] = defaultdict(set)
+    for each, statement in own:
+        forwarded = (e.statement for e in each.events[:-1])
+        collects[statement.phase] |= directed & {
+            e.phase for e in forwarded if isinstance(e, OwnStatement) and e.round == statement.round
+        }
+    return collects

@@ -1,0 +1,56 @@
+"""Checks the properties of a user's protocol in a trial, after each step of an honest hospital."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from tclearn.consensus.messages import Agreement, AgreementInput, Output
+
+from ..engine.clock import Clock
+from ..engine.own_properties import NO_MARKS, UNCERTIFIED, OwnProperties
+from ..engine.protocol_plugin import ProtocolPlugin
+from .checker import Checker
+from .properties import Property
+
+
+class OwnMonitor:
+    """Collects the marks of one trial, and reports a failed invariant to its checker."""
+
+    def __init__(self, properties: OwnProperties, checker: Checker, clock: Clock) -> None:
+        self.marks = NO_MARKS
+        self._properties = properties
+        self._checker = checker
+        self._clock = clock
+        self._plugins: dict[str, ProtocolPlugin] = {}
+
+    def watch(self, instance: str, agreement: Agreement) -> Agreement:
+        """The agreement of an instance, with a check after each step if it is a user's."""
+        if not isinstance(agreement, ProtocolPlugin):
+            return agreement
+        plugin = self._plugins[instance] = agreement
+
+        def step(event: AgreementInput) -> tuple[Output, ...]:
+            outputs = plugin.step(event)
+            if self._checker.follows(instance, plugin.slot):
+                self._check(plugin)
+            return outputs
+
+        return _Watched(step)
+
+    def _check(self, stepped: ProtocolPlugin) -> None:
+        if stepped.uncertified:
+            self.marks |= {UNCERTIFIED}
+        if not self._properties.declared:
+            return
+        hospitals = [
+            each.protocol
+            for instance, each in self._plugins.items()
+            if each.slot == stepped.slot and self._checker.follows(instance, each.slot)
+        ]
+        self.marks = self._properties.observe(hospitals, self.marks)
+        if (failure := self._properties.failure(self.marks)) is not None:
+            self._checker.violate(Property.CONSISTENCY, failure, self._clock.now_us)
+
+
+@dataclass(frozen=True, slots=True)
+class _Watched:
+    step: Callable[[AgreementInput], tuple[Output, ...]]

@@ -1,0 +1,129 @@
+"""The properties that a user's protocol declares: invariants, and states that must be reachable.
+
+A run collects *marks*: the invariants that failed in it, the wanted states that it reached, and
+those of `NOTES`. The two kinds of property are those of the model checker Stateright.
+"""
+
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from inspect import isfunction, signature
+from typing import Any, Final, Literal, TypeVar
+
+from tclearn.config.plugins import STEP_SECONDS_MAX, Plugin
+
+Kind = Literal["always", "sometimes"]
+Marks = frozenset[str]
+
+NO_MARKS: Final[Marks] = frozenset()
+UNCERTIFIED: Final = "uncertified"
+"""The mark of a run in which an honest hospital decided without a certificate."""
+EXCUSED_STALL: Final = "excused_stall"
+"""The mark of a run that stalled after a liar had voted twice, if the file is silent on it."""
+NOTES: Final[Mapping[str, str]] = {
+    UNCERTIFIED: "some decisions had no quorum of 'commit' behind them; a full run could not "
+    "certify them",
+    EXCUSED_STALL: "some runs stalled after a liar had voted twice; count both votes, and declare "
+    "'terminates = True' to make this a violation",
+}
+"""The marks that refute nothing, with their explanations."""
+
+_KIND: Final = "tclearn_property"
+"""The attribute that marks a function as a property."""
+
+_FunctionT = TypeVar("_FunctionT")
+
+
+def always(function: _FunctionT) -> _FunctionT:
+    """Declare an invariant: of each honest hospital (``self``), or of the list of them all."""
+    return _declare(function, "always")
+
+
+def sometimes(function: _FunctionT) -> _FunctionT:
+    """Declare a state that some run must reach: at one honest hospital (``self``), or at all."""
+    return _declare(function, "sometimes")
+
+
+def _declare(function: _FunctionT, kind: Kind) -> _FunctionT:
+    plain = getattr(function, "__func__", function)  # inside a staticmethod
+    if not isfunction(plain) or len(signature(plain).parameters) != 1:
+        raise TypeError(f"@{kind} expects a function of one parameter: self, or hospitals")
+    setattr(plain, _KIND, kind)
+    return function
+
+
+@dataclass(frozen=True, slots=True)
+class _Property:
+    kind: Kind
+    name: str
+    test: Plugin
+    of_each: bool
+    """Whether it is asked of each hospital, instead of the list of them."""
+
+    @property
+    def mark(self) -> str:
+        return f"{self.kind} {self.name}"
+
+    def is_marked(self, hospitals: Sequence[object]) -> bool:
+        """Whether an invariant fails, or a wanted state is reached."""
+        subjects = hospitals if self.of_each else [list(hospitals)]
+        answers = self.test.calling(
+            lambda: [_truth(self.test.made(each)) for each in subjects],
+            f"in the property {self.name}",
+            STEP_SECONDS_MAX,
+        )
+        if self.kind == "sometimes":
+            return any(answers)
+        if None in answers:
+            self.test.refuse("True or False", "None")
+        return not all(answers)
+
+
+def _truth(answer: object) -> bool | None:
+    return None if answer is None else bool(answer)
+
+
+@dataclass(frozen=True, slots=True)
+class OwnProperties:
+    """The properties of a protocol; a built-in one has none."""
+
+    declared: tuple[_Property, ...] = ()
+
+    def observe(self, hospitals: Sequence[object], marks: Marks) -> Marks:
+        """Add the marks of a state, given the user's object of each honest hospital."""
+        new = [e.mark for e in self.declared if e.mark not in marks and e.is_marked(hospitals)]
+        return marks.union(new) if new else marks
+
+    def failure(self, marks: Marks) -> str | None:
+        """A sentence on the first invariant that failed, if one did."""
+        failed = (e.name for e in self.declared if e.kind == "always" and e.mark in marks)
+        return next((f"the protocol's property {name} does not hold" for name in failed), None)
+
+    def report(self, marks: Marks) -> dict[str, Any]:
+        """The marks as JSON: whether each property is met. Keys without content are omitted."""
+        properties: dict[str, dict[str, bool]] = {}
+        for each in self.declared:
+            met = (each.mark in marks) == (each.kind == "sometimes")
+            properties.setdefault(each.kind, {})[each.name] = met
+        report = {"properties": properties, **{mark: mark in marks for mark in NOTES}}
+        return {key: value for key, value in report.items() if value}
+
+
+def find_properties(protocol: Plugin) -> OwnProperties:
+    """The properties of a user's class, with inherited ones, and those beside it in its file."""
+    module = sys.modules.get(getattr(protocol.made, "__module__", ""))
+    members: Mapping[str, Callable[..., object] | None] = {
+        name: getattr(owner, name, None) for owner in (module, protocol.made) for name in dir(owner)
+    }
+    return OwnProperties(
+        tuple(
+            _Property(
+                getattr(each, _KIND),
+                name,
+                Plugin(protocol.file, name, each, each.__code__.co_firstlineno),
+                of_each="self" in signature(each).parameters,
+            )
+            for name, each in members.items()
+            if isfunction(each) and hasattr(each, _KIND)
+        )
+    )
