@@ -5,9 +5,11 @@ import resource
 import shutil
 
 import pytest
+import torch
 
 from tclearn.config.load import load
 from tclearn.errors import OUT_OF_MEMORY
+from tclearn.fl import model
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs import estimate
 from tests.support.program import tclearn
@@ -50,13 +52,16 @@ def test_a_failed_allocation_in_own_code_is_neither_a_bug_nor_a_finding(place, l
     [("runs.metrics.write_tables", "--out full"), ("coalition.bootstrap.bootstrap", "")],
 )
 def test_a_failed_allocation_in_torch_is_a_sentence(place, monkeypatch, failing, line):
-    import torch
-
     monkeypatch.setattr(f"tclearn.simulation.{failing}", lambda *_: torch.empty(2**58))
     done = tclearn("run", "small.yaml", *line.split(), cwd=place)
     assert (done.returncode, done.stderr.splitlines()[0]) == (2, f"tclearn: {OUT_OF_MEMORY}")
     if line:
         assert json.loads((place / "full/run.json").read_text())["reason"] == OUT_OF_MEMORY
+
+
+def test_safetensors_gets_no_model_that_does_not_fit_the_memory():
+    with pytest.raises(MemoryError):
+        model.to_bytes({"weight": torch.zeros(1).expand(2**58)})
 
 
 def test_a_run_that_cannot_fit_the_disk_is_refused_before_it_writes(place, monkeypatch):
