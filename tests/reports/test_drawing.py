@@ -100,6 +100,12 @@ def test_a_logarithmic_axis_shows_the_values_themselves() -> None:
     assert all(f">{value}</text>" in drawn for value in ("0.01", "1", "100"))
 
 
+def test_a_narrow_logarithmic_axis_has_ticks() -> None:
+    line = Line("", (1, 2), (0.21, 0.24), "local")
+    chart = LineChart("log", "", "", X, ChartAxis("", log=True), (line,))
+    assert ">0.22</text>" in svg(chart, 336)
+
+
 def test_every_role_has_a_colour_on_light_and_on_dark_ground() -> None:
     assert set(PALETTE) == set(get_args(Role))
     assert all(len(each) == 7 for pair in PALETTE.values() for each in pair)

@@ -102,7 +102,7 @@ MOVED: Final = {
     "scenarios.reports.measured": "analysis.run_measurements",
     "scenarios.reports.story": "reports.summary",
     "scenarios.reports.thinning": "reports.downsampling",
-    "scenarios.reports.vega.graphs": "reports.diagrams.quorums",
+    "scenarios.reports.vega.graphs": "reports.svg_charts.quorums",
     "scenarios.results": "",
     "scenarios.runs": "simulation.runs",
     "scenarios.runs.drill": "simulation.runs.recall_metrics",

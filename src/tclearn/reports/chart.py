@@ -1,6 +1,6 @@
 """Charts as values, independent of how they are drawn.
 
-`drawing` draws them for a page and for a paper, through `vega` or `diagrams`.
+`drawing` draws them for a page and for a paper, through `vega` or `svg_charts`.
 Colours are roles (`palette`). Texts are plain text.
 """
 

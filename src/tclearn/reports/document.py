@@ -27,8 +27,10 @@ from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
 """The script of every page."""
-HALF_PX, WIDE_PX, PHONE_PX = 500, 1040, 336
-"""Widths of a chart that shares its row, of one that does not, and of both on a phone."""
+HALF_PX: Final = 380
+"""The width of a chart that shares its row. One drawing is scaled for screens and phones."""
+WIDE_PX: Final = 1040
+"""The width of a chart that has a row of its own; it is drawn again for a phone."""
 HALF_PLACES_MAX: Final = 24
 """A chart with more columns has a row of its own."""
 _SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?"}
@@ -187,31 +189,24 @@ def _part(part: Part) -> Markup:
 
 
 def _chart(chart: Chart) -> Markup:
-    """Draw a chart for the width of its place on a screen, and for a phone."""
-    widths = _choose_widths(chart)
-    drawings = (
-        tag("div", Markup(svg(chart, width)), class_=size)
-        for size, width in zip(("large", "small"), widths, strict=True)
-    )
+    wide = _is_wide(chart)
+    widths = {"large": WIDE_PX, "small": HALF_PX} if wide else {"large": HALF_PX}
+    drawings = (tag("div", Markup(svg(chart, px)), class_=size) for size, px in widths.items())
     about = tag("p", chart.about) if chart.about else None
     return tag(
         "figure",
         tag("figcaption", tag("h3", chart.title), about),
         tag("div", *drawings, class_="chart", data_chart=chart.key),
-        class_="wide-chart" if WIDE_PX in widths else "half",
+        class_="wide-chart" if wide else "half",
     )
 
 
-def _choose_widths(chart: Chart) -> tuple[int, int]:
+def _is_wide(chart: Chart) -> bool:
     match chart:
-        case HeatMap(columns=places) | BarChart(lying=False, categories=places) if (
-            len(places) > HALF_PLACES_MAX
-        ):
-            return WIDE_PX, HALF_PX
-        case QuorumChart():
-            return WIDE_PX, PHONE_PX
+        case HeatMap(columns=places) | BarChart(lying=False, categories=places):
+            return len(places) > HALF_PLACES_MAX
         case _:
-            return HALF_PX, PHONE_PX
+            return isinstance(chart, QuorumChart)
 
 
 def _choice(choice: Choice) -> Markup:

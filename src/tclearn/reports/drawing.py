@@ -16,10 +16,10 @@ from tclearn.simulation.runs.errors import ReportError
 
 from .address_space import explain_address_limit
 from .chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
-from .diagrams.quorums import draw_quorums
-from .diagrams.radar import draw_radar
 from .sequence.diagram import Diagram
 from .sequence.picture import draw_figure
+from .svg_charts.quorums import draw_quorums
+from .svg_charts.radar import draw_radar
 from .vega import specification
 
 Format = Literal["svg", "pdf", "png"]

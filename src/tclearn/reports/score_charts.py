@@ -42,7 +42,7 @@ def score_charts(run: RunResult) -> Iterator[Part]:
                 interval=None,
                 baselines=stated,
             )
-            yield _chart("test-scores", "Score on T", "score", {name: score})
+            yield _chart("test-scores", "Score on T", name, {_ALL: score})
         return
     scores = _list_shown(run, performance.scores)
     pooled = {name_metric(each.metric): each for each in scores if each.site is None}
@@ -76,6 +76,8 @@ def score_table(run: RunResult) -> Iterator[Table]:
     if len(shown) < len(stated):
         about += f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}."
     columns = ("site", *map(name_metric, metrics))
+    if len(rows) == 1:  # a row for each metric fits a phone
+        columns, rows = ("metric", _ALL), list(zip(columns[1:], rows[0][1:], strict=True))
     yield Table(columns, rows, key="site-scores", title="The coalition on T", about=about)
 
 

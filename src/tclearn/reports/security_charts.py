@@ -7,10 +7,10 @@ from tclearn.analysis.security_scores import SecurityScore, score_security
 from tclearn.formatting.parts import Role, Span, Table
 
 from .chart import Bars, RadarChart
-from .diagrams.radar import describe_share
 from .page_parts import Part
 from .palette import series
 from .principles import Check, Cover, Principle, principles
+from .svg_charts.radar import describe_share
 
 _COVERS: dict[Cover, tuple[str, Role]] = {
     "covered": ("✓ covered", "accepted"),

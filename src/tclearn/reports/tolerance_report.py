@@ -10,18 +10,25 @@ from pydantic import TypeAdapter, ValidationError
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import command_line
+from tclearn.ledger.audit import audit_run
+from tclearn.ledger.errors import LedgerError
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.results import load_run
 from tclearn.studies.store import THRESHOLD_FILE
 from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, ToleranceFacts
 
 from .address_space import explain_address_limit
+from .blocks import read_replica
+from .branches import read_tree
 from .chart import BarChart, Bars, ChartAxis, Line, LineChart
 from .document import render
 from .drawing import PAPER_PX, svg
+from .ledger_part import ledger_section
 from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .palette import series
+from .sequence.slots import draw_slots, link_slots
 from .tolerance import PAGE_FILE, PICTURE_FILE, advise, describe_evidence, tolerance_table
 
 
@@ -86,10 +93,31 @@ def tolerance_page(folder: Path) -> Page:
                 (_chart_scores(facts),),
                 command_line(["tclearn", "report", str(folder / "model")]),
             ),
+            *_show_fork(facts, folder),
         ),
         repeat=(("seed", str(facts.seed)),),
         picture=_chart_thresholds(facts),
     )
+
+
+def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
+    if facts.fork_run is None or not facts.fork_run.forked:
+        return
+    run = folder / facts.fork_run.path.name
+    words = "The messages of a full run with a smallest splitting set. For its whole report:"
+    section = PageSection(
+        "fork", "The fork", words, (), command_line(["tclearn", "report", str(run)])
+    )
+    try:
+        replica = read_replica(run)
+        tree = None if replica is None else read_tree(run, replica, audit_run(run))
+        diagrams = draw_slots(load_run(run), tree, others=False)
+    except (ReportError, LedgerError) as error:
+        yield replace(section, parts=(Absent("The messages", str(error)),))
+        return
+    section = replace(section, parts=(replace(diagrams, left_out=()),))
+    yield section
+    yield ledger_section(run, link_slots(tree, section))
 
 
 def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:

@@ -37,7 +37,7 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
     """The title, the scale and the numbers of an axis."""
     present = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
-    shown: Spec = {"labelOverlap": True, "tickCount": 6}
+    shown: Spec = {"labelOverlap": True, "labelSeparation": 3, "tickCount": 6}
     if axis.percent:
         shown["format"] = "~%"  # with as many decimals as the ticks need
     elif axis.whole:
@@ -47,10 +47,10 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
         shown |= {"format": "d", "tickMinStep": 1, "tickCount": max(1, floor(min(10, span)))}
     elif axis.log:
         scale = {"type": "log", "nice": False, "padding": 6}
-        shown |= {
-            "format": ".3~r",
-            "values": _powers(min(present, default=1), max(present, default=1)),
-        }
+        low, high = min(present, default=1), max(present, default=1)
+        shown["format"] = ".3~r"
+        if high > 2 * low:  # a narrower range may contain none of these ticks
+            shown["values"] = _powers(low, high)
     if axis.low is not None:
         scale |= {"domainMin": axis.low, "padding": 0}
     if axis.high is not None:

@@ -15,7 +15,7 @@ from .shapes import canvas, flow, label, legend, moved, number, shorten, text_wi
 
 NAMES_MAX: Final = 60
 """The most nodes in one list; the rest is counted."""
-DRAWN_MAX: Final = 500
+DRAWN_MAX: Final = 250
 """No further row begins after so many names."""
 _SIDE_BY_SIDE_PX: Final = 600
 """In a narrower picture, a quorum set stands below its nodes."""

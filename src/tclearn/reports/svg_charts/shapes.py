@@ -1,4 +1,4 @@
-"""SVG elements that the diagrams share. Lengths are pixels, and colours are roles."""
+"""SVG elements that these charts share. Lengths are pixels, and colours are roles."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final

@@ -7,9 +7,9 @@ import pytest
 from tclearn.analysis.replay.comparison import Comparison, ComparisonRow
 from tclearn.config.load import load, parse
 from tclearn.reports.comparison_report import comparison_page
-from tclearn.reports.diagrams.radar import describe_share
 from tclearn.reports.drawing import svg
 from tclearn.reports.security_charts import radar_chart
+from tclearn.reports.svg_charts.radar import describe_share
 from tclearn.reports.trust_chart import trust_chart
 
 
