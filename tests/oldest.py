@@ -1,6 +1,6 @@
 """Print the lower bounds of pyproject.toml as exact versions, for `make test-oldest`.
 
-As constraints of pip they also show when two bounds exclude each other. The tools of tests and
+As constraints they also show when two bounds exclude each other. The tools of tests and
 linters are left out: no user depends on them.
 """
 
