@@ -72,7 +72,7 @@ def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
     studies = (quote_word(str(result.path / f"{name}.yaml")) for name in ("ledger", "model"))
     rows.append(("studies", ", ".join(studies)))
     if obstacle := explain_address_limit():
-        rows.append(("picture", unsure(obstacle)))
+        rows.append(("picture", obstacle))
     else:
         rows.append(("picture", str(result.path / PICTURE_FILE)))
         rows.append(("page", str(result.path / PAGE_FILE)))
