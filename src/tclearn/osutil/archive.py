@@ -57,6 +57,7 @@ class Contents:
     """What an archive holds."""
 
     file_count: int
+    """Without folders."""
     size_bytes: int
     """Of its files together."""
 

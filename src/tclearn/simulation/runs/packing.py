@@ -19,9 +19,11 @@ class PackedRun:
     path: Path
     """Its file."""
     size_bytes: int
+    """The size of that file."""
     file_count: int
+    """The files in it."""
     unpacked_bytes: int
-    """The size of the files in it."""
+    """Their size together."""
     shared: bool
     """Whether it holds a shared copy; otherwise it is as sensitive as the data."""
 
