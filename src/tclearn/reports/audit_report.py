@@ -229,7 +229,8 @@ def markdown(report: AuditReport, place: ReportPaths) -> str:
 
 def html(report: AuditReport, place: ReportPaths) -> str:
     """The report as one page without scripts."""
-    style = files(__package__).joinpath("page", "style.css").read_text("utf-8")
+    sheets = (files(__package__).joinpath("page", each) for each in ("colours.css", "style.css"))
+    style = "".join(each.read_text("utf-8") for each in sheets)
     policy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
     title = f"Audit of {place.path}"
     states = {Judgement.VALID: "good", Judgement.INVALID: "bad"}

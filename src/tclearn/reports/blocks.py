@@ -2,18 +2,20 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
 from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.formatting.parts import Role
-from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.reference import choose_reference, undisputed_replica
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice
 from tclearn.ledger.storage.frames import TornTail
 from tclearn.ledger.storage.segments import read_records
+from tclearn.simulation.runs.walk import ChainStep, walk
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +76,19 @@ def read_blocks(directory: Path) -> Iterator[StoredBlock]:
             yield StoredBlock(block, core_hash, len(record.payload))
     except (StoreError, Violation):
         return  # the audit reports the cause
+
+
+def read_rounds(run: Path, last_slot: int) -> dict[int, int]:
+    """The round of learning of each slot up to this one, as far as the ledger reaches."""
+    try:
+        steps = islice(walk(choose_reference(run).directory), last_slot)
+        return {
+            step.after.height + 1: step.after.round_count + 1
+            for step in steps
+            if isinstance(step, ChainStep)
+        }
+    except StoreError:
+        return {}
 
 
 def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:

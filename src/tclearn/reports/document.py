@@ -20,13 +20,13 @@ from .chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
 from .drawing import svg
 from .explorer import draw_explorer
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
-from .palette import PALETTE
 from .sequence.diagram import Diagrams
 from .sequence.viewer import draw_diagrams
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
 """The script of every page."""
+STYLES: Final = ("colours.css", "style.css", "sequence.css")
 HALF_PX: Final = 380
 """The width of a chart that shares its row. One drawing is scaled for screens and phones."""
 WIDE_PX: Final = 1040
@@ -51,7 +51,7 @@ def render(page: Page) -> str:
         tag("meta", name="color-scheme", content="light dark"),
         tag("meta", name="referrer", content="no-referrer"),
         tag("title", f"{page.title}: {page.kicker}"),
-        tag("style", Markup(_file("style.css") + _file("sequence.css") + _colours())),
+        tag("style", Markup("".join(map(_file, STYLES)))),
     )
     body = (
         tag("a", "Skip to content", class_="skip", href="#content"),
@@ -73,19 +73,6 @@ def _policy(scripts: list[str]) -> str:
         f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; "
         "base-uri 'none'; form-action 'none'"
     )
-
-
-def _colours() -> str:
-    """Define every colour, and replace those of the charts on a dark background."""
-    light = "".join(f"--{role}:{pair[0]};" for role, pair in PALETTE.items())
-    dark = "".join(f"--{role}:{pair[1]};" for role, pair in PALETTE.items())
-    charts = "".join(
-        f'.chart [{name}="{pair[0]}"]{{{name}:{pair[1]}}}'
-        for pair in dict.fromkeys(PALETTE.values())
-        for name in ("fill", "stroke")
-    )
-    ground = "screen and (prefers-color-scheme: dark)"
-    return f":root{{{light}}}@media {ground}{{:root{{{dark}}}{charts}}}"
 
 
 def _collect_scripts(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:

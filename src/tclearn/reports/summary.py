@@ -9,12 +9,10 @@ from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import join_names, percent, plural, seconds
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
-from tclearn.ledger.audit.reference import choose_reference
-from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.walk import ChainStep, walk
 
+from .blocks import read_rounds
 from .branches import ChainTree
 
 if TYPE_CHECKING:
@@ -139,15 +137,7 @@ def _describe_poisoning(run: RunResult) -> Iterator[str]:
 
 def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
     """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
-    try:
-        steps = islice(walk(choose_reference(run.path).directory), max(slots))
-        round_of = {
-            step.after.height + 1: step.after.round_count + 1
-            for step in steps
-            if isinstance(step, ChainStep)
-        }
-    except StoreError:
-        round_of = {}
+    round_of = read_rounds(run.path, max(slots))
     unit, numbers = "slot", slots
     if all(slot in round_of for slot in slots):
         unit, numbers = "round", sorted({round_of[slot] for slot in slots})

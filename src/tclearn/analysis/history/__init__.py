@@ -4,7 +4,7 @@ steps              a history as a value
 recorder           builds one from the inputs and outputs of nodes
 wording            statements in words
 folding            finds the rounds that only repeat earlier ones
-partitions         the steps of the network
+faults             faulty lanes, and the steps of the network
 run_trace          the histories in the trace of a run
 traced_statements  statements from their lines in that trace
 trial              the history of a trial, which is run again

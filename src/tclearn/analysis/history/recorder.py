@@ -1,24 +1,30 @@
 """Builds the history of a slot from the inputs and outputs of its nodes."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from tclearn.consensus.statements import Statement, Verdict
+from tclearn.consensus.statements import Proposal, Statement, Verdict
 from tclearn.crypto.digest import Digest
 
 from .folding import find_repeats
 from .steps import History, Receipt, Step, StepKind
-from .wording import ValueLetters, describe_forwarded, describe_statement, label_statement
+from .wording import (
+    ValueLetters,
+    describe_forwarded,
+    describe_statement,
+    detail_statement,
+    label_statement,
+)
 
-_VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REFUSE}
+_VERDICTS: Final = {True: StepKind.ACCEPT, False: StepKind.REJECT}
 
 
 class Recorder:
     """Collects steps. A message is no step: it belongs to the next step of its receiver."""
 
     def __init__(
-        self, lanes: Sequence[str], byzantine: Iterable[str], values: Iterable[Digest] = ()
+        self, lanes: Sequence[str], faulty: Mapping[str, str], values: Iterable[Digest] = ()
     ) -> None:
         """Start a history in which `values` are called A, B and so on."""
         self.name = ValueLetters(values)
@@ -27,9 +33,10 @@ class Recorder:
         self.decided: dict[str, str] = {}
         """By lane, the letter of its decision."""
         self._lanes = tuple(lanes)
-        self._byzantine = frozenset(byzantine)
+        self._faulty = faulty
         self._steps: list[Step] = []
-        self._unread: dict[str, dict[Receipt, None]] = {}
+        self._unread: dict[str, list[Receipt]] = {}
+        self._delivered: dict[str, set[Receipt]] = {}
         self._origins: dict[tuple[str, Statement], Receipt] = {}
         self._latest: dict[str, dict[tuple[str, bool], str]] = {}
         self._down: set[str] = set()
@@ -42,6 +49,7 @@ class Recorder:
             self._down.add(lane)
         elif kind is StepKind.RECOVER:
             self._down.discard(lane)
+            self._delivered.pop(lane, None)
         step = Step(
             number=len(self._steps),
             kind=kind,
@@ -66,15 +74,14 @@ class Recorder:
         if (known := self._origins.get((lane, statement))) is not None:
             return known
         phase, value = label_statement(statement, self.name)
-        label = f"{phase} {value}".rstrip()
+        label, detail = f"{phase} {value}".rstrip(), detail_statement(statement, self.name)
         if isinstance(statement, Verdict):
-            kind, words = _VERDICTS[statement.accept], f"{phase} the candidate"
-            detail = "" if statement.accept else statement.reason
-            words += f" ({detail})" if detail else ""
+            kind = _VERDICTS[statement.accept]
+            words = f"{phase} the candidate" + (f" ({detail})" if detail else "")
         else:
-            kind, words = StepKind.SEND, describe_statement(statement, self.name)
-            detail = words.removeprefix(label if f"{words} ".startswith(f"{label} ") else phase)
-        number = self.act(lane, kind, label, f"signs '{words}'", detail.strip(), value)
+            kind = StepKind.PROPOSE if isinstance(statement, Proposal) else StepKind.SEND
+            words = describe_statement(statement, self.name)
+        number = self.act(lane, kind, label, f"signs '{words}'", detail, value)
         latest = self._latest.setdefault(lane, {})
         for key in (phase, False), (phase, bool(value)):
             latest.pop(key, None)
@@ -94,8 +101,20 @@ class Recorder:
         self.deliver(lane, replace(receipt, forwarded=describe_forwarded(forwarded, self.name)))
 
     def deliver(self, lane: str, receipt: Receipt) -> None:
-        """Keep a message for the lane's next step."""
-        self._unread.setdefault(lane, {})[receipt] = None
+        """Keep a message for the lane's next step, unless it has it since its last restart."""
+        if receipt not in (delivered := self._delivered.setdefault(lane, set())):
+            delivered.add(receipt)
+            self._unread.setdefault(lane, []).append(receipt)
+
+    def has_signed(self, lane: str, statement: Statement) -> bool:
+        """Whether a step of the lane has sent this statement."""
+        return (lane, statement) in self._origins
+
+    def acknowledge(self) -> None:
+        """Add a step for each undecided lane that has not reacted to its last messages."""
+        for lane in self._lanes:
+            if lane in self._unread and lane not in self.decided:
+                self.act(lane, StepKind.NOTE, "waits", "waits")
 
     def time_out(self, lane: str, timer: str) -> None:
         """Add the expiry of a timer."""
@@ -116,14 +135,12 @@ class Recorder:
     ) -> History:
         """The history in the order of time, with repeats folded from the step `fold_from` on."""
         self.now_us = max((step.time_us or 0 for step in self._steps), default=0) or self.now_us
-        for lane in self._lanes:
-            if lane in self._unread and lane not in self.decided:
-                self.act(lane, StepKind.NOTE, "waits", "waits")
+        self.acknowledge()
         steps = sorted(self._steps, key=lambda step: step.time_us or 0)
         stateless = set(without_node)
         return History(
             lanes=self._lanes,
-            byzantine=self._byzantine,
+            faulty=self._faulty,
             steps=(*steps[:fold_from], *_fold(steps[fold_from:], self._lanes)),
             states={lane: self._state(lane) for lane in self._lanes if lane not in stateless},
             values={letter: value.hex()[:16] for value, letter in self.name.letters.items()},

@@ -25,7 +25,7 @@ from tclearn.formatting.humanize import abbreviate_names
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.runs.errors import ReportError
 
-from .partitions import record_disturbances
+from .faults import mark_faulty, record_disturbances
 from .recorder import Recorder
 from .steps import History, Receipt, StepKind
 from .traced_statements import read_digest, read_statement
@@ -84,15 +84,18 @@ def collect_lines(
 
 
 def read_history(
-    lines: SlotLines, slot: int, instances: Sequence[str], faults: Sequence[Fault]
+    lines: SlotLines,
+    slot: int,
+    round_number: int,
+    instances: Sequence[str],
+    faults: Sequence[Fault],
 ) -> History:
-    """The history of a collected slot, in a run with these expanded faults.
+    """The history of a collected slot; the expanded faults apply by its round of learning.
 
     Raises:
         ReportError: A line is malformed.
     """
-    lying = lying_hospitals(faults)
-    recorder = Recorder(instances, (each for each in instances if hospital_of(each) in lying))
+    recorder = Recorder(instances, mark_faulty(instances, faults, round_number))
     reader, known = _Reader(recorder), set(instances)
     try:
         own = [line for line in lines.by_slot[slot] if line["at"] in known]
@@ -105,7 +108,7 @@ def read_history(
                 raise _damaged()
             recorder.now_us = max(start_us, line["time_us"])
             reader.read(line)
-        record_disturbances(recorder, faults, slot, start_us, reader.end_us)
+        record_disturbances(recorder, faults, round_number, start_us, reader.end_us)
     except _MALFORMED:
         raise _damaged() from None
     return recorder.finish(notes=_list_limits(faults))
@@ -239,10 +242,10 @@ _NOTES: Final[Mapping[str, tuple[StepKind, str, str, str]]] = {
     "crash": (StepKind.CRASH, "crashes", "crashes", ""),
     "recover": (StepKind.RECOVER, "restarts", "restarts at height {height}", ""),
     "catch-up": (StepKind.NOTE, "catches up", "copies blocks up to height {height} from {by}", ""),
-    "accuse": (StepKind.REFUSE, "accuses", "accuses {node}", "{node}"),
-    "refuse": (StepKind.REFUSE, "refuses", "refuses a message of {from}: {reason}", "{from}"),
+    "accuse": (StepKind.OBJECT, "accuses", "accuses {node}", "{node}"),
+    "refuse": (StepKind.OBJECT, "refuses", "refuses a message of {from}: {reason}", "{from}"),
     "abstain": (StepKind.NOTE, "abstains", "sends no update: {reason}", ""),
-    "alarm": (StepKind.REFUSE, "alarm", "raises an alarm: {ground}", "{ground}"),
+    "alarm": (StepKind.OBJECT, "alarm", "raises an alarm: {ground}", "{ground}"),
     "read-only": (StepKind.NOTE, "read-only", "reaches no quorum, and becomes read-only", ""),
     "read-write": (StepKind.NOTE, "read-write", "reaches a quorum again", ""),
 }

@@ -3,16 +3,23 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Final
+
+BYZANTINE: Final = "Byzantine"
+SILENT: Final = "silent"
 
 
 class StepKind(StrEnum):
     """What happens in a step."""
 
     SEND = "send"
+    PROPOSE = "propose"
     ACCEPT = "accept"
     """A verdict for the candidate is sent."""
-    REFUSE = "refuse"
-    """A verdict against it is sent, a message is refused, or a hospital is accused."""
+    REJECT = "reject"
+    """A verdict against it is sent."""
+    OBJECT = "object"
+    """A message is refused, a hospital accused, or an alarm raised."""
     TIMEOUT = "timeout"
     DECIDE = "decide"
     CRASH = "crash"
@@ -68,8 +75,8 @@ class History:
 
     lanes: tuple[str, ...]
     """The hospitals and twins."""
-    byzantine: frozenset[str]
-    """The lanes of hospitals that lie."""
+    faulty: Mapping[str, str]
+    """The lanes of faulty hospitals, each with `BYZANTINE` or `SILENT`."""
     steps: tuple[Step, ...]
     states: Mapping[str, str]
     """The last state of each lane that runs a node, in words."""
@@ -83,6 +90,6 @@ class History:
         """By value, the honest lanes that decided it."""
         lanes: dict[str, list[str]] = {}
         for step in self.steps:
-            if step.kind is StepKind.DECIDE and step.lane not in self.byzantine:
+            if step.kind is StepKind.DECIDE and step.lane not in self.faulty:
                 lanes.setdefault(step.value, []).append(step.lane)
         return {value: sorted(each, key=self.lanes.index) for value, each in lanes.items()}

@@ -1,11 +1,10 @@
 """The history of a trial, which is run again while its nodes are observed."""
 
-from collections import defaultdict
 from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
-from tclearn.config.faults import hospital_of
+from tclearn.config.faults import hospital_of, twin_of
 from tclearn.consensus.messages import (
     Begin,
     Externalize,
@@ -16,31 +15,31 @@ from tclearn.consensus.messages import (
     Record,
     TimerExpired,
 )
-from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.calendar_clock import CalendarClock
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.engine.trace import TraceField
 
-from .partitions import record_disturbances
+from .faults import mark_faulty, record_disturbances
 from .recorder import Recorder
 from .steps import History, StepKind
 
 STEPS_MAX: Final = 20_000
 """After so many steps of a slot, only its decisions are recorded."""
+_FORWARDING: Final = "A statement that another hospital forwards is drawn from its signer."
 _OUTAGES: Final = {"crash": (StepKind.CRASH, "crashes"), "recover": (StepKind.RECOVER, "restarts")}
 
 
 def record_trial(trial: Trial) -> tuple[History, dict[str, str]]:
-    """Run a trial; return a history, and the reason for each property that is violated.
+    """Run a trial; return a history, and the reason for each property that did not hold.
 
     The history is that of the first fork, or else of the last slot that was reached.
     """
     observer = _Observer(trial)
     outcome = run_events(trial, observer.hear, clock=observer.clock, wrap=observer.wrap)
     slot = outcome.forks[0][0].slot if outcome.forks else max(observer.slots.values(), default=1)
-    recorder = observer.recorders[slot]
+    recorder = observer.open_slot(slot)
     for instance, decisions in outcome.decisions.items():
         for decision in decisions[slot - 1 : slot]:
             recorder.now_us = decision.time_us
@@ -51,19 +50,18 @@ def record_trial(trial: Trial) -> tuple[History, dict[str, str]]:
     violated = {
         of.value: each.reason
         for of, each in outcome.findings.items()
-        if each.status is Status.VIOLATED
+        if each.status is not Status.HELD
     }
-    return recorder.finish(notes=cut), violated
+    return recorder.finish(notes=(_FORWARDING, *cut)), violated
 
 
 class _Observer:
     """Records every slot of a trial."""
 
     def __init__(self, trial: Trial) -> None:
-        lying = lying_hospitals(trial.faults)
-        byzantine = [each for each in trial.instances if hospital_of(each) in lying]
+        self._trial = trial
         self.clock = CalendarClock()
-        self.recorders = defaultdict[int, Recorder](partial(Recorder, trial.instances, byzantine))
+        self._recorders: dict[int, Recorder] = {}
         self.slots: dict[str, int] = {}
         """The slot of each instance."""
         self.starts_us: dict[int, int] = {}
@@ -89,18 +87,29 @@ class _Observer:
         if isinstance(event, TimerExpired):
             recorder.time_out(instance, event.timer)
         elif isinstance(event, Receive) and event.sender != hospital_of(instance):
-            # A node learns the signer; the last arrival tells which of two twins that is.
-            sender = self._senders.get(instance, "")
-            sender = sender if hospital_of(sender) == event.sender else event.sender
-            recorder.receive(instance, sender, event.statement)
+            recorder.receive(
+                instance, self._find_signer(recorder, instance, event), event.statement
+            )
         for output in outputs:
             if isinstance(output, Record):
                 recorder.sign(instance, output.statement)
             elif isinstance(output, Externalize):
                 recorder.decide(instance, output.value)
 
+    def _find_signer(self, recorder: Recorder, receiver: str, event: Receive) -> str:
+        """A node cannot tell twins apart: take the one that signed, or else the last sender."""
+        lanes = (self._senders.get(receiver, ""), event.sender, twin_of(event.sender))
+        own = [each for each in lanes if hospital_of(each) == event.sender]
+        return next((each for each in own if recorder.has_signed(each, event.statement)), own[0])
+
+    def open_slot(self, slot: int) -> Recorder:
+        if slot not in self._recorders:
+            instances, faults = self._trial.instances, self._trial.faults
+            self._recorders[slot] = Recorder(instances, mark_faulty(instances, faults, slot))
+        return self._recorders[slot]
+
     def _recorder(self, instance: str) -> Recorder:
-        recorder = self.recorders[self.slots.get(instance, 1)]
+        recorder = self.open_slot(self.slots.get(instance, 1))
         recorder.now_us = self.clock.now_us
         return recorder
 

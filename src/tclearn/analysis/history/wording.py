@@ -62,6 +62,31 @@ def label_statement(statement: Statement, name: Namer) -> tuple[str, str]:
     return kind, "" if value is None else name(value)
 
 
+def detail_statement(statement: Statement, name: Namer) -> str:
+    """What a statement says beyond its kind and main value, without a protocol's notation."""
+    match statement:
+        case Verdict(accept=accept, reason=reason):
+            return "" if accept else reason
+        case Proposal(candidate=candidate):
+            return f"candidate {candidate.hex()[:8]}"
+        case Nominate(votes=votes, accepted=accepted):
+            lists = (("votes for", votes), ("accepts", accepted))
+            return ", ".join(f"{verb} {_format_values(each, name)}" for verb, each in lists if each)
+        case Prepare(ballot=ballot, commit_counter=commit):
+            stage = "accepted" if statement.prepared == ballot else "voted for"
+            return f"ballot {ballot.counter} {'may commit' if commit else stage}"
+        case Confirm(commit_counter=commit):
+            return f"commit {commit} accepted"
+        case Externalized(commit=ballot):
+            return f"commit {ballot.counter} confirmed"
+        case NewView(view=view):
+            return f"view {view}"
+        case _:
+            words = describe_statement(statement, name)
+            label = " ".join(label_statement(statement, name)).rstrip()
+            return words.removeprefix(label).strip()
+
+
 _KIND_WORDS: Mapping[type[Statement], str] = {
     ViewPrepare: "prepare",
     ViewCommit: "commit",

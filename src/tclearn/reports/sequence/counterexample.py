@@ -45,8 +45,7 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     else:
         words = f"{violation.property.value.capitalize()} is violated"
         kind, verdict = "Counterexample", Verdict("bad", words, f"{violation.reason}. {evidence}")
-    title = f"{kind} of {played.length}"
-    diagram = replace(make_diagram(kind.lower(), title, played.history), command=command)
+    diagram = replace(make_diagram(kind.lower(), kind, played.history), command=command)
     about = (
         "An attacker chooses which messages arrive, which timers expire, and what Byzantine "
         "hospitals say. A, B and so on are the values that can be decided."

@@ -63,7 +63,7 @@ def make_diagram(key: str, title: str, history: History, finding: str = "") -> D
             "behaviour. Each step lists the messages from all hospitals."
         )
     steps = _shorten([step for step in history.steps if step.lane in ("", *lanes)])
-    if any(step.detail.startswith("(") for step in steps):
+    if any(step.words.startswith("signs 'prepare (") for step in steps):
         notes.append(_SCP_NOTATION)
     drawn = replace(history, lanes=lanes, steps=tuple(steps), notes=tuple(notes))
     summary = " ".join(filter(None, (finding, *_summarise(history))))
@@ -71,10 +71,18 @@ def make_diagram(key: str, title: str, history: History, finding: str = "") -> D
 
 
 def _summarise(history: History) -> Iterator[str]:
+    actors = {
+        kind: list(dict.fromkeys(step.lane for step in history.steps if step.kind is kind))
+        for kind in (StepKind.PROPOSE, StepKind.ACCEPT, StepKind.REJECT)
+    }
+    proposers, accepting, rejecting = actors.values()
+    if proposers:
+        verdicts = f"{len(accepting)} accepted it and {len(rejecting)} rejected it"
+        yield f"{_list_names(proposers)} proposed a candidate; {verdicts}."
     decisions = history.decisions
-    honest = [lane for lane in history.states if lane not in history.byzantine]
+    honest = [lane for lane in history.states if lane not in history.faulty]
     for value, lanes in decisions.items():
-        everybody = "Every honest hospital" if history.byzantine else "Every hospital"
+        everybody = "Every honest hospital" if history.faulty else "Every hospital"
         who = everybody if len(lanes) == len(honest) else _list_names(lanes)
         yield f"{who} decided {value}."
     decided = {lane for lanes in decisions.values() for lane in lanes}
@@ -100,7 +108,7 @@ def _choose_lanes(history: History) -> tuple[str, ...]:
                 acts[step.lane].add(step.label)
         alike: dict[object, list[str]] = {}
         for lane in history.lanes:
-            behaviour = lane in history.byzantine, side_of.get(lane), frozenset(acts[lane])
+            behaviour = lane in history.faulty, side_of.get(lane), frozenset(acts[lane])
             alike.setdefault(behaviour, []).append(lane)
         deciders = [lanes[0] for lanes in history.decisions.values()]
         in_turn = (lane for lanes in zip_longest(*alike.values()) for lane in lanes if lane)

@@ -11,6 +11,7 @@ from textwrap import wrap
 from typing import Final
 
 from tclearn.analysis.history.steps import Step, StepKind
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
@@ -29,7 +30,8 @@ _FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
 _VALUE_ROLES: Final[Sequence[Role]] = ("series-1", "series-4", "series-8", "series-6", "series-2")
 _ROLES: Final[dict[StepKind, Role]] = {
     StepKind.ACCEPT: "accepted",
-    StepKind.REFUSE: "rejected",
+    StepKind.REJECT: "rejected",
+    StepKind.OBJECT: "rejected",
     StepKind.TIMEOUT: "undecided",
     StepKind.CRASH: "text",
     StepKind.NETWORK: "rejected",
@@ -54,12 +56,12 @@ def draw_figure(diagram: Diagram) -> str:
     lanes = _Lanes(diagram, interactive=False)
     texts, depth = [], 1
     names = [wrap(printable(lane), LABEL_MAX) for lane in history.lanes]
-    top = LINE_PX * (max(map(len, names)) + bool(history.byzantine)) + 6
+    top = LINE_PX * (max(map(len, names)) + bool(history.faulty)) + 6
     for lane, name in zip(history.lanes, names, strict=True):
-        x, lies = lanes.x(lane), lane in history.byzantine
+        x, lies = lanes.x(lane), lane in history.faulty
         state = wrap(printable(history.states.get(lane, "")), 23, max_lines=8, placeholder=" …")
         fill, depth = _colour("rejected" if lies else "text"), max(depth, len(state))
-        heading = _write_lines([*name, *["(Byzantine)"] * lies], x, LINE_PX + 2)
+        heading = _write_lines([*name, *[f"({history.faulty.get(lane)})"] * lies], x, LINE_PX + 2)
         texts.append(tag("g", *heading, fill=fill, font_size="12", font_weight="bold"))
         texts += _write_lines(state, x, top + lanes.height + LINE_PX)
     width, height = LANE_PX * len(history.lanes), top + lanes.height + LINE_PX * depth + 8
@@ -88,7 +90,8 @@ def narrate_step(step: Step) -> str:
     lines = [f"{step.lane} {step.words}".strip()]
     for (words, forwarded), names in senders.items():
         carried = f", with {'; '.join(forwarded)}" if forwarded else ""
-        lines.append(f"'{words}' from {abbreviate_names(names, NAMES_MAX)}{carried}")
+        who = abbreviate_names(sorted(names, key=natural_sort_key), NAMES_MAX)
+        lines.append(f"'{words}' from {who}{carried}")
     return "\n".join(map(printable, lines))
 
 

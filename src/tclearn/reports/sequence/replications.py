@@ -30,8 +30,8 @@ def failure_sections(study: StudyResults) -> Iterator[PageSection]:
     except (ScenarioError, SimulationError, ReportError) as error:
         part = Absent("The failed replications cannot be drawn", str(error))
     words = (
-        "One replication for each property that failed, run again for this page: where the "
-        "results contradict theory if they do, and with as few hospitals as possible."
+        "One replication for each property that failed, run again for this page. Failures that "
+        "contradict theory are preferred, then those with the fewest hospitals."
     )
     yield PageSection("failures", "How it fails", words, (part,))
 
@@ -39,10 +39,19 @@ def failure_sections(study: StudyResults) -> Iterator[PageSection]:
 def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]:
     """Each property that failed, a cell in which it did, and whether theory promised it there."""
     for of in PROPERTIES:
-        failed = [each for each in results.cells if each.measures.get(of, {}).get("violated")]
+        failed = [
+            each
+            for each in results.cells
+            if any(each.measures.get(of, {}).get(status) for status in _list_failures(of, each))
+        ]
         surprising = [each for each in failed if _contradicts_theory(results, of, each)]
         if failed:
             yield of, min(surprising or failed, key=_measure_size), bool(surprising)
+
+
+def _list_failures(of: str, cell: CellResult) -> tuple[str, ...]:
+    """The statuses that count as a failure; a missed deadline does where a cell asks for it."""
+    return ("violated", "undecided") if of == cell.estimate.of == "termination" else ("violated",)
 
 
 def _contradicts_theory(results: StudyFacts, of: str, cell: CellResult) -> bool:
@@ -60,7 +69,7 @@ def _measure_size(cell: CellResult) -> list[int]:
 
 
 def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
-    rows = [row for row in study.read_rows(result) if row.get(of) == "violated"]
+    rows = [row for row in study.read_rows(result) if row.get(of) in _list_failures(of, result)]
     row = min(rows, key=_is_search, default={})
     cell, index = read_cells(study.path).get(result.id), row.get("replication")
     if cell is None or type(index) is not int or index < 0:
@@ -68,13 +77,14 @@ def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
     history, violations = record_replication(cell, index)
     if history is None or of not in violations:
         raise ReportError(
-            f"replication {index} of cell {result.id} does not violate {of} when this version "
+            f"replication {index} of cell {result.id} does not fail in {of} when this version "
             "repeats it"
         )
     where = f" with {name_cell(result.axes)}" if result.axes else ""
-    attack = f" The attack is '{row['adversary']}'." if "adversary" in row else ""
-    finding = f"Replication {index}{where}: {violations[of]}.{attack}"
-    diagram = make_diagram(f"failed-{of}", f"{of.capitalize()} is violated", history, finding)
+    attack = f" The attack is '{row.get('adversary')}'." if cell.task.adversaries else ""
+    reason = "" if of in ("agreement", "termination") else f": {violations[of]}"  # else summarised
+    finding = f"Replication {index}{where}{reason}.{attack}"
+    diagram = make_diagram(f"failed-{of}", f"{of.capitalize()} fails", history, finding)
     words = ["tclearn", "study", str(study.path), "--show", result.id, str(index)]
     return replace(diagram, command=command_line(words + ["--allow-code"] * bool(cell.task.code)))
 

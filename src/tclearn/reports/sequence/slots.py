@@ -10,12 +10,13 @@ from typing import Final
 from tclearn.analysis.history.run_trace import collect_lines, read_history
 from tclearn.analysis.history.steps import History
 from tclearn.config.errors import SimulationError
+from tclearn.config.faults import Crash, Firewall, Silence
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
 
-from ..blocks import StoredBlock, block_anchor, block_look
+from ..blocks import StoredBlock, block_anchor, block_look, read_rounds
 from ..branches import ChainTree
 from ..page_parts import Absent, PageSection
 from .diagram import Diagram, Diagrams, make_diagram
@@ -65,11 +66,14 @@ def draw_slots(
     scenario = run.scenario
     with suppress(SimulationError):
         scenario = expand_faults(scenario)
+    by_round = any(isinstance(each, Firewall | Silence) for each in scenario.faults)
+    rounds = read_rounds(run.path, max(lines.by_slot, default=0)) if by_round else {}
     diagrams: dict[int, Diagram] = {}
     room = MARKS_MAX if others else 0
     for slot in dict.fromkeys((*asked, *chosen)):
         if slot in lines.by_slot and (slot in asked or room > 0 or not diagrams):
-            history = read_history(lines, slot, scenario.instances, scenario.faults)
+            number = _find_round(rounds, slot)
+            history = read_history(lines, slot, number, scenario.instances, scenario.faults)
             diagram = _make_slot_diagram(slot, history, tree, reasons.get(slot))
             diagrams[slot] = replace(diagram, notable=slot in asked or slot in reasons)
             room -= _count_marks(diagram.history)
@@ -85,6 +89,12 @@ def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None
     return tree and replace(tree, drawn_slots=slots)
 
 
+def _find_round(rounds: Mapping[int, int], slot: int) -> int:
+    """Beyond the ledger, each slot counts as one more round, as it does in the run."""
+    last, number = max(rounds.items(), default=(0, 0))
+    return rounds.get(slot, number + slot - last)
+
+
 def _count_marks(history: History) -> int:
     """A box takes five times the bytes of an arrow."""
     lanes = set(history.lanes)
@@ -96,8 +106,14 @@ def _make_slot_diagram(
 ) -> Diagram:
     blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
     reason = reason or next((block_look(each).words for each in blocks), "no block")
+    proven = (
+        f"The audit convicts {each.node}: {each.conviction.explanation.rstrip('.')}."
+        for each in (() if tree is None else tree.faults)
+        if each.conviction.slot == slot
+    )
+    finding = " ".join(islice(proven, _ALIKE_MAX))
     return replace(
-        make_diagram(f"slot-{slot}", f"Slot {slot}: {reason}", history),
+        make_diagram(f"slot-{slot}", f"Slot {slot}: {reason}", history, finding),
         slot=slot,
         blocks=dict(_name_blocks(history.values, blocks)),
     )
@@ -137,8 +153,7 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
         yield fault.conviction.slot or 0, f"misconduct of {fault.node}"
     for name, verdict in run.facts.verdicts.items():
         if (time_us := verdict.time_us) is not None:
-            slot = next((core.slot for core in cores if core.time_us >= time_us), len(cores))
-            yield slot, f"{name} violated"
+            yield _find_slot(blocks, time_us), f"{name} violated"
     for each in blocks:
         if len({verdict.accept for verdict in each.block.seal.verdicts}) > 1:
             yield each.block.core.slot, f"{block_look(each).words}, disputed"
@@ -146,8 +161,17 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
     for each in rejected_first:
         if each.block.core.type not in _ORDINARY:
             yield each.block.core.slot, block_look(each).words
+    for outage in run.scenario.faults:
+        if isinstance(outage, Crash):
+            yield _find_slot(blocks, outage.at_us), f"around the crash of {outage.hospital}"
     for each in blocks[:1]:
         yield 1, block_look(each).words
+
+
+def _find_slot(blocks: Sequence[StoredBlock], time_us: int) -> int:
+    """The first slot whose block was proposed at that time or later, or else the last."""
+    cores = (each.block.core for each in blocks)
+    return next((core.slot for core in cores if core.time_us >= time_us), len(blocks))
 
 
 _ORDINARY: Final = frozenset({RecordType.ACCEPTED, RecordType.COLLECTED, RecordType.END})

@@ -13,8 +13,9 @@ from .picture import LABEL_MAX, LANE_PX, draw_lanes, value_role
 
 STATE_NAMES_MAX: Final = 20
 """The most hospitals that a row of last states names."""
-_CHARACTER_PX: Final = 5.6
+_CHARACTER_PX: Final = 5
 """The width of a label's character on a phone."""
+_OBJECTIONS: Final = (StepKind.REJECT, StepKind.OBJECT)
 _READING: Final = (
     "Time runs down. Each box is a step of a hospital, and the arrows into it are the messages "
     "that it has received since its previous step. Messages that are lost, or arrive after a "
@@ -46,7 +47,7 @@ def draw_diagrams(part: Diagrams) -> Markup:
 def _draw_diagram(diagram: Diagram) -> Markup:
     history = diagram.history
     longest = max((len(step.label) for step in history.steps if step.lane), default=0)
-    narrow_px = _CHARACTER_PX * max(8, min(longest, LABEL_MAX)) + 6
+    narrow_px = _CHARACTER_PX * max(10, min(longest, LABEL_MAX)) + 4
     sheet = tag(
         "div",
         tag("div", *(_name_lane(history, lane) for lane in history.lanes), class_="lane-names"),
@@ -75,7 +76,7 @@ def _draw_diagram(diagram: Diagram) -> Markup:
 
 
 def _name_lane(history: History, lane: str) -> Markup:
-    mark = tag("small", "Byzantine", class_="role-rejected") if lane in history.byzantine else None
+    mark = tag("small", history.faulty.get(lane), class_="role-rejected")
     return tag("div", mark, tag("strong", printable(lane)), tag("span"))
 
 
@@ -94,11 +95,11 @@ def _draw_controls(history: History) -> Markup:
 
 def _find_turning_point(history: History) -> tuple[int, str] | None:
     """The position of the step that matters most, from 1, and the text of its button."""
-    honest = [each for each in enumerate(history.steps, 1) if each[1].lane not in history.byzantine]
+    honest = [each for each in enumerate(history.steps, 1) if each[1].lane not in history.faulty]
     decisions = [(index, step.value) for index, step in honest if step.kind is StepKind.DECIDE]
     candidates = (
         *((index, "The fork") for index, value in decisions if value != decisions[0][1]),
-        *((index, "First objection") for index, step in honest if step.kind is StepKind.REFUSE),
+        *((index, "First objection") for index, step in honest if step.kind in _OBJECTIONS),
         *((index, "First decision") for index, _ in decisions),
     )
     return next(iter(candidates), None)

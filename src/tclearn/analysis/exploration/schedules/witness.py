@@ -13,7 +13,7 @@ from tclearn.simulation.consensus_only.shrinking import ddmin
 
 from ...history.folding import fold_lines
 from ...history.recorder import Recorder
-from ...history.steps import History, StepKind
+from ...history.steps import BYZANTINE, History, StepKind
 from ...history.wording import describe_forwarded, describe_statement
 from ..findings import CaseTrace, Counterexample, find_culprits
 from ..system import value_digests
@@ -110,7 +110,8 @@ class _Narrator:
         """The lines of the attack, then those of each round of timeouts after the healing."""
         self.signed: list[Signed] = []
         self._hospitals = hospitals
-        self._recorder = Recorder(hospitals, self._liars, () if setup.judged else value_digests())
+        faulty = dict.fromkeys(self._liars, BYZANTINE)
+        self._recorder = Recorder(hospitals, faulty, () if setup.judged else value_digests())
         self._healed_at: int | None = None
         self._expired: set[str] = set()
         self._counts: Counter[str] = Counter()
@@ -122,7 +123,8 @@ class _Narrator:
     def heal(self) -> None:
         words = "the network heals; Byzantine hospitals stop responding"
         self.rounds.append([words])
-        self._recorder.change_network("the network heals", words.replace("t", "T", 1))
+        self._recorder.acknowledge()
+        self._recorder.change_network("the network heals", words[0].upper() + words[1:])
         self._healed_at = len(self._recorder)
 
     def finish(self) -> tuple[list[str], History]:
@@ -155,7 +157,7 @@ class _Narrator:
             case Justified(value=value):
                 letter = recorder.name(value)
                 words = f"may decide {letter}"
-                recorder.act(hospital, StepKind.NOTE, f"allows {letter}", words, value=letter)
+                recorder.act(hospital, StepKind.NOTE, words, words, value=letter)
             case TimerExpired(timer=timer):
                 words = f"times out ({timer})"
                 recorder.time_out(hospital, timer)

@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 from tclearn.consensus.messages import Receive
 from tclearn.crypto.digest import Digest
 
-from ...history.partitions import record_healing, record_partition
+from ...history.faults import record_healing, record_partition
 from ...history.recorder import Recorder
-from ...history.steps import History
+from ...history.steps import BYZANTINE, History
 from .configurations import Configuration, Round
 
 
@@ -16,7 +16,7 @@ def record_rounds(rounds: Sequence[Round], values: Sequence[Digest]) -> History:
     before, cut = rounds[0].after, tuple[int, ...]()
     names, honest = before.roster.names, before.roster.honest
     twins = (name for index, name in enumerate(names) if index not in honest)
-    recorder = Recorder(names, twins, values)
+    recorder = Recorder(names, dict.fromkeys(twins, BYZANTINE), values)
     cuts = [each.faults.cut for each in rounds[1:]]
     # The first round's partition stops the messages of the opening, so it is shown before them.
     for played, next_cut in zip(rounds, [*(cuts[:1] or [()]), *cuts], strict=True):
@@ -41,6 +41,7 @@ def record_rounds(rounds: Sequence[Round], values: Sequence[Digest]) -> History:
 
 
 def _record_cut(recorder: Recorder, names: Sequence[str], cut: Sequence[int]) -> None:
+    recorder.acknowledge()
     if len(set(cut)) < 2:
         record_healing(recorder)
         return

@@ -1,15 +1,28 @@
-"""The partitions and firewalls of a scenario, as steps of a slot's history."""
+"""The faults of a scenario in a slot's history: faulty lanes, partitions and firewalls."""
 
 from collections.abc import Iterable, Sequence
 
-from tclearn.config.faults import Fault
+from tclearn.config.faults import Fault, Silence, hospital_of
 from tclearn.formatting.humanize import abbreviate_names
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
 from tclearn.simulation.engine.network.partitions import Rounds, collect_disturbances
 
 from .recorder import Recorder
+from .steps import BYZANTINE, SILENT
 
 _NAMES_MAX = 8
 """The most hospitals that are named for one side."""
+
+
+def mark_faulty(
+    instances: Iterable[str], faults: Sequence[Fault], round_number: int
+) -> dict[str, str]:
+    """The instances that lie, or are silent in a round, each with that word."""
+    marks: dict[str, str] = dict.fromkeys(lying_hospitals(faults), BYZANTINE)
+    for each in faults:
+        if isinstance(each, Silence) and each.from_round <= round_number:
+            marks[each.hospital] = SILENT
+    return {each: marks[hospital_of(each)] for each in instances if hospital_of(each) in marks}
 
 
 def record_partition(recorder: Recorder, sides: Iterable[Sequence[str]]) -> None:
@@ -25,7 +38,7 @@ def record_healing(recorder: Recorder) -> None:
 
 
 def record_disturbances(
-    recorder: Recorder, faults: Sequence[Fault], slot: int, start_us: int, end_us: int
+    recorder: Recorder, faults: Sequence[Fault], round_number: int, start_us: int, end_us: int
 ) -> None:
     """Record the expanded faults that cut the network between a slot's first and last step."""
     disturbances = collect_disturbances(faults)
@@ -33,7 +46,7 @@ def record_disturbances(
     walls = [
         (each.senders, each.receivers)
         for each in disturbances.firewalls
-        if Rounds(each.from_round, each.until_round).cover(slot)
+        if Rounds(each.from_round, each.until_round).cover(round_number)
     ]
     sides = list(dict.fromkeys(senders for senders, _ in walls))
     if len(sides) > 1 and set(walls) == {(a, b) for a in sides for b in sides if a != b}:
