@@ -13,6 +13,7 @@ from tclearn.reports.chain_picture import draw_chain
 from tclearn.reports.document import render
 from tclearn.reports.explorer import draw_explorer
 from tclearn.reports.run_report import run_page
+from tclearn.reports.sequence import slots
 from tclearn.reports.shared_report import shared_page
 from tclearn.reports.summary import describe_ledger, summarise_run
 from tests.support.browser import chromium, opened
@@ -70,9 +71,57 @@ def test_a_reader_sees_the_fork_and_explores_its_blocks(browser, file, width):
         expect(block).to_contain_text("Height 2, branch 1")
         page.reload()
         expect(block).to_contain_text("Height 2, branch 1")
-        block.locator("dd a").click()
+        block.locator("dd a").first.click()
         expect(block).to_contain_text("Height 1, branch 1")
         assert window.troubles == []
+
+
+@pytest.mark.parametrize("width", [1280, 390])
+def test_a_reader_follows_a_block_to_its_messages_and_steps_to_the_fork(browser, file, width):
+    with opened(browser, file, viewport={"width": width, "height": 720}) as window:
+        page = window.page
+        diagram = page.locator(".sequence:visible")
+        said = diagram.locator(".narration")
+        expect(diagram.locator("h3")).to_have_text("Slot 1: the fork")
+        expect(diagram).to_contain_text("hospital-3 and hospital-4 decided B.")
+        page.locator("#chain a[title^='height 2:']").first.click()
+        page.get_by_role("link", name="sequence diagram of slot 2").click()
+        expect(diagram.locator("h3")).to_contain_text("Slot 2")
+        expect(diagram.locator("h3")).to_be_in_viewport()
+        page.keyboard.press("ArrowRight")
+        expect(said).to_contain_text("split: hospital-1, hospital-2, hospital-5 | hospital-3")
+
+        page.select_option(".sequences select", "slot-1")
+        diagram.get_by_role("button", name="The fork").click()
+        expect(said).to_contain_text("hospital-3 decides B")
+        expect(said).to_contain_text("'vote B' from hospital-4, hospital-5/twin")
+        expect(diagram.locator("line.current")).to_have_count(2)
+        expect(diagram.locator("g.current")).to_be_in_viewport()
+        expect(diagram.locator(".lane-names span").nth(4)).to_have_text("vote B")
+        diagram.get_by_role("button", name="Next").click()
+        expect(diagram.locator(".lane-names span").nth(4)).to_have_text("decides B")
+        page.keyboard.press("ArrowLeft")
+        expect(said).to_contain_text("hospital-3 decides B")
+        diagram.locator("[data-step=timeout]").first.click()
+        expect(said).to_contain_text("at 5.000 s: hospital-3 times out")
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+        diagram.get_by_role("link", name="no candidate").click()
+        expect(page.locator("#explorer article:visible")).to_contain_text("Height 1, branch 2")
+        assert window.troubles == []
+
+
+def test_a_page_has_the_requested_slots_and_as_many_notable_ones_as_fit(forked, monkeypatch):
+    tree = read_tree(forked.path, read_replica(forked.path), audit_run(forked.path))
+    monkeypatch.setattr(slots, "SLOTS_MAX", 1)
+    part = slots.draw_slots(forked, tree, [2])
+    assert ([each.slot for each in part.diagrams], part.left_out[:2]) == ([2, 1], (3, 4))
+    monkeypatch.setattr(slots, "MARKS_MAX", 1)
+    section = slots.sequence_section(forked, tree, [2, 4])
+    assert [each.slot for each in section.parts[0].diagrams] == [2, 4]
+    explorer = draw_explorer(slots.link_slots(tree, section))
+    assert 'href="#slot-2"' in explorer
+    assert "tclearn report --slot 1" in explorer
 
 
 def test_a_shared_copy_shows_the_same_fork(forked, tmp_path):

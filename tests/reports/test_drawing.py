@@ -25,6 +25,7 @@ from tclearn.reports.chart import (
 from tclearn.reports.drawing import Format, svg, write_figures
 from tclearn.reports.palette import PALETTE, Role
 from tclearn.reports.vega.lines import line_chart
+from tests.support.places import ROOT
 from tests.support.reporting import HOSTILE
 
 X, Y = ChartAxis("round", whole=True), ChartAxis("score", 0.0, 1.0, percent=True)
@@ -109,9 +110,16 @@ def test_a_narrow_logarithmic_axis_has_ticks() -> None:
 def test_every_role_has_a_colour_on_light_and_on_dark_ground() -> None:
     assert set(PALETTE) == set(get_args(Role))
     assert all(len(each) == 7 for pair in PALETTE.values() for each in pair)
-    dark_of_light: dict[str, str] = {}
-    for light, dark in PALETTE.values():  # a page replaces a light colour by its dark counterpart
-        assert dark_of_light.setdefault(light, dark) == dark
+    sheet = (ROOT / "src/tclearn/reports/page/colours.css").read_text("utf-8")
+    for role, (light, dark) in PALETTE.items():
+        assert re.findall(rf"--{role}: (#\w+);", sheet) == [light, dark]
+        replacing = re.findall(rf'="{light}"\] {{ \w+: var\(--([\w-]+)\)', sheet)
+        assert [PALETTE[each] for each in replacing] == [(light, dark)] * 2  # fill and stroke
+
+
+def test_a_png_of_one_column_has_300_dots_per_inch(tmp_path: Path) -> None:
+    (file,) = write_figures(CHARTS[:1], tmp_path, "png")
+    assert int.from_bytes(file.read_bytes()[16:20]) == 3.5 * 300
 
 
 def test_equal_lines_all_show() -> None:

@@ -199,7 +199,7 @@ class _Reader:
             self._recorder.decide(at, read_digest(line["value"]))
         elif event == "append":
             self._recorder.decide(at, read_digest(line["core"]), "from a peer's block")
-        elif event in _NOTES:
+        elif event in _NOTES and not _is_echo(line):
             kind, label, words, detail = _NOTES[event]
             words = words.format_map(line)
             if event in _OUTAGES or (at, words) not in self._noted:
@@ -234,6 +234,11 @@ class _Reader:
             self._rounds[at] = number
             if time_us - self._heard_us.get(at, 0) > QUIET_US:
                 self._recorder.time_out(at, timer)
+
+
+def _is_echo(line: Line) -> bool:
+    """Whether a node refuses its own statement, which a peer has forwarded among others."""
+    return str(line.get("reason")).startswith(f"{hospital_of(line['at'])} is not one of the other")
 
 
 _UPDATE_ARRIVES: Final = ("deliver", "update")

@@ -24,8 +24,9 @@
     ];
   };
 
-  // Scrolls the diagram, but never the page, so that the buttons stay under the pointer.
-  const reveal = (frame, step) => {
+  // Scrolls the diagram. The page moves only if it must, so that the buttons stay under the pointer.
+  const reveal = (figure, step) => {
+    const frame = figure.querySelector(".lanes-scroll");
     const [outer, inner] = [frame, step].map((each) => each.getBoundingClientRect());
     const top = outer.top + frame.querySelector(".lane-names").offsetHeight;
     if (inner.top < top || inner.bottom > outer.bottom - 20) {
@@ -34,12 +35,14 @@
     if (inner.left < outer.left || inner.right > outer.right) {
       frame.scrollLeft += (inner.left + inner.right - outer.left - outer.right) / 2;
     }
+    const hidden = step.getBoundingClientRect().bottom > innerHeight;
+    const controls = figure.querySelector(".controls");
+    if (hidden || controls.getBoundingClientRect().top < 0) controls.scrollIntoView({ behavior: "instant" });
   };
 
   const enliven = (figure) => {
     const steps = [...figure.querySelectorAll("[data-step]")];
     const slider = figure.querySelector("input");
-    const frame = figure.querySelector(".lanes-scroll");
 
     const go = (wanted) => {
       const position = Math.max(0, Math.min(wanted, steps.length));
@@ -58,7 +61,7 @@
       }
       showStates(figure, steps.slice(0, last));
       figure.querySelector(".narration").replaceChildren(...narrate(step, position, steps.length));
-      if (step !== undefined) reveal(frame, step);
+      if (step !== undefined) reveal(figure, step);
     };
 
     slider.addEventListener("input", () => go(slider.valueAsNumber));

@@ -32,8 +32,8 @@ def draw_diagrams(part: Diagrams) -> Markup:
     )
     choice = tag("label", "Diagram ", tag("select", *options))
     omitted = (
-        f"{plural(len(part.left_out), 'other slot')} not drawn; add one with tclearn report "
-        "--slot N."
+        f"{plural(len(part.left_out), 'other slot')} not drawn; the run's report draws any "
+        "with --slot N."
     )
     return tag(
         "div",
