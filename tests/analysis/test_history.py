@@ -1,10 +1,11 @@
 """Histories of slots: from traces, from trials and from cases of an exploration."""
 
+import shutil
 from dataclasses import replace
 
 import pytest
 
-from tclearn.analysis.exploration.schedules.attacker import prepare_testbed
+from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import parse_schedule
 from tclearn.analysis.exploration.schedules.witness import trace
 from tclearn.analysis.history.folding import fold_lines
@@ -153,13 +154,14 @@ def test_only_rounds_without_news_are_folded():
 
 
 def test_a_deadlock_is_short_and_ends_with_the_lock_that_causes_it(tmp_path):
-    source = (ROOT / "examples" / "tendermint.py").read_text("utf-8")
-    stuck = source.replace("self.locked[0] <= since or", "self.locked[1] is None or")
-    (tmp_path / "stuck.py").write_text(stuck, "utf-8")
-    (tmp_path / "x.yaml").write_text("scenario: x\nhospitals: 4\nprotocol: {name: stuck.py}\n")
-    words = ("explore", "x.yaml", "--case", "s2/ABAx/2e2.0.1,3t/heal", "--termination")
-    shown = tclearn(*words, "--allow-code", cwd=tmp_path).stdout
-    full = one_object(tclearn(*words, "--allow-code", "--json", cwd=tmp_path).stdout)
-    assert len(shown.splitlines()) < 80 < 250 < len(full["trace"])
-    assert "hospital-2: undecided; last signed 'commit B in round 0'" in shown
+    shutil.copy(ROOT / "examples" / "tendermint.py", tmp_path)
+    scenario = "scenario: x\nhospitals: 4\nprotocol: {name: 'tendermint.py:Stubborn'}\n"
+    (tmp_path / "x.yaml").write_text(scenario)
+    case = "s4/xABA/3l1.7,3l1.10,4l1.7,2l1.1,3t/heal"
+    words = ("explore", "x.yaml", "--case", case, "--termination", "--allow-code")
+    shown = tclearn(*words, cwd=tmp_path).stdout
+    full = one_object(tclearn(*words, "--json", cwd=tmp_path).stdout)
+    assert len(shown.splitlines()) < len(full["trace"]) / 8
+    assert "hospital-2: undecided; last signed 'commit A in round 0'" in shown
+    assert "hospital-3: undecided; last signed 'commit B in round 1'" in shown
     assert full["states"]["hospital-2"] in shown

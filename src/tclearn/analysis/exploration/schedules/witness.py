@@ -97,6 +97,12 @@ def trace(testbed: Testbed, schedule: Schedule) -> CaseTrace:
     )
 
 
+def _drop_idle_receipts(lines: Sequence[str]) -> list[str]:
+    """The lines without those receipts that no indented line follows."""
+    pairs = zip(lines, (*lines[1:], ""), strict=False)
+    return [line for line, after in pairs if " receives '" not in line or after.startswith(" ")]
+
+
 class _Narrator:
     """Writes a line for each move, an indented one for each reaction, and the history."""
 
@@ -110,7 +116,7 @@ class _Narrator:
         """The lines of the attack, then those of each round of timeouts after the healing."""
         self.signed: list[Signed] = []
         self._hospitals = hospitals
-        faulty = dict.fromkeys(self._liars, BYZANTINE)
+        faulty: dict[str, str] = dict.fromkeys(self._liars, BYZANTINE)
         self._recorder = Recorder(hospitals, faulty, () if setup.judged else value_digests())
         self._healed_at: int | None = None
         self._expired: set[str] = set()
@@ -121,7 +127,7 @@ class _Narrator:
         return [line for lines in self.rounds for line in lines]
 
     def heal(self) -> None:
-        words = "the network heals; Byzantine hospitals stop responding"
+        words = "the network heals; Byzantine hospitals sign nothing new"
         self.rounds.append([words])
         self._recorder.acknowledge()
         self._recorder.change_network("the network heals", words[0].upper() + words[1:])
@@ -131,7 +137,10 @@ class _Narrator:
         """The folded lines and the history. The attack is minimal, so none of it is folded."""
         start = len(self._recorder) if self._healed_at is None else self._healed_at
         history = self._recorder.finish(fold_from=start, without_node=self._liars)
-        return [*self.rounds[0], *fold_lines(self.rounds[1:], self._hospitals)], history
+        healed = [_drop_idle_receipts(lines) for lines in self.rounds[1:]]
+        if healed:
+            healed[0].insert(1, "every message arrives now; those without a reaction are omitted")
+        return [*self.rounds[0], *fold_lines(healed, self._hospitals)], history
 
     def observe(self, move: Move | None, events: Sequence[Input], replica: Replica) -> None:
         hospital, recorder = replica.hospital, self._recorder
