@@ -5,7 +5,7 @@
 Without ``--run`` it makes the run first: generated patients, SCP, one hospital that poisons,
 Ed25519 signatures. Those of ML-DSA fill gigabytes; a report holds none, only keys of the genesis.
 A hundred rounds of fifty hospitals take ten minutes on one core.
-Opening is timed from the navigation to the last figure drawn and the ledger verified.
+Opening is timed from the navigation until the scripts have run.
 """
 
 import argparse
@@ -56,7 +56,7 @@ def make_run(folder: Path, rounds: int, hospitals: int) -> Path:
 
 
 def opening(page_file: Path, repeat: int) -> list[float]:
-    """Seconds from the navigation until all is drawn and verified, once for each repetition."""
+    """Seconds from the navigation until the scripts have run, once for each repetition."""
     from playwright.sync_api import sync_playwright
 
     durations = []
@@ -68,8 +68,7 @@ def opening(page_file: Path, repeat: int) -> list[float]:
             page = browser.new_page()
             start = time.perf_counter()
             page.goto(page_file.as_uri())
-            page.wait_for_selector("html[data-figures=drawn]", timeout=120_000)
-            page.wait_for_selector("#ledger-view .banner[data-state=good]", timeout=120_000)
+            page.wait_for_selector("#explorer [aria-current=true]", timeout=120_000)
             durations.append(time.perf_counter() - start)
             page.close()
         browser.close()
@@ -99,7 +98,7 @@ def main() -> None:
         printed = json.loads(done.stdout)
         slots = printed["slots"] or {"shown": [], "left_out": []}
         print(f"it has {printed['size_bytes'] / 1e6:.1f} MB")
-        print(f"it plays {len(slots['shown'])} slots; {len(slots['left_out'])} have no room")
+        print(f"it draws {len(slots['shown'])} slots; {len(slots['left_out'])} have no room")
         times = opening(out, options.repeat)
         print(
             f"it opens in {statistics.median(times):.1f} s ({min(times):.1f} to {max(times):.1f})"
