@@ -12,7 +12,7 @@ from tclearn.analysis.security_scores import score_security
 from tclearn.crypto.pki import ClassicalSuite
 from tclearn.fl.training.numerics import pin
 from tclearn.simulation.runs.summary import WireBytes
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN
 from tests.support.program import one_object, tclearn
 
 pin()  # outside `tclearn`, which restores the environment: workers must see the same one

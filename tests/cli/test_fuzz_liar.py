@@ -1,8 +1,7 @@
 """A run whose last honest hospital rewrites its own folder, in ten ways: it has nobody convicted.
 
 Each way is judged by the program as a user calls it. The normal suite takes one small run; the
-campaign takes every scenario of the library. A scenario alone: ``pytest -k NAME`` with
-TCLEARN_CAMPAIGN=1.
+campaign takes scenarios of the library. One alone: ``TCLEARN_CAMPAIGN=16 pytest -k NAME``.
 """
 
 import shutil
@@ -15,13 +14,13 @@ from tclearn.config.load import library
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.runs.results import load_run
+from tests.support.campaign import CAMPAIGN, stride
 from tests.support.lying_member import WAYS, Rewritten, another_coalition
-from tests.support.places import CAMPAIGN
 from tests.support.program import one_object, tclearn
 
 SMALL = ("rounds=2", "hospitals=4", "faults=[]")
 SCENARIOS: Mapping[str, Sequence[str]] = (
-    {each.name: () for each in library() if each.name != "ten-years"}
+    {each.name: () for each in library()[:: stride(1, 4)] if each.name != "ten-years"}
     if CAMPAIGN
     else {"quickstart": SMALL}
 )

@@ -10,10 +10,10 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
 from tclearn.reports.blocks import find_excluded, read_replica
 from tests.corpus.attacks import put_blob
+from tests.support.campaign import CAMPAIGN
 from tests.support.forge import Forge, model_bytes
 from tests.support.interruption import stopped_after
 from tests.support.lying_member import WAYS, Rewritten, unsigned
-from tests.support.places import CAMPAIGN
 from tests.support.program import one_object, tclearn
 
 SETTINGS = ("rounds=2", "hospitals=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=1")

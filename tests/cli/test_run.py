@@ -13,7 +13,7 @@ from ruamel.yaml import YAML
 from tclearn.cli.commands.runs import run as run_command
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import library
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN
 from tests.support.program import (
     PROGRAM,
     TIME_LIMIT_S,
@@ -24,10 +24,10 @@ from tests.support.program import (
     tclearn,
 )
 
-LONG = {"ten-years", "zkfl-pq"}
+LONG = {"dose-planning", "scanners", "ten-years", "zkfl-pq", "zkfl-pq-he"}
 """Scenarios of a quarter of a minute of processor time or more: the campaign runs them."""
 
-NAMES = [entry.name for entry in library() if CAMPAIGN or entry.name not in LONG]
+NAMES = [entry.name for entry in library() if (entry.name in LONG) == CAMPAIGN]
 
 AUDITS: dict[str, tuple[int, str]] = {
     "fedavg": (0, "VALID"),
@@ -95,7 +95,7 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
 def test_the_library_that_is_listed_is_the_library_that_is_run(tmp_path: Path) -> None:
     listed = one_object(tclearn("list", "--json", cwd=tmp_path).stdout)
     assert [each["name"] for each in listed["scenarios"]] == [entry.name for entry in library()]
-    assert set(AUDITS) <= set(NAMES)
+    assert set(AUDITS) <= {entry.name for entry in library()} - LONG
 
 
 def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Path) -> None:

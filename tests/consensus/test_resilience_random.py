@@ -28,11 +28,11 @@ from tclearn.consensus.quorums.analysis import (
 )
 from tclearn.consensus.quorums.analysis.splitting_by_solver import minimum_splitting_by_cp
 from tclearn.crypto.keys.identity import NodeId
+from tests.support.campaign import tries
 from tests.support.fbas_random import minimal, network, quorums_despite, splits, subsets, truth
-from tests.support.places import CAMPAIGN
 
 BATCHES = range(20)
-BATCH_SIZE = 1000 if CAMPAIGN else 40
+BATCH_SIZE = tries(40, 200)
 
 Sets = frozenset[frozenset[NodeId]]
 

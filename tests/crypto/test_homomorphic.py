@@ -33,7 +33,7 @@ from tclearn.crypto.homomorphic.threshold import (
     partial_decryption,
     whole_shares,
 )
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN
 
 EPOCH, SUM = sha256(b"an epoch"), sha256(b"a sum")
 MEMBERS, THRESHOLD, COUNT = 4, 3, 2 * DEGREE + 5

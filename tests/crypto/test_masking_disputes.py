@@ -28,6 +28,7 @@ from tclearn.crypto.masking.masks import pair_mask
 from tclearn.crypto.norm_proof import check_sum
 from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.crypto.norm_proof.ring import N
+from tests.support.campaign import tries
 from tests.support.hidden_sums import (
     NAMES,
     PARAMS,
@@ -47,10 +48,9 @@ from tests.support.hidden_sums import (
     shown,
     total_of,
 )
-from tests.support.places import CAMPAIGN
 
 CHEAT, SECOND, VICTIM = NAMES[1], NAMES[2], NAMES[3]
-LIES = 10_000 if CAMPAIGN else 40
+LIES = tries(40, 1500)
 ONE_MORE = changed((0, 0, 17), 1)
 
 

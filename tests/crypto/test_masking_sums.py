@@ -36,8 +36,8 @@ from tclearn.crypto.masking.shares import MODULUS, split
 from tclearn.crypto.norm_proof import Params, parameters
 from tclearn.crypto.norm_proof.residues import Ints
 from tclearn.crypto.prg import expand_seed
+from tests.support.campaign import CAMPAIGN
 from tests.support.hidden_sums import pair_seed
-from tests.support.places import CAMPAIGN
 
 TINY = parameters(300, 1024)
 SHAPE = (TINY.blocks, TINY.payload, 256)

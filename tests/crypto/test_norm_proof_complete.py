@@ -27,6 +27,7 @@ from tclearn.crypto.norm_proof import (
 )
 from tclearn.crypto.norm_proof.residues import Ints, squared_norm
 from tclearn.crypto.norm_proof.wire import decode_proof
+from tests.support.campaign import tries
 from tests.support.norm_proof_forger import (
     CONTEXT,
     LAYERED,
@@ -37,7 +38,6 @@ from tests.support.norm_proof_forger import (
     secret,
     vector,
 )
-from tests.support.places import CAMPAIGN
 
 
 def proven(params: Params, values: Ints, seed: int = 0) -> Claim:
@@ -84,7 +84,7 @@ def test_every_coordinate_counts(place: int) -> None:
         proven(THREE, values)
 
 
-@settings(max_examples=60 if CAMPAIGN else 6, deadline=None, derandomize="CI" in os.environ)
+@settings(max_examples=tries(6, 60), deadline=None, derandomize="CI" in os.environ)
 @given(
     parts=st.lists(
         st.tuples(st.integers(1, 900), st.integers(0, 5000), st.floats(0, 1)),

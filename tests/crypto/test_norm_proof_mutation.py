@@ -19,6 +19,7 @@ from tclearn.crypto.norm_proof.residues import Q
 from tclearn.crypto.norm_proof.wire import COMMITMENT_MAGIC, decode_commitment, decode_proof
 from tests.corpus.mutants import mutants
 from tests.corpus.proof_mutants import FILES, Case, verdict
+from tests.support.campaign import CAMPAIGN
 from tests.support.norm_proof_faults import (
     BAD_ARRAYS,
     MALFORMED,
@@ -40,7 +41,7 @@ from tests.support.norm_proof_forger import (
     secret,
     vector,
 )
-from tests.support.places import CAMPAIGN, ROOT
+from tests.support.places import ROOT
 
 SAMPLE = 4
 """One mutant of so many is taken in the normal suite."""

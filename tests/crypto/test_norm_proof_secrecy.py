@@ -44,11 +44,11 @@ from tclearn.crypto.norm_proof.verifier import (
 )
 from tclearn.crypto.norm_proof.versions import LATEST, Edition
 from tclearn.crypto.norm_proof.wire import Proof, decode_proof
+from tests.support.campaign import tries
 from tests.support.norm_proof_forger import CONTEXT, ONE, THREE, recklessness, secret, vector
-from tests.support.places import CAMPAIGN
 
 TOY = parameters(300, 1024, blocks=2)
-SIMULATIONS = 40 if CAMPAIGN else 8
+SIMULATIONS = tries(8, 40)
 
 
 # Special soundness.

@@ -16,9 +16,10 @@ from tclearn.crypto.norm_proof import Context, Layer, Params, centre, verify
 from tclearn.crypto.norm_proof.versions import EDITIONS, LATEST
 from tclearn.crypto.norm_proof.wire import decode_proof, encode_proof, params_digest
 from tests.support import norm_proof_reference as reference
+from tests.support.campaign import CAMPAIGN
 from tests.support.norm_proof_forger import Cheat, forge, of_norm2
 from tests.support.norm_proof_verdicts import both_accept, both_accept_forgery
-from tests.support.places import CAMPAIGN, ROOT
+from tests.support.places import ROOT
 from tests.support.program import environment
 from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, INDEX, Golden, centre_of, within_of
 

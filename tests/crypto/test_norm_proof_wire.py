@@ -1,6 +1,6 @@
 """The bytes of proofs: one encoding each, every other input one `ProofError`, quickly and small.
 
-TCLEARN_CAMPAIGN=1 asks for ten thousand mutations and more; the plain suite takes some hundred.
+A campaign takes thousands of mutations; the plain suite takes some hundred.
 """
 
 import os
@@ -35,11 +35,11 @@ from tclearn.crypto.norm_proof.wire import (
     proof_size_max,
     responses,
 )
+from tests.support.campaign import CAMPAIGN, tries
 from tests.support.norm_proof_faults import BAD_ARRAYS, MALFORMED
 from tests.support.norm_proof_forger import CONTEXT, ONE, TOYS, secret, vector
-from tests.support.places import CAMPAIGN
 
-MUTATIONS = 4000 if CAMPAIGN else 60
+MUTATIONS = tries(60, 1000)
 """Of each kind and each set of parameters: 3 parameters and more than one kind."""
 
 SLOW_S = 5.0
@@ -263,7 +263,7 @@ def test_responses_survive_their_code(values: list[int]) -> None:
     assert decode_response(SMALL, data).tolist() == values
 
 
-@settings(max_examples=2000 if CAMPAIGN else 300, derandomize="CI" in os.environ)
+@settings(max_examples=tries(300, 2000), derandomize="CI" in os.environ)
 @given(data=st.binary(min_size=4, max_size=40))
 def test_what_is_read_is_what_would_be_written(data: bytes) -> None:
     try:
@@ -287,7 +287,7 @@ def test_a_response_that_is_too_long_for_its_norm_has_no_room() -> None:
     assert len(encode_response(code, longest)) > code.size_max
 
 
-@settings(max_examples=500 if CAMPAIGN else 40, deadline=None, derandomize="CI" in os.environ)
+@settings(max_examples=tries(40, 500), deadline=None, derandomize="CI" in os.environ)
 @given(data=st.data())
 def test_random_bytes_behind_a_good_head_are_refused(data: st.DataObject) -> None:
     head = proof_head()

@@ -2,8 +2,7 @@
 
 Each byte after the genesis is changed as it is, which the checksum shows, and with the checksum
 made to fit, which only the chain and the signatures show; the genesis is sampled. The normal suite
-takes one bit of a byte; with the environment variable TCLEARN_CAMPAIGN=1 all eight bits of all
-bytes are taken, which lasts some minutes.
+takes one bit of a byte; a campaign takes all eight.
 """
 
 from collections.abc import Iterator
@@ -16,12 +15,12 @@ from tclearn.ledger.format.block import Block, encode_block
 from tclearn.ledger.format.record import HEADER_SIZE, frame
 from tclearn.ledger.storage.segments import segment_path
 from tests.corpus.attacks import H1, Scene, anchored, cosigned, head, put_note, staged
+from tests.support.campaign import CAMPAIGN, stride
 from tests.support.forge import Forge
-from tests.support.places import CAMPAIGN
 
-GENESIS_STEP = 1 if CAMPAIGN else 16
+GENESIS_STEP = stride(16, 16)
 """One byte of so many of the genesis is changed."""
-CUT_STEP = 1 if CAMPAIGN else 3
+CUT_STEP = stride(3, 1)
 """One length of so many is taken."""
 
 

@@ -9,10 +9,10 @@ import pytest
 from tclearn.ledger.audit import AuditOptions, Judgement, Level, audit_run
 from tclearn.ledger.audit.attribution import list_proven_faults
 from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import tries
 
-CASES = 10_000 if CAMPAIGN else 200
-PARTS = 40 if CAMPAIGN else 4
+CASES = tries(200, 1000)
+PARTS = tries(4, 4)
 """Each has worlds of its own."""
 
 

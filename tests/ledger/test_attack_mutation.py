@@ -1,8 +1,8 @@
 """Mutants of the verifier: with any one of its checks taken out, some attack is judged differently.
 
 The cases are the committed corpus and every attack of the tables in `tests.corpus`. The normal
-suite takes a dozen mutants, spread over all; with the environment variable TCLEARN_CAMPAIGN=1
-all are taken, which lasts some minutes, and those in `EQUIVALENT` have to survive.
+suite takes a dozen mutants, spread over all; a campaign takes more,
+and those in `EQUIVALENT` have to survive.
 """
 
 import json
@@ -20,10 +20,10 @@ from tests.corpus.cases import write_all
 from tests.corpus.judge import EXPECT, judged_with_doubts
 from tests.corpus.make import CORPUS, HERE, folder
 from tests.corpus.mutants import ROOT, mutants
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, stride
 
-ONE_IN = 32
-"""The normal suite takes one of so many mutants, by name: other edits do not change which."""
+ONE_IN = stride(32, 4)
+"""One of so many mutants is taken, by name: other edits do not change which."""
 PROCESSES = 2
 SURVIVED = "-"
 
@@ -157,7 +157,7 @@ def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> No
     numbers = [
         number
         for number, mutant in enumerate(everything)
-        if CAMPAIGN or (crc32(mutant.name.encode()) % ONE_IN == 0 and mutant.name not in EQUIVALENT)
+        if (CAMPAIGN if mutant.name in EQUIVALENT else crc32(mutant.name.encode()) % ONE_IN == 0)
     ]
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers

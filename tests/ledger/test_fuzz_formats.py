@@ -2,7 +2,7 @@
 
 The sources are structured: what is read is nearly right, because random bytes fail at the first
 rule. Peak memory is bounded by the size of the input, and each example has a deadline. Random
-examples are the same on every run where the environment variable CI is set; TCLEARN_CAMPAIGN=1 asks
+examples are the same on every run where the environment variable CI is set; a campaign asks
 for many more.
 """
 

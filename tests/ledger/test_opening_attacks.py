@@ -2,7 +2,7 @@
 
 Some members hand in other updates, masks or shares than they pledge, draw long randomness, fall
 silent, deal out false shares, lie about masks, back each other, and forge evidence. A campaign
-tries 10,000 disputes, in twenty parts.
+tries 500 disputes, times its scale.
 """
 
 from collections import Counter
@@ -27,6 +27,7 @@ from tclearn.simulation.coalition.aggregation.colluding_answers import (
     make_balancing_claim,
     replace_claim,
 )
+from tests.support.campaign import CAMPAIGN, tries
 from tests.support.openings import (
     MEMBERS,
     RULE,
@@ -37,9 +38,9 @@ from tests.support.openings import (
     hand_in,
     lying,
 )
-from tests.support.places import CAMPAIGN
 
-PARTS, DISPUTES = (20, 500) if CAMPAIGN else (1, 12)
+PARTS = tries(1, 1)
+DISPUTES = 500 if CAMPAIGN else 12
 LIES = 10 if CAMPAIGN else 3
 """Disputes about one collection."""
 

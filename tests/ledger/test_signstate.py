@@ -1,7 +1,4 @@
-"""The sign-state guard: whatever happens to the process or the disk, one statement, one signature.
-
-``TCLEARN_KILLS=500 pytest tests/ledger/test_signstate.py -k killed`` is the long campaign.
-"""
+"""The sign-state guard: whatever happens to process or disk, one statement, one signature."""
 
 import os
 import random
@@ -23,9 +20,9 @@ from tclearn.crypto.encoding import Value, encode
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.record import HEADER_SIZE, MAGIC, PAYLOAD_SIZE_MAX, frame
 from tclearn.ledger.storage.sign_state import ConflictError, SignState, WitnessState
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, tries
 
-KILLS = int(os.environ.get("TCLEARN_KILLS", "15"))
+KILLS = tries(15, 100)
 SECTOR = 512
 KINDS = ("proposal", "verdict", "vote", "update")
 

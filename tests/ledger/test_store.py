@@ -32,6 +32,7 @@ from tclearn.ledger.storage.segments import (
     read_records,
     segment_path,
 )
+from tests.support.campaign import tries
 
 PAYLOADS = [encode(each) for each in (b"first", b"second" * 5, MAGIC + b"inside", "x")]
 
@@ -207,7 +208,7 @@ def test_a_failed_flush_closes_the_writer_and_loses_nothing_acknowledged(
     assert payloads(tmp_path / "l")[0] == PAYLOADS[0]
 
 
-KILL_COUNT = int(os.environ.get("TCLEARN_KILLS", "5"))
+KILL_COUNT = tries(5, 50)
 
 
 @pytest.mark.parametrize("attempt", range(KILL_COUNT))

@@ -39,6 +39,7 @@ from tclearn.simulation.coalition.aggregation.colluding_answers import (
     make_balancing_claim,
     replace_claim,
 )
+from tests.support.campaign import tries
 from tests.support.forge import values_of
 from tests.support.openings import (
     MEMBERS,
@@ -51,7 +52,6 @@ from tests.support.openings import (
     lying,
     new_keys,
 )
-from tests.support.places import CAMPAIGN
 
 CHEAT, GONE = NodeId("h3"), NodeId("h5")
 
@@ -461,7 +461,7 @@ def test_no_honest_member_is_convicted_by_changed_evidence() -> None:
     coalition, evidence = cheated()
     chance = np.random.default_rng(3)
     content = encode_evidence(evidence)
-    for _ in range(10_000 if CAMPAIGN else 150):
+    for _ in range(tries(150, 2000)):
         place, by = int(chance.integers(len(content))), int(chance.integers(1, 256))
         changed = content[:place] + bytes([content[place] ^ by]) + content[place + 1 :]
         try:

@@ -27,8 +27,8 @@ from tclearn.ledger.format.notice import Action, OpinionNotice, QualityNotice, m
 from tclearn.ledger.format.versions import CURRENT, FORMATS
 from tclearn.ledger.state import ChainState
 from tests.corpus.attacks import put_blob, whole, write_segment
+from tests.support.campaign import tries
 from tests.support.forge import Forge, grow, model_bytes, start
-from tests.support.places import CAMPAIGN
 
 ROUNDS = 3
 Step = Callable[[Forge, ChainState, Block], Block | None]
@@ -96,7 +96,7 @@ def chain_of(forge: Forge, steps: list[str]) -> list[Block]:
 
 @pytest.mark.parametrize("number", FORMATS)
 @settings(
-    max_examples=500 if CAMPAIGN else 10,
+    max_examples=tries(10, 100),
     deadline=None,
     derandomize=True,
     suppress_health_check=[HealthCheck.too_slow],

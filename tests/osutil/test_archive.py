@@ -13,7 +13,7 @@ import zstandard
 from tclearn.ledger.errors import StoreError
 from tclearn.osutil import archive
 from tclearn.osutil.unpacked import Unpacked
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN
 
 
 def member(name, kind=tarfile.REGTYPE, content=b"", **fields):

@@ -9,7 +9,8 @@ import sys
 import pytest
 
 from tests.mutants.defences import DEFENCES, FAILED, Defence
-from tests.support.places import CAMPAIGN, ROOT
+from tests.support.campaign import CAMPAIGN
+from tests.support.places import ROOT
 
 TAKEN = range(len(DEFENCES)) if CAMPAIGN else (4, 14)
 

@@ -3,7 +3,8 @@
 import re
 import shlex
 
-from tests.support.places import CAMPAIGN, ROOT
+from tests.support.campaign import CAMPAIGN
+from tests.support.places import ROOT
 from tests.support.program import tclearn
 
 PAGE = (ROOT / "docs" / "articles.md").read_text("utf-8")

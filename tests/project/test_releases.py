@@ -31,7 +31,8 @@ from tclearn.studies import source
 from tclearn.studies.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, write_inputs
-from tests.support.places import CAMPAIGN, ROOT
+from tests.support.campaign import CAMPAIGN, stride
+from tests.support.places import ROOT
 from tests.support.program import called, environment, tclearn
 from tests.vectors import make
 
@@ -271,7 +272,7 @@ def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
 def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
     files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
     ends = {}
-    for path in files:
+    for path in files[:: stride(1, 4)]:
         changed = EXPECTED_TODAY.get((stored.name, path.stem))
         words = ("--set", f"expect.{changed}") if changed else ()
         ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode

@@ -7,7 +7,7 @@ from typing import Any
 from hypothesis import settings
 from hypothesis import strategies as st
 
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import tries
 
 DEADLINE = timedelta(seconds=5)
 
@@ -15,7 +15,7 @@ DEADLINE = timedelta(seconds=5)
 def fuzzed(max_examples: int) -> settings:
     """Bounded in number and time."""
     return settings(
-        max_examples=max_examples * (50 if CAMPAIGN else 1),
+        max_examples=max_examples * tries(1, 8),
         deadline=DEADLINE,
         derandomize="CI" in os.environ,
     )

@@ -1,4 +1,4 @@
-"""Where the tests find the repository, data that are no part of it, and how much is tried."""
+"""Where the tests find the repository, and data that are no part of it."""
 
 import os
 from pathlib import Path
@@ -9,9 +9,6 @@ ROOT = Path(__file__).parents[2]
 """The repository."""
 SHARED = ROOT.parent / "shared"
 """Published vectors and data sets beside the repository; a clone stands without them."""
-
-CAMPAIGN = os.environ.get("TCLEARN_CAMPAIGN") == "1"
-"""Whether everything is tried, which lasts hours, and not a sample: `make campaign`."""
 
 
 def is_absent(path: Path) -> bool:

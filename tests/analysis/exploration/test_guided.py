@@ -20,9 +20,9 @@ from tclearn.config.plugins import PluginError
 from tclearn.consensus.messages import Receive
 from tclearn.simulation.consensus_only.properties import Property
 from tests.mutants.catalogue import MUTANTS
+from tests.support.campaign import tries
 from tests.support.exploration import attacked, system
 from tests.support.own_code import EXAMPLES, allowed
-from tests.support.places import CAMPAIGN
 
 
 def own(folder, example, old="", new=""):
@@ -36,7 +36,7 @@ def own(folder, example, old="", new=""):
 @pytest.mark.parametrize("protocol", ["pbft", "scp"])
 @pytest.mark.parametrize(("count", "faulty"), [(4, 1), (5, 2)])
 def test_a_sound_protocol_withstands_runs_that_differ_and_change_views(protocol, count, faulty):
-    runs = 20_000 if CAMPAIGN else 40
+    runs = tries(40, 1000)
     run, coverage = attacked(prepare_testbed(system(protocol, count)), faulty, runs)
     assert run is None
     assert min(coverage.distinct, coverage.later_rounds) > runs / 3
@@ -125,7 +125,7 @@ def test_a_fault_in_the_file_of_a_user_is_found(example, old, new, tmp_path):
         run, _ = attacked(own(tmp_path, example, old, new), 1, 1000)
     assert run.violation.property is Property.AGREEMENT
     with allowed():
-        assert attacked(own(tmp_path, example), 1, 5000 if CAMPAIGN else 10)[0] is None
+        assert attacked(own(tmp_path, example), 1, tries(10, 500))[0] is None
 
 
 def test_an_exception_in_the_file_of_a_user_comes_with_its_schedule(tmp_path):

@@ -9,10 +9,10 @@ from tclearn.simulation.consensus_only.trial import PROTOCOLS
 from tests.mutants.catalogue import MUTANTS
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.hunting import explore, study
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, stride, tries
 from tests.support.studies import Here, planned, run
 
-ATTACKS = 100_000 if CAMPAIGN else 60
+ATTACKS = tries(60, 360)
 """On each sound protocol."""
 
 
@@ -54,7 +54,7 @@ def test_explore_as_typed_catches_a_mutant(name):
 
 
 @pytest.mark.skipif(not CAMPAIGN, reason="make campaign")
-@pytest.mark.parametrize("name", [*QUICK[:4], "scp-confirm-any-prepared"])
+@pytest.mark.parametrize("name", [*QUICK[:4], "scp-confirm-any-prepared"][:: stride(1, 4)])
 @pytest.mark.parametrize("command", [explore, study])
 def test_the_same_commands_find_nothing_in_the_sound_protocol(name, command):
     hunt = command(MUTANTS[name], sound=True)

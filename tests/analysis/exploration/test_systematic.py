@@ -17,8 +17,8 @@ from tclearn.analysis.exploration.system import value_digests
 from tclearn.consensus.statements import values_of
 from tclearn.simulation.consensus_only.properties import Property
 from tests.mutants.catalogue import MUTANTS
+from tests.support.campaign import CAMPAIGN
 from tests.support.exploration import system
-from tests.support.places import CAMPAIGN
 
 
 def long(*values):

@@ -16,7 +16,7 @@ import torch
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.runs import inputs
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import CAMPAIGN, stride
 from tests.support.program import in_a_process, one_object, tclearn
 
 BASE = """
@@ -120,16 +120,20 @@ def altered(path, how, rng):
         path.write_bytes(kept)
 
 
-def alterations(folder, seed):
-    """Alter each file under a folder in turn, in every way.
+EVERY_FILE = stride(16, 16) == 1
+"""Whether every file is altered and audited at every level, or one file of each kind."""
 
-    Outside a campaign: one file of each kind, in one way unless it is a hospital's own.
+
+def alterations(folder, seed):
+    """Alter files under a folder in turn, in every way.
+
+    Outside a campaign: in one way, unless the file is a hospital's own.
     """
     rng = random.Random(seed)
     kinds = {}
     for path in sorted(each for each in folder.rglob("*") if each.is_file()):
         name = str(path.relative_to(folder))
-        kinds.setdefault(name if CAMPAIGN else re.sub(r"blobs/.*|\d+", "", name), []).append(path)
+        kinds.setdefault(name if EVERY_FILE else re.sub(r"blobs/.*|\d+", "", name), []).append(path)
     for paths in kinds.values():
         path = rng.choice([each for each in paths if "hospital-2" in each.parts] or paths)
         count = len(ALTERATIONS) if CAMPAIGN else 3 if "hospitals" in path.parts else 1
@@ -146,7 +150,7 @@ def test_no_altered_file_of_an_honest_run_blames_a_hospital(tmp_path, settings):
     statuses = set()
     for what, rng in alterations(tmp_path, 1):
         is_read_by_l5 = re.search(r"scenario|inputs|hospitals|blobs|\.seg", what)
-        for level in LEVELS if CAMPAIGN else ["L5" if is_read_by_l5 else rng.choice(LEVELS)]:
+        for level in LEVELS if EVERY_FILE else ["L5" if is_read_by_l5 else rng.choice(LEVELS)]:
             status, report = audit(run, level)
             assert blamed(report) == set(), (what, level)
             statuses.add(status)

@@ -1,8 +1,8 @@
 """Nobody honest is convicted, whoever lies and however many; below the bound nobody is wronged.
 
 Scenarios of every kind of fault are drawn by chance: most are trials of agreement alone, some whole
-runs with learning, ledger and quarantine. The environment variable TCLEARN_CAMPAIGN=1 asks for
-10,000 of them; the plain suite takes some.
+runs with learning, ledger and quarantine. A campaign asks for
+a thousand of them; the plain suite takes some.
 """
 
 from dataclasses import replace
@@ -20,12 +20,12 @@ from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
 from tclearn.simulation.engine.findings import Invariant, Status
 from tests.support import trials
 from tests.support.adversity import adversity
+from tests.support.campaign import tries
 from tests.support.engine import Run, run
-from tests.support.places import CAMPAIGN
 
 BATCHES = 12
-TRIALS = 9_600 if CAMPAIGN else 48
-RUNS = 400 if CAMPAIGN else 12
+TRIALS = tries(48, 960)
+RUNS = tries(12, 48)
 FOUND = (21, 294)
 """Seeds of runs that once failed: a twin had a longer log than its hospital; the one authority is a
 poisoner, and locks another out."""

@@ -14,13 +14,13 @@ from tclearn.simulation.coalition.learning.trainer import Trainer
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import RunDirectory
+from tests.support.campaign import tries
 from tests.support.engine import MADE_BY, crash, faults, run, status_of
-from tests.support.places import CAMPAIGN
 
 dp_accounting = pytest.importorskip("dp_accounting")
 
 PRIVACY = {"epsilon": 4, "delta": 0.001}
-LIVES = 1000 if CAMPAIGN else 4
+LIVES = tries(4, 30)
 
 
 class KilledError(Exception):

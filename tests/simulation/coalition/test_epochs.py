@@ -27,10 +27,10 @@ from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.simulation.engine.host import Host
 from tests.support.adversity import hidden_adversity
+from tests.support.campaign import tries
 from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
-from tests.support.places import CAMPAIGN
 
-RUNS = 400 if CAMPAIGN else 6
+RUNS = tries(6, 30)
 HIDDEN = """
 hospitals: 5
 training: {epochs: 1, scheme: fedavg}

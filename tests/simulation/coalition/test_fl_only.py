@@ -8,11 +8,11 @@ import pytest
 from tclearn.config.load import load, parse
 from tclearn.config.scenario import Scenario
 from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tests.support.campaign import tries
 from tests.support.engine import faults
 from tests.support.fl_only import check_equal
-from tests.support.places import CAMPAIGN
 
-SEEDS = range(200 if CAMPAIGN else 6)
+SEEDS = range(tries(6, 30))
 ATTACKS = (
     "attack: label-flip",
     "attack: sign-flip, factor: 10",

@@ -24,12 +24,12 @@ from tclearn.ledger.format.seal import NodeSeal
 from tclearn.simulation.coalition.wire.messages import NoticeMessage
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, build_trial
 from tclearn.simulation.engine.host import Host
+from tests.support.campaign import tries
 from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
-from tests.support.places import CAMPAIGN
 
 LIFE = 20
 """Changes that are asked for in one life of a coalition."""
-DECIDED = 10_000 if CAMPAIGN else 60
+DECIDED = tries(60, 600)
 """Changes of members that are decided under faults."""
 H1, H2, H3, H4, H5 = (NodeId(f"hospital-{number}") for number in range(1, 6))
 

@@ -21,6 +21,7 @@ from tclearn.ledger.storage.segments import segment_path
 from tclearn.simulation.coalition.wire.messages import StatementMessage
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.synchroniser import WAITING_MAX, Inbox
+from tests.support.campaign import CAMPAIGN
 from tests.support.engine import (
     PROTOCOLS,
     Run,
@@ -31,7 +32,6 @@ from tests.support.engine import (
     run,
     spoken,
 )
-from tests.support.places import CAMPAIGN
 
 SWEEP_COUNT = 25 if CAMPAIGN else 10
 """Crash times that are tried with each protocol."""

@@ -24,10 +24,10 @@ from tclearn.simulation.coalition.wire.messages import Draft, StatementMessage, 
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
+from tests.support.campaign import CAMPAIGN
 from tests.support.coalition_runs import QUICK, run
 from tests.support.engine import status_of
 from tests.support.forge import model_bytes
-from tests.support.places import CAMPAIGN
 
 QUORUM_SETS = """
 protocol:

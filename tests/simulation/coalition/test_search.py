@@ -22,8 +22,8 @@ from tclearn.simulation.coalition.learning.prover import Prover
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.runs.defences import defence_rows, search_result
+from tests.support.campaign import CAMPAIGN
 from tests.support.engine import run
-from tests.support.places import CAMPAIGN
 
 SEARCHING = """
 rounds: 3

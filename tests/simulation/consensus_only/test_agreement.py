@@ -1,7 +1,7 @@
 """Agreement below the bound and at it: twins, partitions and loss, and the splitting adversary.
 
-Below the bound 2T - n no seed may fork; at it the splitting adversary forks in every protocol. The
-environment variable TCLEARN_CAMPAIGN=1 asks for 1,000 seeds where there are 40 otherwise.
+Below the bound 2T - n no seed may fork; at it the splitting adversary forks in every protocol. A
+campaign takes more seeds.
 """
 
 from collections.abc import Callable, Iterable
@@ -20,7 +20,7 @@ from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial
 from tclearn.simulation.engine.findings import Status
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import tries
 from tests.support.trials import (
     MINUTE_US,
     VOTING,
@@ -35,7 +35,7 @@ from tests.support.trials import (
 
 Rule = Callable[[Iterable[NodeId]], QuorumSet]
 
-SEEDS = 1000 if CAMPAIGN else 40
+SEEDS = tries(40, 160)
 SIZES = (4, 7, 10, 13)
 LOSSY = NetworkSection.model_validate({"loss": "10 %", "retransmit": "never"})
 

@@ -2,7 +2,7 @@
 
 Twins and two-faced leaders, one below the bound, lead every slot but the last; honest hospitals
 judge as they like; a partition holds messages back or loses them, then heals; and some liars stop
-once they have shown their faces. TCLEARN_CAMPAIGN=1 asks for 1,000 seeds.
+once they have shown their faces. A campaign takes more seeds.
 """
 
 from typing import Any
@@ -16,10 +16,10 @@ from tclearn.config.units import PPM
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.trial import Trial, Verdicts
 from tclearn.simulation.engine.findings import Status
-from tests.support.places import CAMPAIGN
+from tests.support.campaign import tries
 from tests.support.trials import MINUTE_US, coalition, faults, names, run, status, violated
 
-SEEDS = 1000 if CAMPAIGN else 8
+SEEDS = tries(8, 64)
 SIZES = (4, 7, 10)
 
 

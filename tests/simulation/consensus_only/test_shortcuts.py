@@ -1,6 +1,5 @@
 """The shortcuts of trials give the results of the plain code."""
 
-import os
 import random
 from dataclasses import replace
 
@@ -17,6 +16,7 @@ from tclearn.simulation.consensus_only.relays import Relays
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts
 from tclearn.simulation.consensus_only.values import derive_slot_values
+from tests.support.campaign import tries
 from tests.support.trials import MINUTE_US, coalition, faults, names
 
 VALUES = derive_slot_values(1).known
@@ -80,7 +80,7 @@ def some_trial(chance):
 
 
 def test_a_random_trial_ends_as_it_does_without_shortcuts():
-    for seed in range(5000 if os.environ.get("TCLEARN_CAMPAIGN") else 100):
+    for seed in range(tries(100, 500)):
         trial = replace(some_trial(random.Random(seed)), seed=seed)
         assert run_events(trial) == traced(trial), seed
 

@@ -16,8 +16,8 @@ from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import resume, run
 from tclearn.simulation.runs.summary import read_summary
+from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import run_with_copy, stopped_after
-from tests.support.places import CAMPAIGN
 
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})
