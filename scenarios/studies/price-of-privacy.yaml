@@ -12,7 +12,7 @@ scenario:
   model: {kind: logistic}
   training: {scheme: fedavg, learning_rate: 0.3}
   validation: {epsilon_global: 50 %, epsilon_local: 50 %}    # noise alone refuses nothing
-  privacy: {level: record, epsilon: 8}
+  privacy: {level: record, epsilon: 8, delta: 0.0005649717514124294}    # 0.1 / 177 rows
   signature: Ed25519
 
 sweep:
