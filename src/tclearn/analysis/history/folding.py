@@ -7,19 +7,21 @@ from typing import Final
 
 FOLDED_MIN: Final = 3
 """Fewer repeated rounds in a row are shown."""
+_DECISION: Final = re.compile(r"\bdecide[sd]\b")
+_RECEIPT: Final = re.compile(r"^\S+ receives '|^ +with '")
 
 
 def find_repeats(rounds: Sequence[Iterable[str]], lanes: Iterable[str]) -> Iterator[range]:
-    """Yield each run of rounds in which no line is new, apart from its hospitals and numbers.
+    """Yield each run of rounds in which no action is new, apart from hospitals and numbers.
 
-    The last round is never part of one, and neither is a round with a decision.
+    A receipt is no action. The last round is in no run, and neither is a round with a decision.
     """
     names = "|".join(map(re.escape, sorted(lanes, key=len, reverse=True)))
     variable = re.compile(rf"(?<!\w)(?:{names})(?:, (?:{names}))*(?!\w)|-?\d+")
     seen: set[str] = set()
     repeats = []
     for lines in rounds[:-1]:
-        shapes = {variable.sub("", line) for line in lines}
+        shapes = {variable.sub("", line) for line in lines if not _RECEIPT.search(line)}
         repeats.append(shapes <= seen and not any(map(_DECISION.search, shapes)))
         seen |= shapes
     start = 0
@@ -30,15 +32,12 @@ def find_repeats(rounds: Sequence[Iterable[str]], lanes: Iterable[str]) -> Itera
         start = stop
 
 
-_DECISION: Final = re.compile(r"\bdecide[sd]\b")
-
-
 def fold_lines(rounds: Sequence[Sequence[str]], lanes: Iterable[str]) -> list[str]:
     """The lines of all rounds, with one line in the place of each run of repeated rounds."""
     shown = list(rounds)
     for run in reversed(list(find_repeats(rounds, lanes))):
         count = sum(len(rounds[number]) for number in run)
         shown[run.start : run.stop] = [
-            [f"... {count} lines repeat the above with other hospitals and round numbers"]
+            [f"... {count} lines omitted: the hospitals repeat these actions in later rounds"]
         ]
     return [line for lines in shown for line in lines]

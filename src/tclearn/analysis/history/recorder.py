@@ -171,7 +171,7 @@ def _fold(steps: Sequence[Step], lanes: Sequence[str]) -> list[Step]:
     for run in reversed(list(find_repeats(lines, lanes))):
         folded = [step for number in run for step in rounds[number]]
         if all(step.kind not in _NEVER_FOLDED for step in folded):
-            words = "repeat the above with other hospitals and round numbers"
+            words = "repeat earlier actions in later rounds"
             rounds[run.start : run.stop] = [[fold_steps(folded, words)]]
     return [step for each in rounds for step in each]
 
