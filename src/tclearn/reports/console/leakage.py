@@ -58,11 +58,10 @@ def _reconstructions(matrix: Matrix) -> Iterator[Part]:
                 f"{found.attack:.3f}",
                 f"{found.class_mean:.3f}",
                 "-" if found.held_out is None else f"{found.held_out:.3f}",
-                _difference(found.gain),
                 _difference(found.above_chance),
             ]
         rows.append((row.observer, *cells))
-    columns = ("records", "attack", "class mean", "chance", "above class mean", "above chance")
+    columns = ("records", "attack", "class mean", "chance", "above chance")
     yield Table(("observer", *columns), rows)
     yield ""
     yield "attack: mean correlation of a record with the nearest one that inversion yields"
