@@ -2,7 +2,7 @@
 
     python -m benchmarks.large_coalition [--baseline 2fae1ed4] [--hospitals 100]
 
-Every row is a process of its own. It takes about two CPU minutes, and 2 GB of disk.
+Every row is a process of its own. It takes a few CPU minutes, and 2 GB of disk.
 """
 
 import argparse
