@@ -84,6 +84,7 @@ def test_a_reader_follows_a_block_to_its_messages_and_steps_to_the_fork(browser,
         said = diagram.locator(".narration")
         expect(diagram.locator("h3")).to_have_text("Slot 1: the fork")
         expect(diagram).to_contain_text("hospital-3 and hospital-4 decided B.")
+        expect(diagram).to_contain_text("2 accepted it and 2 got no candidate in time.")
         page.locator("#chain a[title^='height 2:']").first.click()
         page.get_by_role("link", name="sequence diagram of slot 2").click()
         expect(diagram.locator("h3")).to_contain_text("Slot 2")

@@ -15,6 +15,7 @@ from tclearn.consensus.messages import (
     Record,
     TimerExpired,
 )
+from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.calendar_clock import CalendarClock
@@ -104,7 +105,8 @@ class _Observer:
 
     def open_slot(self, slot: int) -> Recorder:
         if slot not in self._recorders:
-            instances, faults = self._trial.instances, self._trial.faults
+            faults = self._trial.faults
+            instances = sorted(self._trial.instances, key=natural_sort_key)
             self._recorders[slot] = Recorder(instances, mark_faulty(instances, faults, slot))
         return self._recorders[slot]
 

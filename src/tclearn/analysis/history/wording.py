@@ -70,7 +70,10 @@ def detail_statement(statement: Statement, name: Namer) -> str:
         case Proposal(candidate=candidate):
             return f"candidate {candidate.hex()[:8]}"
         case Nominate(votes=votes, accepted=accepted):
-            lists = (("votes for", votes), ("accepts", accepted))
+            lists = (
+                ("votes for", [each for each in votes if each not in accepted]),
+                ("accepts", accepted),
+            )
             return ", ".join(f"{verb} {_format_values(each, name)}" for verb, each in lists if each)
         case Prepare(ballot=ballot, commit_counter=commit):
             stage = "accepted" if statement.prepared == ballot else "voted for"

@@ -1,5 +1,6 @@
 """A history with its caption, cut to a size that can be read."""
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby, zip_longest
@@ -7,6 +8,7 @@ from typing import Final
 
 from tclearn.analysis.history.recorder import fold_steps
 from tclearn.analysis.history.steps import History, Step, StepKind
+from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.formatting.humanize import abbreviate_names, join_names
 
 LANES_MAX: Final = 12
@@ -17,6 +19,7 @@ STEPS_MAX: Final = 300
 NAMES_MAX: Final = 6
 """The most hospitals that a sentence lists."""
 _TURNING_POINTS: Final = frozenset({StepKind.DECIDE, StepKind.NETWORK, StepKind.FOLD})
+_VERDICTS: Final = {StepKind.ACCEPT: "accepted it", StepKind.REJECT: "rejected it"}
 _SCP_NOTATION: Final = (
     "In SCP, (n, A) is ballot n for the value A. p is the highest ballot accepted as prepared, "
     "and c to h are the ballots that the hospital commits to."
@@ -71,14 +74,16 @@ def make_diagram(key: str, title: str, history: History, finding: str = "") -> D
 
 
 def _summarise(history: History) -> Iterator[str]:
-    actors = {
-        kind: list(dict.fromkeys(step.lane for step in history.steps if step.kind is kind))
-        for kind in (StepKind.PROPOSE, StepKind.ACCEPT, StepKind.REJECT)
-    }
-    proposers, accepting, rejecting = actors.values()
+    proposers = dict.fromkeys(step.lane for step in history.steps if step.kind is StepKind.PROPOSE)
     if proposers:
-        verdicts = f"{len(accepting)} accepted it and {len(rejecting)} rejected it"
-        yield f"{_list_names(proposers)} proposed a candidate; {verdicts}."
+        yield f"{_list_names(list(proposers))} proposed a candidate."
+    verdicts = {
+        step.lane: "got no candidate in time" if step.detail == REASON_DEADLINE else words
+        for step in history.steps
+        if (words := _VERDICTS.get(step.kind)) and step.lane not in history.faulty
+    }
+    if counts := [f"{count} {words}" for words, count in Counter(verdicts.values()).items()]:
+        yield f"Of the {'honest ' * bool(history.faulty)}hospitals, {join_names(counts)}."
     decisions = history.decisions
     honest = [lane for lane in history.states if lane not in history.faulty]
     for value, lanes in decisions.items():
