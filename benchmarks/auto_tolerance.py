@@ -40,6 +40,7 @@ VOTES = {
 }
 ATTACKS = {
     "none": "",
+    "zero updates": "attack: scaling, factor: 0.000001",  # what a perfect defence would leave
     "sign-flip": "attack: sign-flip",
     "sign-flip, factor 5": "attack: sign-flip, factor: 5",
 }
