@@ -88,8 +88,8 @@ def test_a_fault_that_needs_four_ballots_stalls_only_the_broken_protocol():
 
 
 def test_the_search_finds_a_vote_that_counts_for_other_ballots():
-    with MUTANTS["scp-commit-any-range"].applied():
-        run, _ = attacked(prepare_testbed(system("scp", 4)), 1, 400, seed=2)
+    with MUTANTS["scp-prepared-any-counter"].applied():
+        run, _ = attacked(prepare_testbed(system("scp", 4)), 1, 400)
     assert run.violation.property is Property.TERMINATION
 
 

@@ -45,7 +45,7 @@ QUICK = (
 
 
 CAUGHT = [name for name in MUTANTS if name != "scp-commit-any-range"]
-"""That one takes another seed: see test_exploration_guided.py."""
+"""The search may miss that one; test_guided.py replays its schedule."""
 
 
 @pytest.mark.parametrize("name", CAUGHT if CAMPAIGN else QUICK)
