@@ -1,0 +1,20 @@
+"""How much the tests try: little in `make test`, more in `make campaign`.
+
+``TCLEARN_CAMPAIGN=1`` is a campaign that fits an hour on two cores. A larger number multiplies its
+random cases and takes more of its lists; from 16 on, it takes all of every list.
+"""
+
+import os
+
+SCALE = int(os.environ.get("TCLEARN_CAMPAIGN") or 0)
+CAMPAIGN = SCALE > 0
+
+
+def tries(quick, campaign):
+    """How many random cases are tried."""
+    return campaign * SCALE if CAMPAIGN else quick
+
+
+def stride(quick, campaign):
+    """One of how many cases of a list is taken."""
+    return max(1, campaign // SCALE) if CAMPAIGN else quick
