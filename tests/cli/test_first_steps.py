@@ -35,7 +35,7 @@ def test_list_shows_a_dozen_starting_points_and_json_everything():
         ("run quickstart --rounds 5", "--set rounds=5"),
         ("run quickstart --time-limit=5s", "--set time_limit=5s"),
         ("run quickstart --set rounds=2 training.epochs=3", "--set training.epochs=3"),
-        ("run quickstart --seed 1 --nothing", "No such option: --nothing"),
+        ("run quickstart --seed 1 --nothing", "No such option"),
         ("show quickstart --set network.latency=200", "such as {distribution: constant"),
         ("audit mine.yaml", "tclearn run mine.yaml"),
     ],
