@@ -116,7 +116,7 @@ def _round_printer(
 
     def show(row: "RoundRow") -> None:
         score = "" if row.global_score is None else f", G {percent(row.global_score)}"
-        bar.step(f"round {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
+        bar.step(f"block {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
         if row.height % every == 0 or row.type.value == "rejected":
             bar.tell(round_line(row, scenario))
 
