@@ -24,6 +24,7 @@ def run(folder, scenario, settings, *words):
         ([CRASHES], "without hospital-4, hospital-5, the other 3 of 5 hospitals lack a quorum"),
         ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], "never heals"),
         ([*NO_FAULT, "time_limit=1 s"], "time ran out"),
+        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "no candidate came"),
         (
             [*NO_FAULT, "model.hidden=[512]", "network.bandwidth=50 kbit/s"],
             "no candidate came in time",

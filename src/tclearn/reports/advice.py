@@ -61,6 +61,8 @@ def _explain_stop(run: RunResult) -> list[Advice]:
     if outages := [*_missing_quorum(scenario), *_lasting_network_faults(scenario)]:
         return outages
     if run.status == Ending.TIME_LIMIT:
+        if (run.verdicts["reason"] == REASON_DEADLINE).mean() > 1 / 2:
+            return [_explain_missed_deadlines(scenario)]  # the end block misses them too
         why = "the simulated time ran out while hospitals were still at work"
         return [Advice(why, (f"time_limit={format_duration(10 * scenario.time_limit_us)}",))]
     if scenario.protocol.name == "majority":
@@ -140,10 +142,14 @@ def _explain_lost_rounds(run: RunResult) -> list[Advice]:
         why = f"most rejections say {reason}: candidates were poisoned, or {key} is too tight"
         return [Advice(why, (f"{key}=auto",))]
     if reason == REASON_DEADLINE:
-        longer = format_duration(10 * scenario.protocol.proposal_timeout_us)
-        why = "most rejections say that no candidate came in time: its leader was absent or slow"
-        return [Advice(why, (f"protocol.proposal_timeout={longer}",))]
+        return [_explain_missed_deadlines(scenario)]
     return _explain_by_faults(run)
+
+
+def _explain_missed_deadlines(scenario: Scenario) -> Advice:
+    longer = format_duration(10 * scenario.protocol.proposal_timeout_us)
+    why = "most rejections say that no candidate came in time: its leader was absent or slow"
+    return Advice(why, (f"protocol.proposal_timeout={longer}",))
 
 
 def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
