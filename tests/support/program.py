@@ -74,6 +74,8 @@ def _standard_error() -> Iterator[IO[bytes]]:
 def _set_environment(variables: Mapping[str, str]) -> None:
     os.environ.clear()
     os.environ.update(variables)
+    if numerics := sys.modules.get("tclearn.fl.training.numerics"):
+        numerics.pin.cache_clear()  # the variables that it has set may be gone
 
 
 def in_a_process(
