@@ -19,6 +19,7 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.checkout import import_path
 from tclearn import load_run
 from tclearn.cli.app import app
 from tclearn.config.load import load
@@ -46,15 +47,15 @@ RECOMPUTING = {
 }
 """Commands that simulate again, which only the sources that wrote a result must repeat; the status
 with which other sources say so."""
-REPLICA = "runs/fedavg/ledger/hospital-1"
 RUN_ALL = """
 import sys
 from contextlib import suppress
-from scenarios.cli.main import main
+import tclearn
+assert tclearn.__file__.startswith(sys.argv.pop(1))  # the release's sources, not today's
 for line in sys.argv[1:]:
     sys.argv = ["tclearn", *line.split()]
     with suppress(SystemExit):
-        main()
+        tclearn.main()
 """
 CHANGED = {
     # A page audits its run.
@@ -88,6 +89,12 @@ def recorded(release, group):
             if changed_since == release and fnmatchcase(line, form):
                 found[line] |= verdicts
     return found
+
+
+def format_of(stored):
+    """The ledger format of a release."""
+    first = json.loads((stored / "format.json").read_bytes())["records"][0]
+    return versions.FORMATS[decode(bytes.fromhex(first["core"]))["version"]]
 
 
 def refusal_of(line):
@@ -131,6 +138,7 @@ def written_today(tmp_path_factory):
     """A folder that today's program wrote, the statuses of the commands, and its public names."""
     folder = tmp_path_factory.mktemp("today") / "work"
     write_inputs(folder, ROOT)
+    (folder / "out").mkdir()
     session = probe.Session(app, call)
     lines = [*COMMANDS["write"], *filter(is_recomputing, COMMANDS["read"]), *COMMANDS["other"]]
     with chdir(folder):
@@ -181,9 +189,9 @@ def run_with_release(stored, folder):
         shutil.copy(path, folder)
     lines = [line for line in recorded(stored.name, "write") if line.startswith("run ")]
     subprocess.run(
-        [sys.executable, "-P", "-c", RUN_ALL, *lines],
+        [sys.executable, "-P", "-c", RUN_ALL, folder / "release", *lines],
         cwd=folder,
-        env=environment(PYTHONPATH=str(folder / "release")),
+        env=environment(PYTHONPATH=import_path(folder / "release")),
         capture_output=True,
         check=True,
     )
@@ -197,8 +205,6 @@ def test_every_verdict_and_update_of_a_release_is_reproduced(stored, tmp_path):
     elif unreproduced := find_unreproduced(stored):  # processors of two makers round differently
         assert all("ENVIRONMENT_DIFFERS" in each for each in unreproduced), unreproduced
         run_with_release(stored, tmp_path)
-        block, _ = decode_block(next(iter(read_records(tmp_path / REPLICA))).payload)
-        assert block.core.format is not versions.CURRENT  # the release wrote them
         assert find_unreproduced(tmp_path) == []
 
 
@@ -208,10 +214,12 @@ def test_commands_that_a_release_did_not_have_open_its_runs(stored):
         assert done.returncode == 0, done.stderr
 
 
-def test_a_run_of_a_release_is_shared_but_never_with_its_record_lists(stored, tmp_path):
+def test_a_run_of_a_release_is_shared_but_never_with_unkeyed_record_lists(stored, tmp_path):
     assert tclearn("share", "runs/fedavg", "--out", tmp_path / "copy", cwd=stored).returncode == 0
-    refused = tclearn("share", "runs/fedavg", "--consent", "--out", tmp_path / "ids", cwd=stored)
-    assert (refused.returncode, "gives away" in refused.stderr) == (2, True)
+    if not format_of(stored).keys_records:
+        words = "share", "runs/fedavg", "--consent", "--out", tmp_path / "ids"
+        refused = tclearn(*words, cwd=stored)
+        assert (refused.returncode, "gives away" in refused.stderr) == (2, True)
 
 
 def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
@@ -244,14 +252,14 @@ def test_stored_records_are_read_and_written_byte_for_byte(stored):
 
 def test_the_bytes_of_a_released_format_never_change(stored):
     vectors = json.loads((stored / "format.json").read_bytes())
-    number = decode(bytes.fromhex(vectors["records"][0]["core"]))["version"]
-    assert number in versions.FORMATS
-    if number == versions.CURRENT.number:
+    if format_of(stored) is versions.CURRENT:
         assert json.loads(make.FORMAT.read_bytes()) == vectors, "changed bytes need a new format"
     for each in vectors["records"]:
         seal = {"proposal": None, "attestations": [], "verdicts": [], "votes": []}
         if each["type"] == "genesis":
             seal = {"possessions": [], "witness_possessions": []}
+            if format_of(stored).has_launch:
+                seal["launch"] = decode(bytes.fromhex(vectors["launch"]["encoded"]))
         if each["type"] == "evidence":
             seal["exhibit"] = bytes(32)
         block, core_hash = decode_block(encode({"core": bytes.fromhex(each["core"]), "seal": seal}))
