@@ -16,10 +16,16 @@ FILE_SIZE_MAX = 300_000
 """Bytes: enough for some blocks of a replica, not for all."""
 
 
-def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> None:
-    process = started(*LONG, cwd=tmp_path)
-    assert process.stdout is not None
+def start_long_run(folder):
+    """Return the process when it has decided a round."""
+    process = started(*LONG, cwd=folder)
+    assert process.stdout.readline().startswith("estimate for 2000 rounds")
     assert "rejected" in process.stdout.readline()
+    return process
+
+
+def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> None:
+    process = start_long_run(tmp_path)
     process.send_signal(signal.SIGINT)
     process.send_signal(signal.SIGINT)
     status, out, err = ended(process)
@@ -74,9 +80,7 @@ def test_a_signal_while_the_data_load_leaves_nothing(
 
 
 def test_a_run_that_was_killed_audits_as_unfinished(tmp_path: Path) -> None:
-    process = started(*LONG, cwd=tmp_path)
-    assert process.stdout is not None
-    assert process.stdout.readline()
+    process = start_long_run(tmp_path)
     process.kill()
     assert ended(process)[0] == -signal.SIGKILL
     found = summary(tmp_path / "r")
@@ -102,9 +106,7 @@ def test_a_full_disk_is_a_sentence_and_earlier_blocks_stay(tmp_path: Path) -> No
 
 
 def test_a_reader_that_leaves_in_a_run_stops_it(tmp_path: Path) -> None:
-    process = started(*LONG, cwd=tmp_path)
-    assert process.stdout is not None
-    assert process.stdout.readline()
+    process = start_long_run(tmp_path)
     process.stdout.close()
     assert process.stderr is not None
     assert process.stderr.read() == ""

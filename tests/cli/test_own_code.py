@@ -113,20 +113,6 @@ WRONG_PROTOCOLS = {
         """,
         "mine.py:7: did not finish within 0.2 s of CPU time, at hospital-1, given Begin",
     ),
-    "a decision that nobody could check": (
-        """
-        from tclearn.protocols import Externalize, Justified
-
-        class Protocol:
-            def __init__(self, me):
-                self.me = me
-
-            def step(self, event):
-                if isinstance(event, Justified):
-                    return Externalize(event.slot, event.value)
-        """,
-        "mine.py:10: decides what neither it nor a quorum in one round has said: a quorum of ",
-    ),
 }
 
 
@@ -143,6 +129,25 @@ def test_what_is_wrong_with_a_protocol_is_a_sentence_with_its_line(
     first, *more = err.splitlines()
     assert first.startswith(f"tclearn: {sentence}")
     assert all(each.startswith("tclearn: to reproduce: tclearn explore ") for each in more)
+
+
+def test_a_full_run_refuses_a_decision_that_nobody_could_check(tmp_path: Path) -> None:
+    text = """
+        from tclearn.protocols import Externalize, Justified
+
+        class Protocol:
+            def __init__(self, me):
+                self.me = me
+
+            def step(self, event):
+                if isinstance(event, Justified):
+                    return Externalize(event.slot, event.value)
+        """
+    (tmp_path / "mine.py").write_text(dedent(text))
+    (tmp_path / "mine.yaml").write_text(SCENARIO)
+    status, _, err = called("run", tmp_path / "mine.yaml", "--out", tmp_path / "r", "--allow-code")
+    assert status == 2
+    assert err.startswith("tclearn: mine.py:10: decides what neither it nor a quorum in one round")
 
 
 def test_an_error_of_a_replication_names_its_line_and_its_cell(tmp_path: Path) -> None:

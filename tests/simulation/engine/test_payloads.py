@@ -54,7 +54,7 @@ COMPARED = ("agreement", "validity", "termination")
 class NoCosts(CostProfile):
     """Training takes no time either."""
 
-    def train_us(self, sample_count: int, epoch_count: int) -> int:
+    def train_us(self, sample_count: int) -> int:
         return 0
 
 
