@@ -8,16 +8,18 @@ from copy import copy
 from dataclasses import replace
 from itertools import combinations
 
-from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.body import Candidate
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.data_blocks import DataStatement
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import Action, membership
 from tclearn.ledger.format.protection import EpochRule
+from tclearn.ledger.format.update_rules import SearchRule
 from tclearn.ledger.state import ChainState
 from tests.support.forge import Forge, grow, model_bytes, model_file, small_rule, start
 
@@ -39,10 +41,14 @@ def hiding(count: int = 4) -> Forge:
     return made
 
 
+def _pairs(members: tuple[NodeId, ...]) -> bytes:
+    return b"".join(sha256("".join(pair).encode()) for pair in combinations(members, 2))
+
+
 def keys(forge: Forge, state: ChainState, **changes: object) -> EpochCandidate:
     """New keys of all members, and what is wrong with them."""
     members = tuple(sorted(state.members.nodes))
-    pairs = b"".join(sha256("".join(pair).encode()) for pair in combinations(members, 2))
+    pairs = _pairs(members)
     number = 1 if state.epoch is None else state.epoch.candidate.number + 1
     slots = 2 * REKEY_EVERY + len(members)
     made = EpochCandidate(number, state.height + 2, slots, members, pairs, sha256(b"files"))
@@ -61,14 +67,12 @@ def entries(forge: Forge, count: int | None = None) -> tuple[UpdateEntry, ...]:
 
 
 def collection(
-    forge: Forge, state: ChainState, count: int | None = None, base: Digest | None = None
+    forge: Forge, state: ChainState, count: int | None = None, **changes: object
 ) -> Block:
-    """A record that collects hidden updates."""
+    """A record that collects hidden updates, and what is wrong with it."""
     of = sha256(b"no keys") if state.epoch is None else state.epoch.value
-    candidate = CollectionCandidate(
-        base or state.model.tensors, of, entries(forge, count), sha256(b"masked")
-    )
-    return recorded(forge, state, RecordType.COLLECTED, candidate)
+    made = CollectionCandidate(state.model.tensors, of, entries(forge, count), sha256(b"masked"))
+    return recorded(forge, state, RecordType.COLLECTED, replace(made, **changes))
 
 
 def model(forge: Forge, state: ChainState, **changes: object) -> ModelCandidate:
@@ -124,6 +128,17 @@ def _on_another_model(forge: Forge, state: ChainState) -> Block:
     return collection(forge, state, base=sha256(b"another"))
 
 
+def _with_a_direction(forge: Forge, state: ChainState) -> Block:
+    """No search is under way that asks for one."""
+    return collection(forge, state, direction=sha256(b"direction"))
+
+
+def _with_data_statements(forge: Forge, state: ChainState) -> Block:
+    """The coalition keeps no blocks of data."""
+    stated = (replace(each, data=DataStatement(sha256(b"records"))) for each in entries(forge))
+    return collection(forge, state, updates=tuple(stated))
+
+
 def _of_other_keys(forge: Forge, state: ChainState) -> Block:
     return collection(forge, replace(state, epoch=None))
 
@@ -131,6 +146,11 @@ def _of_other_keys(forge: Forge, state: ChainState) -> Block:
 def keys_with(**changes: object) -> Step:
     """New keys, and what is wrong with them."""
     return lambda forge, state: epoch(forge, state, **changes)
+
+
+def _keys_of(*members: NodeId) -> Step:
+    """New keys of other hospitals, with a commitment of each pair of them."""
+    return lambda forge, state: epoch(forge, state, members=members, pairs=_pairs(members))
 
 
 def _without_its_files(scene: Scene) -> None:
@@ -145,6 +165,7 @@ def _without_its_files(scene: Scene) -> None:
 
 
 HIDING, FIVE, OPEN = hiding(), hiding(5), Forge(norm=small_rule())
+_SEARCHING_IN_THE_OPEN = Forge(norm=replace(small_rule(), search=SearchRule(1, 1, 0)))
 _WITH_A_STRANGER = (*HIDING.nodes, NodeId("stranger"))
 HIDDEN: Mapping[str, tuple[Attack, str]] = {
     f"hidden_{name}": (attack(forge, *steps), finding)
@@ -172,6 +193,8 @@ HIDDEN: Mapping[str, tuple[Attack, str]] = {
         ("updates_twice", HIDING, (epoch, collection, collection), "BAD_COLLECTION h1 3"),
         ("updates_of_two", HIDING, (epoch, _of_two), "BAD_COLLECTION h1 2"),
         ("updates_of_another_model", HIDING, (epoch, _on_another_model), "BAD_BASE h1 2"),
+        ("updates_with_a_direction", HIDING, (epoch, _with_a_direction), "BAD_DIRECTION h1 2"),
+        ("updates_with_data_statements", HIDING, (epoch, _with_data_statements), "BAD_DATA h1 2"),
         ("updates_before_any_keys", HIDING, (collection,), "BAD_EPOCH h1 1"),
         ("updates_under_other_keys", HIDING, (epoch, _of_other_keys), "BAD_EPOCH h1 2"),
         ("and_one_leaves", FIVE, (epoch, _leave, epoch), ""),
@@ -181,10 +204,11 @@ HIDDEN: Mapping[str, tuple[Attack, str]] = {
         ("keys_of_another_number", HIDING, (keys_with(number=2),), "BAD_EPOCH h1 1"),
         ("keys_from_another_slot_on", HIDING, (keys_with(since=3),), "BAD_EPOCH h1 1"),
         ("keys_for_too_long", HIDING, (keys_with(slot_count=999),), "BAD_EPOCH h1 1"),
-        ("keys_of_too_few", HIDING, (keys_with(members=HIDING.nodes[:2]),), "BAD_EPOCH h1 1"),
-        ("keys_of_a_stranger", HIDING, (keys_with(members=_WITH_A_STRANGER),), "BAD_EPOCH h1 1"),
+        ("keys_of_too_few", HIDING, (_keys_of(*HIDING.nodes[:2]),), "BAD_EPOCH h1 1"),
+        ("keys_of_a_stranger", HIDING, (_keys_of(*_WITH_A_STRANGER),), "BAD_EPOCH h1 1"),
         ("keys_without_a_pair", HIDING, (keys_with(pairs=bytes(32)),), "BAD_EPOCH h1 1"),
         ("keys_where_nothing_is", OPEN, (epoch,), "BAD_EPOCH h1 1"),
+        ("search_where_nothing_is", _SEARCHING_IN_THE_OPEN, (), "BAD_GENESIS h1 0"),
         ("where_nothing_is", OPEN, (collection,), "BAD_COLLECTION h1 1"),
         ("model_where_nothing_is", OPEN, (accepted(),), "BAD_COLLECTION h1 1"),
     )

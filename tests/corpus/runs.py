@@ -21,7 +21,8 @@ from tclearn.ledger.evidence.verify import Equivocation, encode_evidence, eviden
 from tclearn.ledger.format.block import Block, Core, RecordType, core_hash, encode_block
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice, Misconduct
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX, frame
-from tclearn.ledger.storage.segments import segment_path
+from tclearn.ledger.storage.barrier import BARRIER_FILE, Barrier, encode_barrier
+from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, segment_path
 from tclearn.ledger.transparency.anchor import Anchor, format_anchor
 from tclearn.ledger.transparency.policy import default_policy, format_policy
 from tests.support.forge import Forge, model_bytes, start
@@ -187,6 +188,14 @@ def replica_without_a_block(scene: Scene) -> None:
     scene.put([], "h2")
 
 
+def replica_emptied_by_a_culprit(scene: Scene) -> None:
+    """No finding: an empty replica is on no other chain, so the evidence convicts its owner."""
+    scene.put([], "h2")
+    (scene.run / EVIDENCE_FOLDER).mkdir()
+    (scene.run / EVIDENCE_FOLDER / "kept.cbor").write_bytes(encode_evidence(_two_votes(scene, H2)))
+    (scene.run / SUMMARY).write_text('{"replicas": null, "accused": {"h2": 1}}')
+
+
 # Files of a ledger
 
 
@@ -194,6 +203,12 @@ def stray_file(scene: Scene) -> None:
     """No finding: it is no part of a ledger, whatever lies in it."""
     scene.segment.with_name("notes.txt").write_text("mine")
     shutil.copy(scene.segment, scene.segment.with_name("00000000 (copy).seg"))
+
+
+def stray_file_among_checkpoints(scene: Scene) -> None:
+    """No finding: it has not the name of a checkpoint."""
+    put_note(scene.run, cosigned(scene.forge, head(scene.blocks), [H1]))
+    (scene.segment.with_name(CHECKPOINTS_FOLDER) / "notes.txt").write_text("mine")
 
 
 def leftover_of_a_crash(scene: Scene) -> None:
@@ -292,6 +307,23 @@ def torn_tail_with_a_magic_inside(scene: Scene) -> None:
     _append(scene, frame(b"x" * 30 + inside + bytes(50))[:-9])
 
 
+def zeroed_tail_with_a_magic_inside(scene: Scene) -> None:
+    """No finding: a header whose checksum does not fit begins no later record."""
+    inside = b"TCL1" + (1).to_bytes(4, "little") + bytes(5)
+    _append(scene, frame(bytes(30) + inside + bytes(50))[:-9])
+
+
+def block_lost_after_the_barrier(scene: Scene) -> None:
+    """No finding: h1 has all that it had flushed, though h2 had flushed more."""
+    scene.put(scene.blocks[:2])
+    scene.put(scene.blocks[:3], "h2")
+    put_note(scene.run, cosigned(scene.forge, head(scene.blocks[:3]), [H1]))
+    files = (segment_path(scene.run / "ledger" / name, 0) for name in ("h1", "h2"))
+    sizes = {f"{each.parent.name}/{each.name}": each.stat().st_size for each in files}
+    (scene.run / BARRIER_FILE).write_bytes(encode_barrier(Barrier(1, 0, 0), sizes))
+    summary_of_a_run_that_goes_on(scene)
+
+
 def guard_damaged(scene: Scene) -> None:
     scene.segment.with_name("signstate").write_bytes(b"no guard at all")
 
@@ -312,6 +344,11 @@ def no_ledger(scene: Scene) -> None:
 def copy_that_is_a_file(scene: Scene) -> None:
     (scene.run / KEPT).mkdir()
     (scene.run / KEPT / "h1").write_text("no replica")
+
+
+def checkpoint_replaced_by_an_older_one(scene: Scene) -> None:
+    for blocks in (scene.blocks, scene.blocks[:2]):
+        put_note(scene.run, cosigned(scene.forge, head(blocks), [H1]))
 
 
 def checkpoint_unreadable(scene: Scene) -> None:
@@ -559,6 +596,13 @@ def summary_of_more_models(scene: Scene) -> None:
     summarise(scene, scene.blocks, accepted=2, rejected=0)
 
 
+def summary_beside_a_longer_copy(scene: Scene) -> None:
+    """No finding: a run counts its own blocks, not those of a replica that was kept elsewhere."""
+    write_segment(scene.run / KEPT / "h2", list(map(encode_block, scene.blocks)))
+    scene.put(scene.blocks[:2])
+    summarise(scene, scene.blocks[:2], accepted=1, rejected=0)
+
+
 def summary_that_accuses_without_evidence(scene: Scene) -> None:
     summarise(scene, scene.blocks, accused={"h2": 1})
 
@@ -626,7 +670,9 @@ RUNS: Mapping[str, tuple[Attack, str]] = {
         (replica_of_nobody, "UNKNOWN_REPLICA stranger 0"),
         (replica_that_lags, ""),
         (replica_without_a_block, ""),
+        (replica_emptied_by_a_culprit, ""),
         (stray_file, ""),
+        (stray_file_among_checkpoints, ""),
         (segment_renamed, "SEGMENT_GAP h1 0"),
         (last_segment_renamed, "SEGMENT_GAP h1 2"),
         (leftover_of_a_crash, ""),
@@ -643,11 +689,14 @@ RUNS: Mapping[str, tuple[Attack, str]] = {
         (segment_unreadable, UNREADABLE),
         (ledger_of_another_version, UNREADABLE),
         (torn_tail_with_a_magic_inside, ""),
+        (zeroed_tail_with_a_magic_inside, ""),
+        (block_lost_after_the_barrier, ""),
         (guard_damaged, "BAD_MAGIC h1 -"),
         (guard_torn, ""),
         (no_replica, UNREADABLE),
         (no_ledger, UNREADABLE),
         (copy_that_is_a_file, UNREADABLE),
+        (checkpoint_replaced_by_an_older_one, "CHECKPOINT_OLD h1 -"),
         (checkpoint_unreadable, "CHECKPOINT_MALFORMED h1 -"),
         (model_missing, "BLOB_MISSING - 1"),
         (model_unreadable, "BLOB_UNREADABLE - 1"),
@@ -681,6 +730,7 @@ RUNS: Mapping[str, tuple[Attack, str]] = {
         (summary_that_is_right, ""),
         (summary_of_another_chain, "SUMMARY_DIFFERS h1 0"),
         (summary_of_more_models, "SUMMARY_DIFFERS h1 3, SUMMARY_DIFFERS h1 3"),
+        (summary_beside_a_longer_copy, ""),
         (summary_that_accuses_without_evidence, "SUMMARY_DIFFERS - -"),
         (summary_of_a_run_that_goes_on, ""),
         (summary_malformed, "SUMMARY_MALFORMED - -"),
