@@ -1,8 +1,8 @@
 """Mutants of the verifier: with any one of its checks taken out, some attack is judged differently.
 
 The cases are the committed corpus and every attack of the tables in `tests.corpus`. The normal
-suite takes a dozen mutants, spread over all; a campaign takes more,
-and those in `EQUIVALENT` have to survive.
+suite takes a dozen mutants, spread over all; a campaign takes more, and those in `EQUIVALENT` have
+to survive. Those in `tests.mutants.checks` are left to `tests/project/test_defences.py`.
 """
 
 import json
@@ -20,6 +20,7 @@ from tests.corpus.cases import write_all
 from tests.corpus.judge import EXPECT, judged_with_doubts
 from tests.corpus.make import CORPUS, HERE, folder
 from tests.corpus.mutants import ROOT, mutants
+from tests.mutants.checks import CHECKS
 from tests.support.campaign import CAMPAIGN, stride
 
 ONE_IN = stride(32, 4)
@@ -58,18 +59,9 @@ EQUIVALENT: Mapping[str, str] = {
     " without core.type is RecordType.GENESIS": "as in start",
     "ledger/chain:extend: if core.type is RecordType.GENESIS or isinstance(candidate, Genesis)"
     " without isinstance(candidate, Genesis)": "as in start",
-    "ledger/candidates:_check_collection: if not state.genesis.masks or state.collection is not"
-    " None without not state.genesis.masks": (
-        "where nothing is hidden no sum may be opened: the same finding in other words"
-    ),
     "ledger/audit/replica:block_at: raise"
     " StoreError(f'{directory} changed while it was audited')": (
         "needs a run that changes between two reads of one audit"
-    ),
-    "ledger/format/norm:check_update_proof: raise"
-    " Violation('BAD_PROOF_FILE', expected, f'{len(content)} bytes')": (
-        "what has such a size is no proof either, and a file of evidence cannot hold it; the code"
-        " is for who would accuse: tests.ledger.test_norm"
     ),
     "ledger/audit/replica:_check_seal: self._settle(PENDING_COUNT_MAX)": (
         "bounds the memory; what is pending is settled at the end as well, in the same order"
@@ -83,35 +75,13 @@ EQUIVALENT: Mapping[str, str] = {
     " in sources if each.node in suspects and"
     " self._verify(signature_check('BAD_SIGNATURE', each, context)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
-    "ledger/seal_verification:_check_verdicts: yield Violation('BAD_SCHEMA',"
-    " f'at most {most} scores', str(len(seal.scores)))": (
-        "only earlier formats have a lower limit than the codec: tests.ledger.test_versions"
-    ),
     "ledger/audit/chains:_histories: yielded.append(history)": "spares judging by a history twice",
-    'ledger/audit/coverage:report_withheld_checkpoints: yield f"The newest checkpoint of {owner}'
-    " covers {size} blocks, but {', '.join(sorted(sizes, key=natural_sort_key))} noted cosigning"
-    ' one of {max(sizes.values())}. Later checkpoints may have been removed."': (
-        "no case has the journal of a witness: tests.cli.test_ledger cuts a run that has them"
+    "ledger/audit/equivocation:_drop_seen: (each for each in block.seal.verdicts"
+    " if id(each) not in seen) without id(each) not in seen": (
+        "spares rebuilding a statement: of equal ones only the first is kept anyway"
     ),
-    "ledger/audit/compare:_drop_invalid_votes: (each for each in block.seal.votes"
-    " if each.node in valid) without each.node in valid": (
-        "no case has a fork with a false vote: tests.ledger.test_audit has one"
-    ),
-    "ledger/audit/onchain_evidence:judge: yield FaultOnChain(chain_id,"
-    " Exclusion(node, code, height, replica))": (
-        "the cases are judged without exclusions: tests.ledger.test_attack_liars requires them"
-    ),
-    "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)": (
-        "no case has an adaptive bound: test_the_audit_finds_a_false_count audits one"
-    ),
-    "ledger/audit/coverage:describe_gaps: yield (_LOCKED if locked else _NO_FILES)": (
-        "the cases are whole runs whose files anybody can read: "
-        "tests.ledger.test_attack_equivocation audits a replica without its files"
-    ),
-    "ledger/audit/target:identify_target: raise"
-    " StoreError(f'{path} is a link; give the replica itself: {path.resolve()}')": (
-        "the cases are whole runs: test_a_link_does_not_stand_in_for_a_replica audits one replica"
-    ),
+    "ledger/audit/equivocation:_drop_seen: (each for each in block.seal.votes"
+    " if id(each) not in seen) without id(each) not in seen": "as of the verdicts",
 }
 """Checks that no run directory can show to be missing, and why."""
 
@@ -153,11 +123,12 @@ def outcomes(cases: Path, numbers: Sequence[int]) -> Iterator[tuple[int, str]]:
 
 
 def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> None:
-    everything = mutants()
+    everything, tested = mutants(), {each.against for each in CHECKS}
     numbers = [
         number
         for number, mutant in enumerate(everything)
-        if (CAMPAIGN if mutant.name in EQUIVALENT else crc32(mutant.name.encode()) % ONE_IN == 0)
+        if mutant.name not in tested
+        and (CAMPAIGN if mutant.name in EQUIVALENT else crc32(mutant.name.encode()) % ONE_IN == 0)
     ]
     found = dict(outcomes(cases, numbers))
     assert sorted(found) == numbers

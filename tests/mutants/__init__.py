@@ -5,4 +5,5 @@ held_out     ten more, to which the searches were not tuned
 program      the command `tclearn` with one of them
 hunting      runs that command and reads its findings
 defences     the protections of updates, each with the test that fails without it
+checks       the same for checks of the verifier that the corpus cannot reach
 """

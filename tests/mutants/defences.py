@@ -5,6 +5,7 @@
 Every attack that the protection of runs was designed against stands here, with the edit that takes
 its defence out. For each a process loads the program with that edit and runs the test; one line is
 printed: its number, and whether the test failed. `tests/project/test_defences.py` does the same.
+The checks of `tests.mutants.checks` come last.
 """
 
 import sys
@@ -16,6 +17,7 @@ from io import StringIO
 from pathlib import Path
 
 from tests.corpus.mutants import Changed, in_a_process
+from tests.mutants.checks import CHECKS, Check
 
 ROOT = Path(__file__).parents[2]
 FAILED, PASSED = "failed", "passed"
@@ -863,10 +865,11 @@ DEFENCES = (
     *_PUBLISHED,
     *_DISKS,
     *_SEARCH_AND_BUDGET,
+    *CHECKS,
 )
 
 
-def outcome(defence: Defence) -> str:
+def outcome(defence: Defence | Check) -> str:
     """Whether the test of a defence fails without it; run this in a process of its own."""
     import pytest
 

@@ -1,4 +1,4 @@
-"""Every defence of hidden updates has a test that fails without it.
+"""Every listed defence, of hidden updates or in the verifier, has a test that fails without it.
 
 The normal suite takes two of them out; a campaign all, which lasts some minutes.
 """

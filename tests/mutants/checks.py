@@ -1,0 +1,115 @@
+"""Checks of the verifier that no case of the corpus misses, each with the test that does.
+
+They need what the corpus does not write (a search, a list of records, an earlier format) or change
+what it does not compare. `tests.mutants.defences` runs each test against its mutant.
+"""
+
+from dataclasses import dataclass
+
+from tests.corpus.mutants import mutants
+
+
+@dataclass(frozen=True)
+class Check:
+    """A defence that is taken out by a mutant of `tests.corpus.mutants`."""
+
+    against: str
+    """The name of the mutant."""
+    test: str
+    """The test that fails with it."""
+
+    @property
+    def file(self) -> str:
+        """Where the check stands, relative to the root."""
+        return self.against.partition(":")[0] + ".py"
+
+    def code(self) -> str:
+        """The changed source."""
+        return {each.name: each for each in mutants([self.file])}[self.against].code()
+
+
+CHECKS = (
+    Check(
+        "ledger/audit/chains:convicts: self.withheld.add(node)",
+        "tests/ledger/test_audit_one_liar.py::"
+        "test_who_begins_its_replica_anew_is_named_only_by_an_anchor",
+    ),
+    Check(
+        "ledger/audit/compare:_drop_invalid_votes: (each for each in block.seal.votes if "
+        "each.node in valid) without each.node in valid",
+        "tests/ledger/test_audit.py::"
+        "test_a_culprit_cannot_spoil_the_evidence_of_a_fork_with_a_false_vote",
+    ),
+    Check(
+        "ledger/audit/consent:_count_withdrawn: {patient for patient, since in "
+        "listed.withdrawn.items() if since <= listed.round_number} without since <= "
+        "listed.round_number",
+        "tests/simulation/coalition/test_records.py::"
+        "test_the_audit_counts_only_in_lists_that_open_the_ledger",
+    ),
+    Check(
+        'ledger/audit/coverage:_report_few_witnesses: yield f"The genesis limits the witnesses '
+        "to {len(state.witnesses)} of {len(state.members.nodes)} members: {', "
+        "'.join(state.witnesses)}. With their help, a hospital could have shown different logs,"
+        ' or removed checkpoints."',
+        "tests/cli/test_witnesses.py::test_an_audit_names_the_witnesses_and_what_they_could_hide",
+    ),
+    Check(
+        "ledger/audit/coverage:describe_gaps: yield (_LOCKED if locked else _NO_FILES)",
+        "tests/ledger/test_attack_equivocation.py::"
+        "test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go",
+    ),
+    Check(
+        'ledger/audit/coverage:report_withheld_checkpoints: yield f"The newest checkpoint of '
+        "{owner} covers {size} blocks, but {', '.join(sorted(sizes, key=natural_sort_key))} "
+        "noted cosigning one of {max(sizes.values())}. Later checkpoints may have been "
+        'removed."',
+        "tests/cli/test_ledger.py::"
+        "test_the_newest_head_is_not_replaced_by_an_older_one_without_a_word",
+    ),
+    Check(
+        "ledger/audit/onchain_evidence:judge: yield FaultOnChain(chain_id, Exclusion(node, "
+        "code, height, replica))",
+        "tests/ledger/test_audit_one_liar.py::"
+        "test_where_the_file_of_a_record_is_gone_its_hospital_is_excluded_and_not_convicted",
+    ),
+    Check(
+        "ledger/audit/proofs:_check_total: check_short_count(rule, short_count, content)",
+        "tests/simulation/coalition/test_search.py::test_the_audit_finds_a_false_count",
+    ),
+    Check(
+        "ledger/audit/proofs:_verify_commitment: check_direction(entry, file, place.direction)",
+        "tests/simulation/coalition/test_search.py::"
+        "test_hospitals_and_the_audit_find_a_false_direction",
+    ),
+    Check(
+        "ledger/audit/target:identify_target: raise StoreError(f'{path} is a link; give the "
+        "replica itself: {path.resolve()}')",
+        "tests/ledger/test_attack_equivocation.py::test_a_link_does_not_stand_in_for_a_replica",
+    ),
+    Check(
+        "ledger/candidates:_check_collection: raise Violation('BAD_COLLECTION', 'authors that "
+        "the search admits', ', '.join(barred))",
+        "tests/simulation/coalition/test_search.py::"
+        "test_in_a_group_test_the_authors_are_exactly_the_group",
+    ),
+    Check(
+        "ledger/format/norm:check_update_proof: raise Violation('BAD_PROOF_FILE', expected, "
+        "f'{len(content)} bytes')",
+        "tests/ledger/test_norm.py::test_a_proof_file_that_is_too_long_is_not_read",
+    ),
+    Check(
+        "ledger/format/norm:half_spaces: constraints.append(half_space(params, last, 0))",
+        "tests/ledger/test_poisoner_search.py::test_only_a_report_of_0_or_1_can_be_proven",
+    ),
+    Check(
+        "ledger/format/norm:half_spaces: constraints.append(half_space(params, normal, "
+        "max(offset, 0)))",
+        "tests/fl/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
+    ),
+    Check(
+        "ledger/seal_verification:_check_verdicts: yield Violation('BAD_SCHEMA', f'at most "
+        "{most} scores', str(len(seal.scores)))",
+        "tests/ledger/test_versions.py::test_format_5_keeps_its_limit_of_16_scores",
+    ),
+)
