@@ -59,10 +59,6 @@ EQUIVALENT: Mapping[str, str] = {
     " without core.type is RecordType.GENESIS": "as in start",
     "ledger/chain:extend: if core.type is RecordType.GENESIS or isinstance(candidate, Genesis)"
     " without isinstance(candidate, Genesis)": "as in start",
-    "ledger/audit/replica:block_at: raise"
-    " StoreError(f'{directory} changed while it was audited')": (
-        "needs a run that changes between two reads of one audit"
-    ),
     "ledger/audit/replica:_check_seal: self._settle(PENDING_COUNT_MAX)": (
         "bounds the memory; what is pending is settled at the end as well, in the same order"
     ),

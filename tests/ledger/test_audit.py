@@ -212,6 +212,17 @@ def test_a_culprit_cannot_spoil_the_evidence_of_a_fork_with_a_false_vote(
     assert [each.culprits for each in forks] == [("h2", "h3")]
 
 
+def test_a_replica_that_loses_its_blocks_during_the_audit_is_said_to_have_changed(
+    tmp_path: Path, forge: Forge, blocks: list[Block]
+) -> None:
+    """The blocks of a fork are read a second time, when the open file is no longer there."""
+    forge.write(tmp_path, blocks)
+    forge.write_replica(tmp_path, "h4", _fork(forge, blocks, [H2, H3, H4]))
+    segment = segment_path(tmp_path / "ledger" / "h1", 0)
+    with pytest.raises(StoreError, match="h1 changed while it was audited"):
+        audit_run(tmp_path, progress=lambda _: segment.unlink(missing_ok=True))
+
+
 def test_models_must_be_there_and_be_what_the_chain_says(
     tmp_path: Path, forge: Forge, blocks: list[Block]
 ) -> None:

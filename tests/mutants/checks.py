@@ -83,6 +83,12 @@ CHECKS = (
         "test_hospitals_and_the_audit_find_a_false_direction",
     ),
     Check(
+        "ledger/audit/replica:block_at: raise "
+        "StoreError(f'{directory} changed while it was audited')",
+        "tests/ledger/test_audit.py::"
+        "test_a_replica_that_loses_its_blocks_during_the_audit_is_said_to_have_changed",
+    ),
+    Check(
         "ledger/audit/target:identify_target: raise StoreError(f'{path} is a link; give the "
         "replica itself: {path.resolve()}')",
         "tests/ledger/test_attack_equivocation.py::test_a_link_does_not_stand_in_for_a_replica",
