@@ -14,7 +14,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.ledger.test_fuzz_formats import edited, fuzzed, patched
+from tests.support.fuzzing import edited, fuzzed, patched
 from tests.support.limits import limited
 from tests.support.program import called
 from tests.support.recorded import recorded

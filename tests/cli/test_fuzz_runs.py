@@ -28,8 +28,8 @@ from tclearn.ledger.storage.segments import (
     segment_path,
 )
 from tests.corpus.attacks import H1, H2, Scene, cosigned, head, staged, whole
-from tests.ledger.test_fuzz_formats import JSON, fuzzed, patched
 from tests.support.forge import Forge
+from tests.support.fuzzing import JSON, fuzzed, patched
 from tests.support.limits import limited
 
 audit_run = limited()(tclearn.ledger.audit.audit_run)
