@@ -3,6 +3,7 @@
 The normal suite takes two of them out; a campaign all, which lasts some minutes.
 """
 
+import os
 import subprocess
 import sys
 
@@ -24,7 +25,8 @@ def test_a_defence_and_its_test_stand_where_the_list_says(defence: Defence) -> N
 
 def test_without_a_defence_its_test_fails() -> None:
     command = [sys.executable, "-m", "tests.mutants.defences", *map(str, TAKEN)]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    quick = os.environ | {"TCLEARN_CAMPAIGN": ""}  # a long version could pass the time limit
+    done = subprocess.run(command, cwd=ROOT, env=quick, capture_output=True, text=True, check=True)
     found = dict(line.split(" ", 1) for line in done.stdout.splitlines())
     survivors = [DEFENCES[int(number)].against for number, said in found.items() if said != FAILED]
     assert len(found) == len(TAKEN)
