@@ -59,6 +59,7 @@ for line in sys.argv[1:]:
 """
 CHANGED = {
     # A page audits its run.
+    ("3c210e3", "report runs/*"): {"verdict": ["Audit: VALID · As expected"]},
     ("3c210e3", "report runs/fork *"): {"verdict": ["Audit: INVALID · As expected"]},
 }
 """Verdicts that differ from those of a release on purpose."""
