@@ -112,6 +112,7 @@ QUICK = ("masked-round", "masked-cheat", "consent-withdrawn")
 SHORTER = {"ten-years": ["rounds=12"]}
 
 
+@pytest.mark.filterwarnings("ignore:--set rounds=12 drops")
 @pytest.mark.parametrize("name", [each.name for each in library()] if CAMPAIGN else QUICK)
 def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, name: str) -> None:
     try:
