@@ -56,7 +56,12 @@ _DIGEST: Final = (re.compile(r"\b(?:[0-9a-f]{2}/)?[0-9a-f]{16,}\b"), "DIGEST")
 _MASKED: Final = (
     (re.compile(r'("(?:started|root|identity|note)": ?)"[^"]*"'), r"\1WORD"),
     (re.compile(r"\bblobs/sha256/\w+/\w+"), "EVIDENCE"),
-    (re.compile(r'("(?:\w+_ms|worst_error|(?:key|record|model|score)_bytes)": )[-+.\de]+'), r"\1N"),
+    (
+        re.compile(
+            r'("(?:\w+_ms|worst_error|precision_bits|(?:key|record|model|score)_bytes)": )[-+.\de]+'
+        ),
+        r"\1N",
+    ),
 )
 _SHOWN_MAX: Final = 12
 """Lines of one file's difference that are printed."""

@@ -28,6 +28,7 @@ def said(result: RunResult) -> dict[str, Any]:
     """What is to be equal; when it was started and stopped is not."""
     found = {**result.summary}
     screening = {key: each for key, each in found["screening"].items() if key not in OF_CHANCE}
+    screening["arithmetic"] = screening["arithmetic"] | {"precision_bits": None}  # of worst_error
     return {**found, "screening": screening, "started": None, "resumed_at": None}
 
 
