@@ -9,6 +9,8 @@ from typing import Final
 
 FIRST_SEMANTICS: Final = 1
 """That of ledger formats 4 and 5."""
-SEMANTICS: Final = 2
-"""That of new runs: ids and codes are text, the default delta derives from a rounded count, and
-large models take more simulated time."""
+SECOND_SEMANTICS: Final = 2
+"""That of release 0.3.0: ids and codes are text, the default delta derives from a rounded count,
+and large models take more simulated time."""
+SEMANTICS: Final = 3
+"""That of new runs. The changelog lists the results that it corrects."""
