@@ -199,6 +199,7 @@ def test_a_run_whose_protection_follows_from_the_seed_needs_force(tmp_path, name
         api.share(run, tmp_path / "copy")
     copy = api.share(run, tmp_path / "copy", force=True)
     assert (copy.report.exit_status, "protect nobody" in str(copy)) == (0, True)
+    assert any("not cover the row counts" in each for each in copy.warnings) == (name == "private")
     assert all(map(PUBLIC.fullmatch, files(copy.path)))
 
 

@@ -47,6 +47,10 @@ _PUBLIC_KEYS: Final = (
     *("accepted", "rejected", "accused"),
 )
 """The keys of ``run.json`` that are copied: the name, and what the ledgers show anyway."""
+_NOT_PRIVATE: Final = (
+    "Differential privacy does not cover the row counts and data digests in the ledger, nor the "
+    "scores on G and L."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,12 +103,15 @@ def share_run(
         files.append(run / KEY_FILE)
     size_bytes = _write_copy(result, files, directory)
     locked = BlobStore(out / BLOBS_FOLDER).locked
+    warnings = list(_list_warnings(genesis, exposed, consent=consent, locked=locked))
+    if result.scenario.privacy is not None:
+        warnings.append(_NOT_PRIVATE)
     return SharedCopy(
         path=out,
         file_count=len(files) + 1,
         size_bytes=size_bytes,
         report=audit_run(out, AuditOptions(level=Level.L2 if locked else Level.L3)),
-        warnings=tuple(_list_warnings(genesis, exposed, consent=consent, locked=locked)),
+        warnings=tuple(warnings),
     )
 
 
