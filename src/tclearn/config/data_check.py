@@ -1,6 +1,5 @@
 """Describes data: a data dictionary, and a starter scenario for a bare table."""
 
-import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -23,23 +22,21 @@ from tclearn.fl.readers.suffixes import (
     suffix_of,
 )
 from tclearn.fl.row_counts import RowCounts
-from tclearn.fl.tasks import CLASSIFICATION, TASKS, guess_task
+from tclearn.fl.tasks import TASKS, guess_task
 
 from .data import account_for_rows, apply_task, build_table_spec, fractions_of, read_described
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
 from .document import is_folder
 from .errors import ScenarioError
-from .fields import AUTO, NAME_PATTERN
 from .load import library, parse_document, validate_document
 from .scenario import BY_SITE, Scenario
 from .site_names import name_hospitals_by_site
-from .task_checks import IMAGES_AT_ONCE
+from .starter import as_scenario_keys, compact, propose_scenario
 from .yaml_loader import as_yaml
 
 if TYPE_CHECKING:
     from tclearn.fl.readers.table import Table
 
-_LINE_CHARACTERS: Final = 88
 _UNKNOWN: Final = "?"
 """A placeholder for the label until it is found."""
 
@@ -156,8 +153,8 @@ def _inspect_image_table(
         raise DataError(
             f"{source}: found no labels; name their column with --set data.label=COLUMN"
         )
-    keys = {"source": source, "image": spec.image, "mask": spec.mask, **_as_scenario_keys(spec)}
-    keys = _compact(keys)
+    keys = {"source": source, "image": spec.image, "mask": spec.mask, **as_scenario_keys(spec)}
+    keys = compact(keys)
     stated = DataSection.model_validate({**keys, "source": data.source})
     data = data.model_copy(update={key: getattr(stated, key) for key in ("label", *keys)})
     return _with_remarks(_inspect_source(data, keys, read_paths(table, spec.image, spec)), remarks)
@@ -172,29 +169,8 @@ def _inspect_source(
     dataset, tables, spec = read_described(data)
     dataset = dataset.with_task(guess_task(dataset.targets))
     count = hospital_count(dataset, fractions_of(data))
-    first = _propose_scenario(dataset.name, count, keys, _propose_learning(dataset))
+    first = propose_scenario(dataset, count, keys)
     return DataCheck(dataset, build_dictionary(dataset, tables, spec), {}, first)
-
-
-def _propose_learning(dataset: Dataset) -> dict[str, Any]:
-    """Return the task of a scenario, and the sections that differ from the defaults."""
-    task, adam = dataset.task, {"scheme": "fedavg", "optimizer": "adam"}
-    sections: dict[str, Any] = {"task": task.name}
-    if task is CLASSIFICATION:
-        sections = {"validation": {"epsilon_global": AUTO, "epsilon_local": AUTO}}
-    small_batches = {**adam, "batch_size": 2 if len(dataset.image_shape) > 3 else 8}
-    if task.name == "segmentation":
-        sections["model"] = {"kind": "unet"}
-        sections["training"] = {**small_batches, "learning_rate": 0.01, "epochs": 3}
-    elif dataset.normalisation is not None:
-        sections["model"] = {"kind": "cnn"}
-        sections["training"] = {**small_batches, "learning_rate": 0.001, "epochs": 1}
-    elif task is not CLASSIFICATION:
-        sections["model"] = {"kind": "logistic" if task.name == "survival" else "mlp"}
-        sections["training"] = {**adam, "learning_rate": 0.01}
-    if not dataset.has_masks and (dataset.normalisation is not None or dataset.is_many_images):
-        sections.setdefault("validation", {})["batch_size"] = IMAGES_AT_ONCE
-    return sections
 
 
 def inspect_table(
@@ -212,9 +188,8 @@ def inspect_table(
     inferred = infer_columns(table, name, declared, fractions, only_label=not source)
     described = build_dictionary(inferred.dataset, [table], inferred.spec)
     described = replace(described, remarks=(*described.remarks, *inferred.remarks))
-    keys = {"source": source, **_as_scenario_keys(inferred.spec)}
-    learning = _propose_learning(inferred.dataset)
-    first = _propose_scenario(name, inferred.hospital_count, keys, learning)
+    keys = {"source": source, **as_scenario_keys(inferred.spec)}
+    first = propose_scenario(inferred.dataset, inferred.hospital_count, keys)
     names: Mapping[str, str] = {}
     if inferred.hospital_count is None:
         try:
@@ -222,61 +197,6 @@ def inspect_table(
             names = dict(zip(sites, name_hospitals_by_site(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))
-            first = _propose_scenario(name, 2, keys, learning)
+            first = propose_scenario(inferred.dataset, 2, keys)
     check = DataCheck(inferred.dataset, described, names, first, obstacle=inferred.obstacle)
     return check, inferred.spec
-
-
-def _as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
-    """Return the column rules as scenario keys, omitting empty ones."""
-    label: Any = spec.label
-    if spec.positive:
-        label = {"column": label, "positive": spec.positive, "negative": spec.negative}
-    missing = {"values": spec.missing, "where": spec.missing_where, "drop_rows": spec.drop_rows}
-    columns = {
-        "drop": spec.drop,
-        "categories": spec.categories,
-        "limits": spec.limits,
-        "units": spec.units,
-        "dates": spec.dates,
-    }
-    keys = {
-        "label": label,
-        "targets": spec.targets,
-        "test": spec.test,
-        "site": spec.site,
-        "patient": spec.patient,
-        "missing": missing,
-        "columns": columns,
-        "merge": spec.merge,
-        "decimal": spec.decimal,
-        "encoding": spec.encoding,
-        "sheet": spec.sheet,
-    }
-    return {key: value for key, each in keys.items() if (value := _compact(each))}
-
-
-def _compact(value: Any) -> Any:
-    """Return a value in its YAML form, without empty entries."""
-    if isinstance(value, Mapping):
-        return {key: short for key, each in value.items() if (short := _compact(each))}
-    return list(value) if isinstance(value, tuple) else value
-
-
-def _propose_scenario(
-    name: str,
-    hospital_count: int | None,
-    data: Mapping[str, Any],
-    more: Mapping[str, Any] | None = None,
-) -> str:
-    """Return a scenario that trains on the data; empty if there are too few patients."""
-    if hospital_count == 0:
-        return ""
-    plain = re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
-    tree = {
-        "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
-        "hospitals": BY_SITE if hospital_count is None else hospital_count,
-        "data": data,
-        **(more or {}),
-    }
-    return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)
