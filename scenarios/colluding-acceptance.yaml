@@ -1,7 +1,7 @@
 # Four of seven hospitals accept each other's candidates regardless of their data, and one of them poisons. With a
 # quorum size of four, their verdicts alone accept the poisoned model. Agreement holds: all hospitals record the
-# same wrong outcome. Two-thirds quorums would prevent this. `tclearn audit --level L4` repeats the validation and
-# names the colluders.
+# same wrong outcome. Two-thirds quorums would prevent this. `tclearn audit` convicts the colluders, because
+# their verdicts contradict the scores that they signed.
 scenario: colluding-acceptance
 description: A colluding majority accepts a poisoned model; all hospitals record the same wrong outcome.
 seed: 42

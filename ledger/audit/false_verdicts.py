@@ -1,4 +1,4 @@
-"""Level L4: finds verdicts that contradict their own scores. This needs neither data nor models."""
+"""Level L2: finds verdicts that contradict their own scores. This needs neither data nor models."""
 
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
@@ -53,7 +53,7 @@ def _accuse(replica: ReplicaAudit, block: Block, node: NodeId, why: str) -> Accu
     slot = block.core.slot
     finding = Finding(
         code="FALSE_VERDICT",
-        level="L4",
+        level="L2",
         node=replica.name,
         height=slot,
         file=replica.file,

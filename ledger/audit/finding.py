@@ -19,7 +19,7 @@ class Level(IntEnum):
     L1 = 1
     """Chain: decoding, schema, links, the end record."""
     L2 = 2
-    """Authority: signatures, certificates, possession proofs, cosignatures."""
+    """Authority: signatures, certificates, possession proofs, cosignatures, false verdicts."""
     L3 = 3
     """Artefacts: model files, their tensors and sizes."""
     L4 = 4

@@ -20,7 +20,7 @@ def told(
         height, seals = block.core.height, block.seal.verdicts
         if height in (1, 2):
             accept = seals[0].accept is not contrary
-            reason = "ok" if accept else "local-score"
+            reason = "ok" if accept else "backdoor"
             said = Verdict(height, seals[0].candidate, accept, reason, seals[0].scores)
             signature = forge.sign(H4, said, block.core.chain) if signed else bytes(64)
             seal = VerdictSeal(H4, said.candidate, accept, reason, said.scores, signature)

@@ -74,8 +74,9 @@ def _for_a_reason(*, accept: bool, reason: str) -> Attack:
 
     def attack(scene: Scene) -> None:
         genesis, first, *rest = scene.blocks
-        said = Verdict(1, first.seal.verdicts[0].candidate, accept, reason, ())
-        seal = VerdictSeal(H4, said.candidate, accept, reason, (), b"")
+        other = first.seal.verdicts[0]
+        said = Verdict(1, other.candidate, accept, reason, other.scores)
+        seal = VerdictSeal(H4, said.candidate, accept, reason, said.scores, b"")
         signed = replace(seal, signature=scene.forge.sign(H4, said, first.core.chain))
         scene.put([genesis, resealed(first, verdicts=(*first.seal.verdicts, signed)), *rest])
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from tclearn.ledger.audit import AuditOptions, Level, audit_run
+from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import FalseVerdict, decode_evidence, encode_evidence
 from tclearn.ledger.evidence.verdicts import find_contradiction
@@ -75,9 +75,10 @@ def test_a_conviction_can_be_neither_made_nor_widened_elsewhere(blocks):
     assert conviction.limit_to(["hospital-1"]).culprits == ()
 
 
-def test_colluders_are_convicted_by_files_that_anybody_can_verify(run, tmp_path):
-    assert audit_run(run).findings == ()
-    done = tclearn("audit", run, "--level", "L4", "--evidence", tmp_path, "--json")
+def test_the_default_audit_of_a_shared_copy_convicts_colluders_by_verifiable_files(run, tmp_path):
+    assert tclearn("share", run, "--out", tmp_path / "copy").returncode == 1
+    done = tclearn("audit", tmp_path / "copy", "--evidence", tmp_path / "evidence", "--json")
+    assert done.returncode == 1
     culprits = one_object(done.stdout)["culprits"]
     assert [each["node"] for each in culprits] == ["hospital-3", "hospital-4", "hospital-5"]
     for each in culprits:
@@ -87,7 +88,7 @@ def test_colluders_are_convicted_by_files_that_anybody_can_verify(run, tmp_path)
 
 def test_hospitals_that_vote_without_validating_are_convicted(tmp_path):
     run = recorded(tmp_path, BIASED, "expect.validity=any", text=COLLUDERS)
-    findings = audit_run(run, AuditOptions(Level.L4)).findings
+    findings = audit_run(run).findings
     assert {name for each in findings for name in each.culprits} == {"hospital-1", "hospital-2"}
 
 

@@ -425,7 +425,8 @@ class Forge:
 
     def verdict(self, core: Core, node: NodeId, judged: Digest, *, accept: bool) -> VerdictSeal:
         scores = (("global", 900_000), ("local", 880_000))
-        said = Verdict(core.slot, judged, accept, "ok" if accept else "global-score", scores)
+        # A rejection for a score would have to state a threshold above that score.
+        said = Verdict(core.slot, judged, accept, "ok" if accept else "backdoor", scores)
         signature = self.sign(node, said, core.chain)
         return VerdictSeal(node, judged, accept, said.reason, scores, signature)
 

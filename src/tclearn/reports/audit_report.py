@@ -27,7 +27,6 @@ from tclearn.ledger.audit.attribution import (
 from tclearn.ledger.audit.finding import Coverage, EvidenceSource
 from tclearn.ledger.audit.target import AuditTarget
 from tclearn.ledger.errors import StoreError
-from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.osutil.files import check_new, check_page, write_new, write_page
 from tclearn.osutil.unpacked import restore_paths
@@ -86,10 +85,7 @@ class ReportPaths:
             file = str(self.subject.root / charge.recorded)
             return command_line(["tclearn", "evidence", file, *genesis])
         if self.evidence is None:
-            level = ["--level", "L4"] if charge.conviction.misconduct is Misconduct.VERDICT else []
-            return command_line(
-                ["tclearn", "audit", str(self.path), *level, "--evidence", "evidence"]
-            )
+            return command_line(["tclearn", "audit", str(self.path), "--evidence", "evidence"])
         file = str(self.evidence / f"{charge.evidence}.cbor")
         return command_line(["tclearn", "evidence", file, *genesis])
 

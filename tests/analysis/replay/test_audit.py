@@ -28,7 +28,7 @@ from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.fl.validate import AcceptanceThreshold, evaluate
-from tclearn.ledger.audit import AuditOptions, Finding, Level, audit_run
+from tclearn.ledger.audit import Finding, audit_run
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import (
@@ -151,8 +151,8 @@ def assert_sound(report: ReplayReport) -> None:
 
 
 def false_verdicts(run: Path) -> list[Finding]:
-    """The convictions of level L4. A verdict changed in one replica is also an equivocation."""
-    return [each for each in audit_run(run, AuditOptions(Level.L4)).findings if each.level == "L4"]
+    """The convictions for verdicts. A verdict changed in one replica is also an equivocation."""
+    return [each for each in audit_run(run).findings if each.code == "FALSE_VERDICT"]
 
 
 def assert_hidden_below(run: Path) -> None:
@@ -321,7 +321,6 @@ def test_a_verdict_turned_around_and_signed_again_is_found(run: Path, operator: 
         blocks[POISONED], H3, lambda seal: replace(seal, accept=True, reason="ok")
     )
     write(run, H2, blocks)
-    assert_hidden_below(run)
     report = audit_by_replay(run, "L4")
     assert found_in(report) == [("VERDICT_DIFFERS", H2, POISONED)]
     finding = report.findings[0]

@@ -105,8 +105,8 @@ def test_below_the_bound_nothing_forks_and_nobody_honest_is_accused(
     faulty = liars(made)
     assert set(found.outcome.accused) <= faulty
     assert set(convict(said)) <= faulty
-    # Who told some one thing and others another stands convicted in the replicas, and nobody else.
-    assert {each.code for each in found.report.findings} <= {"EQUIVOCATION"}
+    # Who contradicts itself stands convicted in the replicas, and nobody else.
+    assert {each.code for each in found.report.findings} <= {"EQUIVOCATION", "FALSE_VERDICT"}
     assert {name for each in found.report.findings for name in each.culprits} <= faulty
     if name == "two-faced verdicts":
         assert found.report.judgement is Judgement.INVALID
@@ -166,7 +166,7 @@ def test_an_audit_that_judges_again_names_who_accepted_for_each_other(tmp_path: 
     assert found.types == ["accepted", "accepted", "end"]
     assert found.verdicts["agreement"] == found.verdicts["chain"] == "held"
     assert found.verdicts["containment"] == "violated"
-    assert not found.report.findings  # whoever cannot judge again sees nothing
+    assert {name for each in found.report.findings for name in each.culprits} == set(colluding)
     report = audit_by_replay(found.folder, "L4")
     assert {each.code for each in report.findings} == {"VERDICT_DIFFERS"}
     assert {each.height for each in report.findings} == {2}

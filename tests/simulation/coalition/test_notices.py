@@ -417,7 +417,9 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
     def unlike(slot: Slot, draft: Draft, *rest: Any) -> Any:
         took, answer = honest(slot, draft, *rest)
         if slot.node == H3 and draft.core.proposer == H2:
-            answer = replace(answer, accept=False, reason="local-score")
+            scores = {**dict(answer.scores), "local": 0, "local-min": 1}
+            stated = tuple(sorted(scores.items()))
+            answer = replace(answer, accept=False, reason="local-score", scores=stated)
         return took, answer
 
     monkeypatch.setattr("tclearn.simulation.coalition.hospital.hospital.judge", unlike)
@@ -427,7 +429,8 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
         protocol={"quarantine_after": 1},
         faults=faults("{kind: bias, hospital: hospital-4, verdict: reject}"),
     )
-    check_held(found)
+    assert set(found.verdicts.values()) == {"held"}
+    assert {each.culprits for each in found.report.findings} == {("hospital-4",)}
     assert found.types[:4] == ["accepted", "rejected", "rejected", "accepted"]
     assert set(found.outcome.rounds[2].reject_reasons) == {"notice", "local-score"}
     assert found.outcome.quarantined_honest == ()

@@ -73,7 +73,8 @@ def test_a_wrong_guess_is_thrown_away(tmp_path: Path, scheme: str) -> None:
     for found in (plain, ahead):
         assert set(found.verdicts.values()) == {"held"}
         assert found.types == ["accepted", "rejected", "accepted", "accepted", "end"]
-        assert not found.report.findings
+        convicted = {(each.code, each.culprits) for each in found.report.findings}
+        assert convicted == {("FALSE_VERDICT", ("hospital-3",))}
     assert models(ahead) == models(plain)
 
 
