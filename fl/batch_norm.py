@@ -1,13 +1,17 @@
 """The running statistics of batch normalisation, as entries of a model and of its updates.
 
-A variance is carried as its logarithm, so that no mean, mask, noise or attack makes it negative.
+A model holds the logarithm of a variance, so that no mask, noise or attack makes it negative. An
+update holds the change of the variance itself, so that the mean of updates gives the arithmetic
+mean of the variances. In a mean of logarithms, one hospital's constant column would decide.
 """
 
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections.abc import Callable, Iterator, Mapping
+from inspect import signature
+from typing import Any, Final
 
 import torch
 from torch import nn
+from torch.overrides import TorchFunctionMode
 
 _MEAN: Final = "running_mean"
 _VARIANCE: Final = "running_var"
@@ -15,6 +19,11 @@ _LOG_VARIANCE: Final = "running_log_var"
 
 _LOG_MAX: Final = 80.0
 """Keeps a variance positive and finite in float32."""
+_UNIT_MIN: Final = 0.1
+"""A change is measured in units of the variance plus this. Neither a large variance nor one that
+recovers from zero then takes the whole norm bound."""
+_FALL_MAX: Final = 0.999
+"""The share of a variance that one round can take away."""
 
 
 def tracks_statistics(layer: nn.Module) -> bool:
@@ -44,16 +53,66 @@ def read_statistics(module: nn.Module, *, frozen: bool = False) -> dict[str, tor
     return statistics
 
 
+def is_log_variance(name: str) -> bool:
+    """Whether the statistic of this name is the logarithm of a variance."""
+    return name.endswith(_LOG_VARIANCE)
+
+
+def variance_change(before: torch.Tensor, after: torch.Tensor) -> torch.Tensor:
+    """Return the entries of an update that lead from some logarithms of variances to others."""
+    old, new = _variance(before.double()), _variance(after.double())
+    return ((new - old) / (old + _UNIT_MIN)).float()
+
+
+def change_variance(before: torch.Tensor, change: torch.Tensor) -> torch.Tensor:
+    """Return the logarithms of variances after an update; the inverse of `variance_change`."""
+    # In float64, so that the rounding to float32 hides the differences between processors.
+    old = _variance(before.double())
+    share = change.double() * (old + _UNIT_MIN) / old
+    return (before + share.clamp(min=-_FALL_MAX).log1p()).float()
+
+
+def _variance(logarithm: torch.Tensor) -> torch.Tensor:
+    return logarithm.clamp(-_LOG_MAX, _LOG_MAX).exp()
+
+
 def as_state(
-    weights: Mapping[str, torch.Tensor], statistics: frozenset[str]
+    weights: Mapping[str, torch.Tensor], statistics: frozenset[str], *, detach: bool = True
 ) -> dict[str, torch.Tensor]:
     """Return weights as a module holds them; `statistics` names those that are no parameters."""
     state = dict(weights)
     for name in statistics:
-        value = state.pop(name).detach()
-        if name.endswith(_LOG_VARIANCE):
-            variance = value.clamp(-_LOG_MAX, _LOG_MAX).exp()
-            state[name.removesuffix(_LOG_VARIANCE) + _VARIANCE] = variance
+        value = state.pop(name).detach() if detach else state.pop(name)
+        if is_log_variance(name):
+            state[name.removesuffix(_LOG_VARIANCE) + _VARIANCE] = _variance(value)
         else:
             state[name] = value
     return state
+
+
+class DifferentiableStatistics(TorchFunctionMode):
+    """Normalises with plain arithmetic: torch's kernels have no gradient for running statistics."""
+
+    def __torch_function__(
+        self,
+        func: Callable[..., Any],
+        types: object,
+        args: tuple[Any, ...] = (),
+        kwargs: dict[str, Any] | None = None,
+    ) -> Any:
+        kwargs = kwargs or {}
+        if func not in (nn.functional.batch_norm, nn.functional.instance_norm):
+            return func(*args, **kwargs)
+        call = signature(func).bind(*args, **kwargs)
+        call.apply_defaults()
+        given = call.arguments
+        if given.get("training") or given.get("use_input_stats"):
+            return func(*args, **kwargs)
+        by_channel = (-1, *[1] * (given["input"].dim() - 2))
+        deviation = (given[_VARIANCE] + given["eps"]).sqrt()
+        outputs = (given["input"] - given[_MEAN].view(by_channel)) / deviation.view(by_channel)
+        if given["weight"] is not None:
+            outputs = outputs * given["weight"].view(by_channel)
+        if given["bias"] is not None:
+            outputs = outputs + given["bias"].view(by_channel)
+        return outputs

@@ -15,6 +15,7 @@ import torch
 from .admission import Admission, are_too_long, class_losses, find_harmful
 from .data import Samples
 from .model import ModelSpec
+from .update import add_to_base
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
 """The lengths that `adaptive_attack` tries, in multiples of its goal: 1 % up to 87 times."""
@@ -86,7 +87,7 @@ def make_admission_test(
     """
 
     def passes(updates: torch.Tensor) -> torch.Tensor:
-        models = base + torch.cat([torch.zeros_like(base)[None], updates])
+        models = add_to_base(spec, base, torch.cat([torch.zeros_like(base)[None], updates]))
         losses = class_losses(spec, models, global_set)
         harmful = torch.stack([*find_harmful(losses[1:] - losses[0], admission).values()]).any(0)
         lengths = updates.norm(dim=1, keepdim=True).expand(-1, colluders)

@@ -26,6 +26,8 @@ class Estimate:
     ppm: int
     replicates: tuple[int, ...] = ()
     """The score without each group of patients; empty if no standard error is needed."""
+    patients: int = 0
+    """The number of patients in the set; 0 counts each group as one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,14 +42,16 @@ class AutoTolerance:
         """Return the least accepted score of a candidate, given its replicates.
 
         It may fall below the last model by the error of their paired difference. It may fall below
-        the best one only by the error of the last model's own score, or of one group: so small
+        the best one only by the error of the last model's own score, or of one patient: so small
         losses cannot add up, and an erratic candidate cannot widen its own tolerance.
         """
         if not last.replicates:
             return best_ppm - self.floor_ppm
         pairs = zip(candidate or last.replicates, last.replicates, strict=True)
         paired = standard_error([new - old for new, old in pairs])
-        single = max(standard_error(last.replicates), MILLION // len(last.replicates))
+        # A perfect score has no standard error, but one patient can still change it.
+        one_patient = MILLION // (last.patients or len(last.replicates))
+        single = max(standard_error(last.replicates), one_patient)
         return max(
             last.ppm - max(self.floor_ppm, self.errors * paired),
             best_ppm - max(self.floor_ppm, self.errors * single),
@@ -57,6 +61,11 @@ class AutoTolerance:
 AUTO_GLOBAL: Final = AutoTolerance(errors=2, floor_ppm=20_000)
 AUTO_LOCAL: Final = AutoTolerance(errors=3, floor_ppm=100_000)
 """Wider, because many hospitals test each candidate, and a good model may suit one of them less."""
+
+
+def count_patients(samples: Samples) -> int:
+    """Return the number of patients in a set; without their ids, each row is one."""
+    return len(samples) if samples.patients is None else len(np.unique(samples.patients))
 
 
 def jackknife(task: Task, score: str, tallies: Tallies, samples: Samples) -> tuple[int, ...] | None:

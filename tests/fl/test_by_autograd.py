@@ -24,6 +24,7 @@ from tclearn.fl.net import build_net
 from tclearn.fl.training.kernel import row_orders
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.update import apply, subtract_base
 from tests.support.learning import samples
 
 pin()
@@ -76,6 +77,16 @@ def test_no_update_makes_a_variance_negative_or_infinite(shift):
     weights["1.running_log_var"] += shift
     assert scores(NORMALISED, weights, torch.tensor(ROWS.features)).isfinite().all()
     assert learn(NORMALISED, flatten(weights)[None], [ROWS], KEYS, SGD, "accuracy").isfinite().all()
+
+
+def test_the_mean_of_updates_gives_the_arithmetic_mean_of_the_variances():
+    base, name = dict(initial_weights(NORMALISED, 1)), "1.running_log_var"
+    variances = torch.tensor([1e-9, 0.5, 1.0, 30.0])
+    models = [base | {name: torch.full_like(base[name], each)} for each in variances.log()]
+    deltas = subtract_base(NORMALISED, torch.stack([*map(flatten, models)]), flatten(base))
+    averaged = apply(NORMALISED, base, deltas.mean(0))[name].exp()
+    torch.testing.assert_close(averaged, variances.mean().expand_as(averaged))
+    assert flatten(apply(NORMALISED, base, deltas[0] - 1e4)).isfinite().all()
 
 
 def test_batch_normalisation_skips_a_last_batch_of_one_row():

@@ -21,6 +21,7 @@ from tclearn.fl.model import (
     zero_moments,
 )
 from tclearn.fl.net import build_net
+from tclearn.fl.update import apply
 
 SERVER = FedAdam(0.1, 0.9, 0.99, 1e-3)
 SPEC = ModelSpec("logistic", 3, 2, has_moments=True)
@@ -48,11 +49,30 @@ def test_a_retry_takes_the_plain_mean_and_forgets_the_momentum():
     assert [bool(tensors[name].any()) for name in MOMENTS] == [False, True]
 
 
+def moments_after(*means):
+    file = first_file(SPEC)
+    for mean in means:
+        tensors = SERVER.advance(SPEC, file, mean, retry=False)
+        file = to_bytes(tensors)
+    return torch.stack([tensors[name] for name in MOMENTS])
+
+
+def test_a_huge_aggregate_counts_twice_as_much_as_all_earlier_ones():
+    unit = MEANS[1] / MEANS[1].norm()
+    clipped = moments_after(MEANS[0], 1.9999 * MEANS[0].norm() * unit)
+    torch.testing.assert_close(moments_after(MEANS[0], 1e6 * unit), clipped, atol=1e-4, rtol=1e-3)
+
+
+def test_moments_that_dwarf_an_aggregate_start_anew():
+    assert moments_after(1e6 * MEANS[0], MEANS[1]).equal(moments_after(MEANS[1]))
+
+
 def test_running_statistics_take_the_plain_mean():
     net = build_net("mine", lambda: nn.Sequential(nn.BatchNorm1d(2)), (2,), (2,))
     spec = replace(describe_net(net), has_moments=True)
     tensors = SERVER.advance(spec, first_file(spec), torch.full((8,), 0.5), retry=False)
-    assert tensors["0.running_mean"].tolist() == tensors["0.running_log_var"].tolist() == [0.5] * 2
+    plain = apply(spec, initial_weights(spec, 1), torch.full((8,), 0.5))
+    assert all(tensors[name].equal(plain[name]) for name in net.statistics)
     assert tensors["0.bias"].tolist() == pytest.approx([0.098] * 2, abs=1e-3)
 
 

@@ -37,7 +37,7 @@ from tclearn.crypto.norm_proof import check_sum, decode_payload
 from tclearn.crypto.norm_proof.commitment import collect
 from tclearn.fl.errors import FlError
 from tclearn.fl.model import ModelSpec, flatten, from_bytes, parameter_count
-from tclearn.fl.update import delta_from_bytes, update_digest_from_bytes
+from tclearn.fl.update import delta_from_bytes, subtract_base, update_digest_from_bytes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
@@ -104,7 +104,7 @@ class Knowledge(ObserverTranscript):
         for models, authors in self._steps.items():
             with suppress(KeyError, FlError):  # its base is unknown, or it is no model of this run
                 base, model = (flatten(from_bytes(spec, self._files[each])) for each in models)
-                yield authors, model - base
+                yield authors, subtract_base(spec, model, base)
 
     def _decode_payload(self, payload: bytes) -> Payload | None:
         with suppress(ProofError):

@@ -17,6 +17,7 @@ from tclearn.crypto.homomorphic.negacyclic import Ints
 from tclearn.crypto.norm_proof import Opening, commit, encode_payload
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
+from tclearn.fl.update import subtract_base
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_total, derive_proof_params
 
@@ -105,7 +106,8 @@ def _commit_updates(coalition: Coalition, norm: Norm) -> list[Opening]:
     plan, sets = coalition.plan, [each.train for each in coalition.cohort.shares]
     base = flatten(from_bytes(plan.model, coalition.first_model.file)).expand(len(sets), -1)
     keys, rng = np.arange(len(sets), dtype=np.uint64), stream(plan.seed, "cheats")
-    deltas = learn(plan.model, base, sets, keys, plan.training, plan.thresholds.score) - base
+    trained = learn(plan.model, base, sets, keys, plan.training, plan.thresholds.score)
+    deltas = subtract_base(plan.model, trained, base[0])
     return [
         commit(derive_proof_params(norm.rule), norm.integers(each, rng, clip=True), rng.bytes(32))
         for each in deltas

@@ -20,6 +20,7 @@ from tclearn.fl.dp import clip_and_noise, train_privately
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
 from tclearn.fl.round import make_acceptance_test
+from tclearn.fl.update import subtract_base
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from .plan import TrainingPlan, first_weights
@@ -201,7 +202,8 @@ class BatchTraining:
         seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
         keys, every = np.array(seeds, dtype=np.uint64), self._starts(slot, base, instances)
         training = replace(plan.training, round_number=self.round_numbers.of(slot))
-        return list(learn(plan.model, every, sets, keys, training, plan.thresholds.score) - base)
+        trained = learn(plan.model, every, sets, keys, training, plan.thresholds.score)
+        return list(subtract_base(plan.model, trained, base))
 
     def _starts(self, slot: int, base: torch.Tensor, instances: Sequence[str]) -> torch.Tensor:
         """The weights that each instance trains from: the first model's, if its own are stale."""

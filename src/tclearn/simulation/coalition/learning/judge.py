@@ -2,9 +2,10 @@
 
 from dataclasses import dataclass, field, replace
 
+from tclearn.config.semantics import SECOND_SEMANTICS
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
-from tclearn.fl.sampling_error import Estimate
+from tclearn.fl.sampling_error import Estimate, count_patients
 from tclearn.fl.validate import (
     AcceptanceThreshold,
     Reason,
@@ -97,6 +98,7 @@ class Judge:
         measured, local = self.plan.on_g(file), local or self.local_estimate(file) or Estimate(0)
         self._on_l.clear()
         self._on_l[file] = local
+        counts_patients = self.plan.semantics > SECOND_SEMANTICS
         return AcceptanceThreshold(
             best_global_ppm=best_score,
             last_local_ppm=local.ppm,
@@ -105,6 +107,7 @@ class Judge:
             changes=bar.changes,
             global_replicates=measured.replicates,
             local_replicates=local.replicates,
+            global_patients=count_patients(self.plan.global_set) if counts_patients else 0,
         )
 
     def tried(self, bar: AcceptanceThreshold, file: bytes) -> AcceptanceThreshold:

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field
 import torch
 
 from tclearn.config.rng import Secret, stream_seed
+from tclearn.config.semantics import SECOND_SEMANTICS, SEMANTICS
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
-from tclearn.fl.direction import steepest_descent
+from tclearn.fl.direction import cross_entropy_descent, steepest_descent
 from tclearn.fl.dp import Privacy
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.fedadam import FedAdam
@@ -81,6 +82,8 @@ class TrainingPlan:
     """The user's own checks of candidates."""
     server: FedAdam | None = None
     """The step that is taken with an aggregate; None adds it to the model."""
+    semantics: int = field(default=SEMANTICS, kw_only=True)
+    """The number of the rules by which the run's results are computed."""
     random_secret: bytes | None = field(default=None, kw_only=True, repr=False)
     """With `secrets: random`, the secret of the run."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
@@ -176,7 +179,8 @@ class TrainingPlan:
         if self.norm is None:
             return b""
         weights = from_bytes(self.model, base_file)
-        return self.norm.direction_of(steepest_descent(self.model, weights, self.global_set))
+        descent = steepest_descent if self.semantics > SECOND_SEMANTICS else cross_entropy_descent
+        return self.norm.direction_of(descent(self.model, weights, self.global_set))
 
     def measure(self, file: bytes, claimed: ModelClaim) -> ScoredCandidate | Validation:
         """Check a candidate and measure it on G, as every hospital does."""

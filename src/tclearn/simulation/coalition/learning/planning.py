@@ -7,6 +7,7 @@ from tclearn.config.learning_sections import CombinationSection, ValidationSecti
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
+from tclearn.config.semantics import SECOND_SEMANTICS
 from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
 from tclearn.fl.aggregation.rules import Rule
@@ -41,8 +42,16 @@ def make_training_plan(
     """The settings of learning that all hospitals share; `recorded` is the rule of a stored run."""
     validation, training = scenario.validation, scenario.training
     model = build_architecture(scenario.model, cohort)
-    server = None if training.server is None else FedAdam(**training.server.model_dump())
-    model = replace(model, has_moments=server is not None, evaluation_batch=validation.batch_size)
+    is_old = scenario.data.semantics <= SECOND_SEMANTICS
+    server = None
+    if training.server is not None:
+        server = FedAdam(**training.server.model_dump(), limits_moments=not is_old)
+    model = replace(
+        model,
+        has_moments=server is not None,
+        evaluation_batch=validation.batch_size,
+        averages_log_variances=is_old,
+    )
     thresholds = _thresholds(validation)
     check_public_sets(model, thresholds, cohort)
     norm = make_norm(scenario, model, recorded)
@@ -59,6 +68,7 @@ def make_training_plan(
         calibrate_privacy(scenario, model, cohort, norm),
         _load_checks(validation),
         server=server,
+        semantics=scenario.data.semantics,
     )
 
 
