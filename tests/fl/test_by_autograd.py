@@ -1,6 +1,8 @@
 """Optimisers, local steps, batch normalisation and own loops, against plain PyTorch."""
 
 import random
+import subprocess
+import sys
 from dataclasses import replace
 
 import numpy as np
@@ -113,16 +115,30 @@ def test_a_loop_draws_from_seeded_generators_that_are_restored():
     assert not {*draws[0]} & {*draws[2]}
 
 
-def test_a_loop_that_does_what_the_built_in_one_does_gets_its_weights():
+@pytest.mark.parametrize("decay", [0, 0.3])
+@pytest.mark.parametrize("kind", [torch.optim.Adam, torch.optim.AdamW])
+def test_a_loop_that_does_what_the_built_in_one_does_gets_its_weights(kind, decay):
     def loop(model, local_round):
-        adam = torch.optim.Adam(model.parameters(), local_round.learning_rate)
+        adam = kind(model.parameters(), local_round.learning_rate, weight_decay=decay)
         for inputs, targets in local_round.batches():
             adam.zero_grad()
             local_round.loss(model(inputs), targets).backward()
             adam.step()
 
-    built_in = trained(NORMALISED, replace(SGD, optimizer="adam"))
-    assert trained(NORMALISED, replace(SGD, loop=loop)).equal(built_in)
+    built_in = replace(SGD, optimizer=kind.__name__.lower(), weight_decay=decay)
+    assert trained(NORMALISED, replace(SGD, loop=loop)).equal(trained(NORMALISED, built_in))
+
+
+@pytest.mark.slow
+def test_a_run_with_adam_does_not_load_the_compiler_of_torch(tmp_path):
+    code = """
+import sys, tclearn
+training = {"scheme": "fedavg", "optimizer": "adam", "epochs": 1}
+tclearn.run({"scenario": "adam", "rounds": 1, "hospitals": 4, "training": training})
+print("torch._dynamo" in sys.modules)
+"""
+    output = subprocess.check_output([sys.executable, "-c", code], cwd=tmp_path, text=True)
+    assert output == "False\n"
 
 
 def test_a_loop_may_freeze_layers_but_not_change_their_type():
