@@ -52,3 +52,20 @@ def test_a_label_is_never_the_prefix_of_a_merkle_hash() -> None:
     assert label_bytes("!")[0] > 1
     assert hashlib.sha256(b"\x00").digest() == left
     assert hashlib.sha256(b"\x01" + left + right).digest() == node_hash(left, right)
+
+
+def test_a_large_file_is_hashed_once_and_no_other_gets_its_digest():
+    file = bytes(2**24)
+    other = file[:-1] + b"\1"
+    first = sha256(file)
+    assert first == hashlib.sha256(file).digest()
+    assert sha256(other) == hashlib.sha256(other).digest()
+    assert sha256(bytes(2**24)) is first
+
+
+def test_a_large_buffer_that_changes_gets_a_new_digest():
+    buffer = bytearray(2**24 + 1)
+    view = memoryview(buffer)
+    sha256(view)
+    buffer[-1] = 1
+    assert sha256(view) == hashlib.sha256(buffer).digest()
