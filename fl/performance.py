@@ -9,6 +9,7 @@ import torch
 from numpy.typing import NDArray
 
 from .data import Cohort, Samples
+from .errors import DataError
 from .model import ModelSpec, Weights
 from .resampling import draw_resamples, percentile_interval
 from .scoring import Score, predict
@@ -50,6 +51,18 @@ class Evaluation:
         rows = rows[metric.select(self.samples, rows)]
         tallies = self.tallies[metric.score][rows]
         return self.task.score(metric.score, tallies) if len(rows) else None
+
+    def score_all(self, metric: Metric) -> int:
+        """Return a metric of the whole set, in millionths.
+
+        Raises:
+            DataError: The set does not define it.
+        """
+        count = len(self.samples)
+        score_ppm = self.score(metric, np.arange(count))
+        if score_ppm is None:
+            raise DataError(f"{count} samples are too few, or too alike, for the {metric.score}")
+        return score_ppm
 
     def intervals(
         self,

@@ -9,6 +9,8 @@ import pytest
 from sklearn.metrics import r2_score, recall_score, roc_auc_score
 
 import tclearn
+from tclearn.fl import scoring
+from tclearn.fl.model import in_batches
 from tests.support.program import called
 
 BASE = {
@@ -157,3 +159,16 @@ def test_an_own_model_opens_with_the_permission_of_its_run_or_a_new_one():
     with pytest.raises(tclearn.ScenarioError, match=r"model\(allow_code=True\)"):
         tclearn.load_run("run").model()
     assert tclearn.load_run("run").model(allow_code=True).classes == ("ill", "well")
+
+
+def test_every_model_passes_over_t_once(monkeypatch):
+    passes = []
+
+    def counting(spec, samples):
+        passes.append(len(samples))
+        return in_batches(spec, samples)
+
+    monkeypatch.setattr(scoring, "in_batches", counting)
+    run = tclearn.run(scenario(["state"], label="state") | {"seed": 977}, "run")
+    model_count = 1 + 2 + 3 + 3  # the coalition's; G alone and pooled; each site without and with G
+    assert passes.count(len(run.predictions)) == model_count

@@ -1,6 +1,6 @@
 """The baselines of a run, which are trained after its last block."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
@@ -11,10 +11,13 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import Digest, digest
 
 if TYPE_CHECKING:
-    from tclearn.fl.baselines import BaselineModels
     from tclearn.fl.validate import Score
 
     from .bootstrap import Coalition
+    from .held_out import HeldOutModel
+
+ScoredBaselines = Mapping[str, Sequence["HeldOutModel"]]
+"""The results on T of each baseline's models."""
 
 Progress = Callable[[int, int], None]
 """Receives the number of trained baselines, and their total."""
@@ -39,14 +42,12 @@ def watching_baselines(progress: Progress) -> Iterator[None]:
 
 def measure_baselines(
     scenario: Scenario, coalition: "Coalition", score: "Score"
-) -> tuple[Mapping[str, int], "BaselineModels | None"]:
-    """Return the scores on T without a coalition, and the models if they were trained for this.
+) -> tuple[Mapping[str, int], ScoredBaselines | None]:
+    """Return the mean scores on T without a coalition, and each model's if they were trained now.
 
     The scores are cached for the replications of a study. With a user's code they are not: it may
     read any file.
     """
-    from tclearn.fl.baselines import mean_scores
-
     if scenario.training.baselines == "none":
         return {}, {}
     files = iter_files(scenario)
@@ -54,8 +55,8 @@ def measure_baselines(
     key = None if has_code else _digest_inputs(scenario, coalition, score)
     if key is not None and key in _CACHE:
         return _CACHE[key], None
-    models = train_run_baselines(scenario, coalition, score)
-    scores = mean_scores(coalition.plan.model, models, coalition.cohort.test_set, score)
+    models = score_run_baselines(scenario, coalition, score)
+    scores = {name: sum(each.score_ppm for each in own) // len(own) for name, own in models.items()}
     if key is not None:
         if len(_CACHE) >= _CACHE_SIZE_MAX:
             _CACHE.clear()
@@ -63,20 +64,33 @@ def measure_baselines(
     return scores, models
 
 
-def train_run_baselines(
+def score_run_baselines(
     scenario: Scenario, coalition: "Coalition", score: "Score"
-) -> "BaselineModels":
-    """Train for as many rounds as a hospital does in the coalition."""
+) -> ScoredBaselines:
+    """Train the baselines, and score each of their models on T."""
     from tclearn.fl.baselines import train_baselines
     from tclearn.fl.model import from_bytes
 
-    plan, count = coalition.plan, len(scenario.hospitals)
-    authors = scenario.training.sample_size(count) if scenario.training.scheme == "fedavg" else 1
-    turns = -(-scenario.rounds * authors // count)
+    from .held_out import score_held_out
+
+    plan = coalition.plan
+    turns = count_turns(scenario)
     start = from_bytes(plan.model, coalition.first_model.file)
-    return train_baselines(
+    models = train_baselines(
         plan.model, start, coalition.cohort, plan.training, turns, score, _PROGRESS.get()
     )
+    return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
+
+
+def count_authors(scenario: Scenario) -> int:
+    """The number of hospitals that train in one round."""
+    training = scenario.training
+    return training.sample_size(len(scenario.hospitals)) if training.scheme == "fedavg" else 1
+
+
+def count_turns(scenario: Scenario) -> int:
+    """The number of rounds in which one hospital trains; every baseline trains as long."""
+    return -(-scenario.rounds * count_authors(scenario) // len(scenario.hospitals))
 
 
 def _digest_inputs(scenario: Scenario, coalition: "Coalition", score: "Score") -> Digest:

@@ -10,15 +10,16 @@ import numpy as np
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.attack import Target, apply_trigger
-from tclearn.fl.baselines import BaselineModels
 from tclearn.fl.certified_robustness import attack_radius, certified_share
 from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.performance import Evaluation
 from tclearn.fl.scoring import evaluate
 from tclearn.fl.tasks import CLASSIFICATION
 
-from .baselines import measure_baselines
+from .baselines import ScoredBaselines, measure_baselines
 from .bootstrap import Coalition
+from .held_out import score_held_out
 from .learning.scorable import reported_score
 
 
@@ -38,35 +39,31 @@ class HeldOutScores:
     without: Mapping[str, int]
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`."""
-    baseline_models: BaselineModels | None = field(default=None, compare=False, repr=False)
-    """Their models; None if the scores came from the cache."""
+    baselines: ScoredBaselines | None = field(default=None, compare=False, repr=False)
+    """The results of their models; None if the scores came from the cache."""
+    rows: Evaluation | None = field(default=None, compare=False, repr=False)
+    """The results of the last accepted model on each row; None for a policy."""
 
 
 def evaluate_on_test(
     scenario: Scenario, coalition: Coalition, file: bytes, updates: int = 0
 ) -> HeldOutScores | None:
     """Evaluate the last model, an aggregate of `updates` updates, on T; None without T."""
-    plan, test_set = coalition.plan, coalition.cohort.test_set
-    if not len(test_set):
+    if not len(coalition.cohort.test_set):
         return None
-    weights, plans = from_bytes(plan.model, file), plan.thresholds.score == "return"
-
-    def share(samples: Samples) -> int:
-        return evaluate(plan.model, weights, samples, "return" if plans else "accuracy")
-
-    names, labels = coalition.cohort.class_names, test_set.labels
+    plan = coalition.plan
+    weights = from_bytes(plan.model, file)
+    own = score_held_out(coalition, weights)
+    reported = reported_score(plan.model.task, plan.thresholds.score)
+    without, baselines = measure_baselines(scenario, coalition, reported)
     return HeldOutScores(
-        score_on_test(coalition, weights),
-        {
-            names[label]: share(test_set.take(np.flatnonzero(labels == label)))
-            for label in np.unique(labels).tolist()
-            if plan.model.task is CLASSIFICATION
-        },
-        trigger_success(coalition, weights),
-        _certify(coalition, weights, updates),
-        *measure_baselines(
-            scenario, coalition, reported_score(plan.model.task, plan.thresholds.score)
-        ),
+        coalition=own.score_ppm,
+        recalls=own.recalls,
+        triggered=trigger_success(coalition, weights),
+        certified=_certify(coalition, weights, updates),
+        without=without,
+        baselines=baselines,
+        rows=own.rows,
     )
 
 

@@ -13,11 +13,10 @@ from numpy.typing import NDArray
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
-from tclearn.fl.model import from_bytes, parameter_count
+from tclearn.fl.model import parameter_count
 from tclearn.fl.performance import (
     Evaluation,
     Metric,
-    evaluate_rows,
     list_metrics,
     prediction_columns,
 )
@@ -25,7 +24,7 @@ from tclearn.fl.resampling import count_resamples
 from tclearn.fl.text import csv_text
 from tclearn.ledger.storage.record_list import write_private
 
-from ..coalition.baselines import train_run_baselines
+from ..coalition.baselines import score_run_baselines
 from ..coalition.bootstrap import Coalition
 from ..coalition.learning.scorable import reported_score
 from ..coalition.outcome import Outcome
@@ -60,17 +59,14 @@ def write_performance(
     """Write the scores and the predictions; nothing without T, or for a dosing policy."""
     spec, cohort = coalition.plan.model, coalition.cohort
     reported = reported_score(spec.task, coalition.plan.thresholds.score)
-    if outcome.on_test is None or reported == "return":
+    if outcome.on_test is None or outcome.on_test.rows is None:
         return None
     metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
-    own = evaluate_rows(spec, from_bytes(spec, outcome.model), test_set, metrics)
-    models = outcome.on_test.baseline_models
+    own = outcome.on_test.rows
+    models = outcome.on_test.baselines
     if models is None:
-        models = train_run_baselines(scenario, coalition, reported)
-    baselines = {
-        name: [evaluate_rows(spec, weights, test_set, metrics) for weights in each]
-        for name, each in models.items()
-    }
+        models = score_run_baselines(scenario, coalition, reported)
+    baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
     resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
     for number, (site, rows) in enumerate(_group_by_site(cohort)):
         rng = stream(scenario.seed, f"bootstrap/{number}")

@@ -1,0 +1,49 @@
+"""Scores a model on the test set T, in one pass that serves the summary and the tables."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from tclearn.fl.model import Weights
+from tclearn.fl.performance import Evaluation, Metric, evaluate_rows, list_metrics
+from tclearn.fl.scoring import evaluate
+from tclearn.fl.tasks import CLASSIFICATION
+
+from .bootstrap import Coalition
+from .learning.scorable import reported_score
+
+
+@dataclass(frozen=True, slots=True)
+class HeldOutModel:
+    """The results of one model on T."""
+
+    score_ppm: int
+    """The score that the run reports."""
+    recalls: dict[str, int]
+    """By class, in millionths; for a policy, the expected outcome. Empty without classes."""
+    rows: Evaluation | None
+    """Its results on each row; None for a policy, which predicts nothing."""
+
+
+def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
+    """Score a model on T.
+
+    Raises:
+        DataError: T has no score.
+    """
+    spec = coalition.plan.model
+    test_set = coalition.cohort.test_set
+    reported = reported_score(spec.task, coalition.plan.thresholds.score)
+    labels = np.unique(test_set.labels).tolist() if spec.task is CLASSIFICATION else []
+    classes = {coalition.cohort.class_names[label]: label for label in labels}
+    if reported == "return":
+        outcomes = {}
+        for name, label in classes.items():
+            patients = test_set.take(np.flatnonzero(test_set.labels == label))
+            outcomes[name] = evaluate(spec, weights, patients, reported)
+        return HeldOutModel(evaluate(spec, weights, test_set, reported), outcomes, None)
+    metrics = list_metrics(spec, reported)
+    by_class = [Metric(name, "accuracy", label) for name, label in classes.items()]
+    rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class])
+    recalls = {metric.name: rows.score_all(metric) for metric in by_class}
+    return HeldOutModel(rows.score_all(metrics[0]), recalls, rows)
