@@ -15,6 +15,8 @@ from tclearn.fl.pipeline import PreprocessingModel
 from tests.support.places import ROOT
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 COUNT, VISITS = 200, 6
 SCENARIO = """scenario: visits
 rounds: 2

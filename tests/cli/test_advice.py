@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SMALL = ["signature=Ed25519", "training.baselines=none", "proof=none", "rounds=4"]
 CRASHES = (
     "faults=[{kind: crash, hospital: last, at: 0 s}, {kind: crash, hospital: last-1, at: 0 s}]"

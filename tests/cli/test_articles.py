@@ -15,6 +15,8 @@ from tclearn.simulation.runs.summary import WireBytes
 from tests.support.campaign import CAMPAIGN
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 pin()  # outside `tclearn`, which restores the environment: workers must see the same one
 
 

@@ -10,6 +10,8 @@ from tclearn.config.load import load
 from tests.support.places import ROOT, SHARED, needs
 from tests.support.program import called, one_object
 
+pytestmark = pytest.mark.slow
+
 CASES = ROOT / "tests" / "cases"
 
 

@@ -11,6 +11,8 @@ import pytest
 from tclearn.osutil.signals import write_stderr
 from tests.support.program import environment, one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 BROKEN = "l0/t1/AAABBB/000111"
 SMALL = "scenario: small\nhospitals: 4\nprotocol: {name: pbft}\n"
 FORKS = "scenario: forks\nhospitals: 5\nprotocol: {name: majority, rule: majority}\n"

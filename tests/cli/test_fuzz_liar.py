@@ -18,6 +18,8 @@ from tests.support.campaign import CAMPAIGN, stride
 from tests.support.lying_member import WAYS, Rewritten, another_coalition
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SMALL = ("rounds=2", "hospitals=4", "faults=[]")
 SCENARIOS: Mapping[str, Sequence[str]] = (
     {each.name: () for each in library()[:: stride(1, 4)] if each.name != "ten-years"}

@@ -20,6 +20,8 @@ from tests.support.program import called
 from tests.support.recorded import recorded
 from tests.support.reporting import make_study, quantile_results, threshold_results
 
+pytestmark = pytest.mark.slow
+
 FUZZED = settings(
     parent=fuzzed(10),
     deadline=None,  # a page takes a second, and ten on a machine that does other work

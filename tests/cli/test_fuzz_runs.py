@@ -32,6 +32,8 @@ from tests.support.forge import Forge
 from tests.support.fuzzing import JSON, fuzzed, patched
 from tests.support.limits import limited
 
+pytestmark = pytest.mark.slow
+
 audit_run = limited()(tclearn.ledger.audit.audit_run)
 FUZZED = settings(parent=fuzzed(200), suppress_health_check=[HealthCheck.function_scoped_fixture])
 PIECES = st.sampled_from(

@@ -14,6 +14,8 @@ from tclearn.config.load import load, scenario_digest
 from tests.support.image_files import class_folders, decathlon, save_picture
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 QUICK = [
     word
     for each in ("rounds=1", "signature=Ed25519", "training.baselines=none", "training.epochs=1")

@@ -10,6 +10,8 @@ import pytest
 
 from tests.support.program import ended, in_a_process, one_object, started, summary, tclearn
 
+pytestmark = pytest.mark.slow
+
 LONG = ("run", "quickstart", "--set", "rounds=2000", "--out", "r")
 """Prints a line for each rejected round; the first is round 5."""
 FILE_SIZE_MAX = 300_000

@@ -14,6 +14,8 @@ from tclearn.cli.libraries import MODULES, explain_import_failure, find_import_f
 from tests.support.places import ROOT
 from tests.support.program import environment, one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 MISSING = "libcudart.so.12: cannot open shared object file"
 
 

@@ -14,6 +14,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs import estimate
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 GREEDY = """
 import os
 import torch

@@ -16,6 +16,8 @@ from tests.support.interruption import stopped_after
 from tests.support.lying_member import WAYS, Rewritten, unsigned
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = ("rounds=2", "hospitals=4", "faults=[]", "signature=Ed25519", "ledger.barrier_every=1")
 LIAR, *HONEST = (f"hospital-{number}" for number in range(1, 5))
 READERS = (

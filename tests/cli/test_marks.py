@@ -10,6 +10,8 @@ import pytest
 from tests.support.program import called, one_object
 from tests.support.recorded import recorded
 
+pytestmark = pytest.mark.slow
+
 MODEL = "model={kind: mlp, hidden: [16]}"
 
 

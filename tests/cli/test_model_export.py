@@ -31,6 +31,8 @@ from tclearn.fl.pipeline import PreprocessingModel
 from tclearn.fl.weight_import import import_weights
 from tests.support.program import called, one_object
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 scenario: mine
 hospitals: 3

@@ -7,6 +7,8 @@ import pytest
 
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SMALL = ("--set", "rounds=1", "--set", "faults=[]", "--set", "signature=Ed25519")
 QUICK = ("run", "quickstart", *SMALL, "--set", "model={kind: logistic}", "--quiet")
 

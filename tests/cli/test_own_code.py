@@ -9,6 +9,8 @@ import pytest
 from tests.support.places import ROOT
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 EXAMPLES = ROOT / "examples"
 SCENARIO = (
     "scenario: mine\nhospitals: 4\nrounds: 1\nsignature: Ed25519\nprotocol: {name: mine.py}\n"

@@ -8,6 +8,8 @@ import pytest
 
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 NETS = """
 from pathlib import Path
 from torch import nn

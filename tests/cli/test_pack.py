@@ -12,6 +12,8 @@ import tclearn as api
 from tclearn.osutil.unpacked import Unpacked
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 scenario: packed
 rounds: 3

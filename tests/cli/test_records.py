@@ -10,6 +10,8 @@ from tclearn.config.data import load_timeline
 from tclearn.config.load import load, scenario_digest
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """scenario: visits
 rounds: 4
 hospitals: by-site

@@ -19,6 +19,8 @@ from tclearn.reports.console.replay import HEAD_COUNT, TAIL_COUNT
 from tests.support.program import in_a_process, one_object, tclearn
 from tests.support.recorded import END, recorded
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def small(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -28,6 +28,10 @@ LONG = {"dose-planning", "scanners", "ten-years", "zkfl-pq", "zkfl-pq-he"}
 """Scenarios of a quarter of a minute of processor time or more: the campaign runs them."""
 
 NAMES = [entry.name for entry in library() if (entry.name in LONG) == CAMPAIGN]
+SCENARIOS = [
+    name if name == "quickstart" else pytest.param(name, marks=pytest.mark.slow) for name in NAMES
+]
+"""`make test` runs and audits the quickstart, and `make test-slow` the others."""
 
 AUDITS: dict[str, tuple[int, str]] = {
     "fedavg": (0, "VALID"),
@@ -62,7 +66,7 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
 }
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
     tmp_path: Path, name: str
 ) -> None:
@@ -209,6 +213,7 @@ def test_what_is_no_ledger_is_a_finding(tmp_path: Path, content: bytes, code: st
     assert (finding["node"], finding["file"]) == ("x", "ledger/x/00000000.seg")
 
 
+@pytest.mark.slow
 def test_a_terminal_sees_that_the_program_loads_and_no_colour_where_none_is_wanted(
     tmp_path: Path,
 ) -> None:

@@ -12,6 +12,8 @@ from tclearn.simulation.runs.results import load_run
 from tclearn.simulation.screening.trial import auc
 from tests.support.program import called, summary, tclearn
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def one_vault(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,6 +19,8 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.learning.salts import sets_digest
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 SEED = 424243
 CLINIC = f"""\
 scenario: consent

@@ -8,6 +8,8 @@ import pytest
 
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 MADE = (
     ".DS_Store",
     "Thumbs.db",

@@ -23,6 +23,8 @@ from tclearn.studies.reproducing import replication_yaml
 from tests.support.program import ended, one_object, started, tclearn
 from tests.support.studies import RATES, SMALL, files
 
+pytestmark = pytest.mark.slow
+
 LONG = RATES.replace("replications: 25", "replications: 200")
 """Prints a line on stderr after the first of two cells."""
 

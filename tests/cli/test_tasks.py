@@ -13,6 +13,8 @@ from tclearn.fl.errors import DataError
 from tests.support.coalition_runs import run
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 COX = """
 scenario: cox
 task: survival

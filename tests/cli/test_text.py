@@ -10,6 +10,8 @@ from tclearn.config import load as scenarios
 from tclearn.studies import source
 from tests.support.program import environment, one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 HEAVY = ("torch", "numpy", "scipy", "pandas", "networkx", "simpy")
 BOTH = {each.name for each in scenarios.library()} & {each.name for each in source.library()}
 

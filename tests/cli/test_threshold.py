@@ -10,6 +10,8 @@ from tclearn.studies.tolerance.designs import design_model_study
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
 
+pytestmark = pytest.mark.slow
+
 SMALL = """
 scenario: small
 hospitals: 4

@@ -21,6 +21,8 @@ from tclearn.simulation.runs.walk import walk
 from tests.support.own_code import EXAMPLES
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 BASE = {"scenario": "mine", "hospitals": 4, "rounds": 3, "signature": "Ed25519"}
 FEDAVG = {"scheme": "fedavg", "epochs": 1}
 LOGISTIC = {"kind": "logistic"}

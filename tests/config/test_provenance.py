@@ -13,6 +13,8 @@ from tclearn.config.provenance import PACKAGES, environment, sources
 from tclearn.crypto.digest import sha256
 from tests.support.engine import MADE_BY, run
 
+pytestmark = pytest.mark.slow
+
 OTHERS = {
     "the same program": MADE_BY,
     "another processor": replace(MADE_BY, environment={"test": "1", "processor": "DEFAULT"}),

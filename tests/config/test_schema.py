@@ -13,6 +13,8 @@ from tclearn.config.network import Constant, Lognormal
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import dotted
 
+pytestmark = pytest.mark.slow
+
 
 def scenario(**fields: Any) -> Scenario:
     return Scenario.model_validate({"scenario": "x", **fields})

@@ -32,6 +32,8 @@ from tclearn.config.source import open_document
 from tclearn.crypto.digest import Digest
 from tests.support.places import ROOT
 
+pytestmark = pytest.mark.slow
+
 FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     # keys and values
     (

@@ -35,6 +35,8 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+pytestmark = pytest.mark.slow
+
 VALUE, ABSENT = Digest(b"v" * 32), Digest(bytes(32))
 TOLERANCE = 0.01
 

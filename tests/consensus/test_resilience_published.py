@@ -38,6 +38,8 @@ from tclearn.consensus.quorums.sets import QuorumSet, is_quorum
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.places import SHARED, is_absent
 
+pytestmark = pytest.mark.slow
+
 DATA = SHARED / "data" / "fbas"
 ABSENT = "the public networks (shared/data/fbas) are not here"
 STELLAR_DAYS = {

@@ -31,6 +31,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tests.support.campaign import tries
 from tests.support.fbas_random import minimal, network, quorums_despite, splits, subsets, truth
 
+pytestmark = pytest.mark.slow
+
 BATCHES = range(20)
 BATCH_SIZE = tries(40, 200)
 

@@ -39,6 +39,8 @@ from tests.support.norm_proof_forger import (
     vector,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def proven(params: Params, values: Ints, seed: int = 0) -> Claim:
     opening = commit(params, values, secret(seed))

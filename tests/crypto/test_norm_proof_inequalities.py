@@ -28,6 +28,8 @@ from tests.support.norm_proof_forger import (
 )
 from tests.support.norm_proof_verdicts import both_accept_forgery
 
+pytestmark = pytest.mark.slow
+
 BOUND = 4096
 BASE, HIGH_MAX = 4097, 4095
 """K and U of a margin of 2^24."""

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pytest
 
 from tclearn.crypto.norm_proof import centre, commit, encode_payload, prove
 from tclearn.crypto.norm_proof.packing import Response, encode_response
@@ -42,6 +43,8 @@ from tests.support.norm_proof_forger import (
     vector,
 )
 from tests.support.places import ROOT
+
+pytestmark = pytest.mark.slow
 
 SAMPLE = 4
 """One mutant of so many is taken in the normal suite."""

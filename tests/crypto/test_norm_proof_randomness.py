@@ -23,6 +23,8 @@ from tests.support.norm_proof_forger import (
 )
 from tests.support.norm_proof_verdicts import both_accept_forgery
 
+pytestmark = pytest.mark.slow
+
 
 def forged(params, hiding, **how):
     """An honest vector with honest slack, under other randomness."""

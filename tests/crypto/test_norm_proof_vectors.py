@@ -23,6 +23,8 @@ from tests.support.places import ROOT
 from tests.support.program import environment
 from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, INDEX, Golden, centre_of, within_of
 
+pytestmark = pytest.mark.slow
+
 NAMES = {golden.name: golden for golden in GOLDEN}
 SIZE_MAX = 100_000 * len(GOLDEN)
 

@@ -28,6 +28,8 @@ from tclearn.fl.watermarking.tables import mark_table, trace_table
 from tests.support.learning import smooth
 from tests.support.places import SHARED, needs
 
+pytestmark = pytest.mark.slow
+
 pin()
 
 KEY = bytes(range(32))

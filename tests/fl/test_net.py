@@ -29,6 +29,8 @@ from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate
 from tests.support.learning import samples
 
+pytestmark = pytest.mark.slow
+
 pin()
 
 IMAGE = (1, 28, 28)

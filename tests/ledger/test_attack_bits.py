@@ -18,6 +18,8 @@ from tests.corpus.attacks import H1, Scene, anchored, cosigned, head, put_note, 
 from tests.support.campaign import CAMPAIGN, stride
 from tests.support.forge import Forge
 
+pytestmark = pytest.mark.slow
+
 GENESIS_STEP = stride(16, 16)
 """One byte of so many of the genesis is changed."""
 CUT_STEP = stride(3, 1)

@@ -11,6 +11,8 @@ from tclearn.ledger.audit.attribution import list_proven_faults
 from tests.corpus.liars import LIES, WORLDS, Case, files, liars_of
 from tests.support.campaign import tries
 
+pytestmark = pytest.mark.slow
+
 CASES = tries(200, 1000)
 PARTS = tries(4, 4)
 """Each has worlds of its own."""

@@ -23,6 +23,8 @@ from tests.corpus.mutants import ROOT, mutants
 from tests.mutants.checks import CHECKS
 from tests.support.campaign import CAMPAIGN, stride
 
+pytestmark = pytest.mark.slow
+
 ONE_IN = stride(32, 4)
 """One of so many mutants is taken, by name: other edits do not change which."""
 PROCESSES = 2

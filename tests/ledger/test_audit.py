@@ -21,6 +21,8 @@ from tclearn.ledger.storage.segments import StoredRecord, read_records, segment_
 from tests.corpus.attacks import state_before, whole
 from tests.support.forge import Forge, grow, model_bytes, start
 
+pytestmark = pytest.mark.slow
+
 H1, H2, H3, H4 = (NodeId(f"h{number}") for number in range(1, 5))
 
 

@@ -63,6 +63,8 @@ from tests.corpus.proofs import NO_PROOF, chain_with, coalition, false_proof, un
 from tests.support.forge import Forge, model_bytes, start
 from tests.support.fuzzing import JSON, edited, fuzzed, patched, places
 
+pytestmark = pytest.mark.slow
+
 FORGE = Forge(count=3)
 BLOCKS = FORGE.blocks()
 PROTOCOLS = ("majority", "scp", "pbft")

@@ -39,6 +39,8 @@ from tests.support.openings import (
     lying,
 )
 
+pytestmark = pytest.mark.slow
+
 PARTS = tries(1, 1)
 DISPUTES = 500 if CAMPAIGN else 12
 LIES = 10 if CAMPAIGN else 3

@@ -34,6 +34,8 @@ from tclearn.ledger.storage.segments import (
 from tests.corpus.attacks import H1, Scene, cosigned, head, put_note, staged
 from tests.support.forge import Forge
 
+pytestmark = pytest.mark.slow
+
 SECTOR = 512
 """Bytes that a disk writes at once."""
 

@@ -575,6 +575,7 @@ def acknowledged_until_killed(path: Path, count: int) -> list[tuple[int, str, by
     return released
 
 
+@pytest.mark.slow
 def test_a_killed_node_loses_no_released_signature_and_signs_nothing_twice(path: Path) -> None:
     chance = random.Random(2017)
     released: dict[tuple[int, str], bytes] = {}

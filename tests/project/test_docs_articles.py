@@ -3,9 +3,13 @@
 import re
 import shlex
 
+import pytest
+
 from tests.support.campaign import CAMPAIGN
 from tests.support.places import ROOT
 from tests.support.program import tclearn
+
+pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "docs" / "articles.md").read_text("utf-8")
 ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \|$", PAGE, re.MULTILINE)

@@ -13,6 +13,8 @@ from nbclient import NotebookClient
 from tests.support.places import ROOT
 from tests.support.program import environment
 
+pytestmark = pytest.mark.slow
+
 NOTEBOOK = ROOT / "docs" / "notebooks" / "first-look.ipynb"
 OWN_DATA = ROOT / "docs" / "notebooks" / "own-data.ipynb"
 OWN_CODE = ROOT / "docs" / "notebooks" / "own-code.ipynb"

@@ -149,6 +149,7 @@ def test_an_excerpt_omits_lines_only_where_it_says_so(shown: str, agrees: bool) 
     assert (excerpt([*"abcd"], [*shown]) == [*shown]) is agrees
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("document", "title"), [(page, title) for page in SHOWN for title in sections(page)]
 )
@@ -190,8 +191,9 @@ def anchors(document: Path) -> set[str]:
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
 def test_the_make_targets_and_modules_that_a_document_names_exist(document: Path) -> None:
     text = document.read_text("utf-8")
-    targets = set(re.findall(r"^([a-z]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
-    for target in re.findall(r"(?:`|\$ )make ([a-z]+)", text):
+    targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
+    targets |= {f"test-{folder.name}" for folder in (ROOT / "tests").iterdir()}
+    for target in re.findall(r"(?:`|\$ )make ([a-z-]+)", text):
         assert target in targets, target
     for module in re.findall(r"python -m ((?:benchmarks|tests)[\w.]*)", text):
         path = ROOT / module.replace(".", "/")
@@ -254,6 +256,7 @@ def example() -> str:
     return str(found)
 
 
+@pytest.mark.slow
 def test_the_complete_example_runs_as_the_page_says(tmp_path: Path) -> None:
     (tmp_path / "clinics.yaml").write_text(example(), "utf-8")
     lines = [Command("tclearn run clinics.yaml --out run --quiet"), Command("echo $?")]
@@ -290,6 +293,7 @@ def test_the_default_cost_profile_names_the_command_that_measured_it() -> None:
     assert text == document({name: getattr(profile, name) for name in names}, "openssl")
 
 
+@pytest.mark.slow
 def test_the_figures_are_drawn_by_their_script(tmp_path: Path) -> None:
     figures = ROOT / "docs" / "figures"
     runpy.run_path(str(figures / "draw.py"))["draw"](tmp_path)

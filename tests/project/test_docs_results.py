@@ -17,6 +17,8 @@ from tclearn.studies.source import library, load
 from tests.support.places import ROOT
 from tests.support.studies import RATES
 
+pytestmark = pytest.mark.slow
+
 KEPT = sorted((ROOT / "docs" / "results").glob("*.json"))
 SIZE_MAX = 100_000
 """Bytes of what is kept of a study: a page's worth."""

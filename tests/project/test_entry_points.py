@@ -10,6 +10,8 @@ from tclearn.config.source import read_python_source
 from tests.support.program import one_object, tclearn
 from tests.support.studies import RATES
 
+pytestmark = pytest.mark.slow
+
 MISFIT = "scenario: x\nhospitals: 900\n"
 
 

@@ -15,6 +15,8 @@ import pytest
 from tests.support.places import ROOT
 from tests.support.program import environment
 
+pytestmark = pytest.mark.slow
+
 LIBRARIES = Path(hatchling.__file__).parents[1]
 
 PLACES = {

@@ -10,6 +10,8 @@ import pytest
 from tclearn.old_names.table import MOVED, new_name
 from tests.support.places import ROOT
 
+pytestmark = pytest.mark.slow
+
 PACKAGE = ROOT / "src" / "tclearn"
 MODULES = Path(__file__).with_name("modules-0.2.0.txt")
 DOCUMENTED = sorted(

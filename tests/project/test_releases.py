@@ -37,6 +37,8 @@ from tests.support.places import ROOT
 from tests.support.program import called, environment, tclearn
 from tests.vectors import make
 
+pytestmark = pytest.mark.slow
+
 RELEASES = sorted(each.parent.name for each in HERE.glob("*/public.txt"))
 COMMANDS = tomllib.loads(probe.COMMANDS.read_text("utf-8"))
 

@@ -19,6 +19,8 @@ from tclearn.reports.summary import describe_ledger, summarise_run
 from tests.support.browser import chromium, opened
 from tests.support.reporting import HOSTILE
 
+pytestmark = pytest.mark.slow
+
 FORK = (
     "The ledger forked at height 1: hospital-1 and hospital-2, against hospital-3 and hospital-4. "
     "hospital-5 signed both branches. The ledger is invalid; hospital-5 is convicted by signed "

@@ -12,6 +12,8 @@ from tclearn.simulation.runs.results import load_run
 from tests.support.program import one_object, tclearn
 from tests.support.reporting import make_run, make_study, quantile_results, threshold_results
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -23,6 +23,8 @@ from tests.support.browser import Opened, chromium, opened
 from tests.support.program import called
 from tests.support.reporting import HOSTILE, make_run, make_study, poison_words, quantile_results
 
+pytestmark = pytest.mark.slow
+
 PHONE = {"width": 360, "height": 740}
 TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? []
     : [...document.body.querySelectorAll("*")]

@@ -4,6 +4,7 @@ import json
 from dataclasses import replace
 from xml.etree.ElementTree import fromstring
 
+import pytest
 from playwright.sync_api import expect
 
 import tclearn as api
@@ -23,6 +24,8 @@ from tests.support.program import one_object, tclearn
 from tests.support.reporting import HOSTILE
 from tests.support.studies import SMALL
 from tests.support.trials import coalition, silent
+
+pytestmark = pytest.mark.slow
 
 
 def list_texts(svg):

@@ -2,10 +2,14 @@
 
 from pathlib import Path
 
+import pytest
+
 import tclearn
 from tclearn.config.load import parse
 from tclearn.reports.setup_part import faults_table
 from tclearn.reports.summary import summarise_run
+
+pytestmark = pytest.mark.slow
 
 
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:

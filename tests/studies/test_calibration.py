@@ -25,6 +25,8 @@ from tclearn.studies.replication import full_outcome
 from tclearn.studies.statistics import clustered_interval, rate_interval
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 QUICK: Mapping[str, Any] = {
     "scenario": "quick",
     "hospitals": 4,

@@ -32,6 +32,8 @@ from tclearn.studies.task import Task
 from tests.support.program import environment
 from tests.support.studies import RATES, SMALL, Nobody, files, planned, run
 
+pytestmark = pytest.mark.slow
+
 TIME_LIMIT_S = 60
 
 

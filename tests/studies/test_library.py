@@ -8,6 +8,8 @@ from tclearn.studies.plan import plan
 from tclearn.studies.source import library, load
 from tests.support.studies import Here, run
 
+pytestmark = pytest.mark.slow
+
 REDUCED: dict[str, tuple[str, ...]] = {
     "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
     "majority-is-not-two-thirds": (

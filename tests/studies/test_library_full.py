@@ -18,6 +18,8 @@ from tclearn.studies.store import new_directory
 from tclearn.studies.summary import summarise
 from tclearn.studies.task import Task
 
+pytestmark = pytest.mark.slow
+
 FLIP = "{faulty.fault: {kind: poison, attack: sign-flip, factor: 20}}"
 NOISE = "{kind: poison, hospital: hospital-2, attack: gaussian, sigma: 50, forges: true}"
 SMALL: Mapping[str, tuple[str, ...]] = {

@@ -12,6 +12,8 @@ from tclearn.studies.running import StudyInterruptedError, run_study
 from tclearn.studies.scheduler import Progress
 from tests.support.studies import RATES, SMALL, Here, files, planned, run
 
+pytestmark = pytest.mark.slow
+
 PORTFOLIO = """
 study: portfolio
 scenario: {rounds: 1, hospitals: 4, protocol: {name: majority}}

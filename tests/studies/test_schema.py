@@ -11,6 +11,8 @@ from tclearn.studies.plan import plan
 from tclearn.studies.source import library, load, parse, resolved, resolved_yaml
 from tests.support.studies import RATES, SMALL, planned
 
+pytestmark = pytest.mark.slow
+
 HEAD = "study: x\nscenario: {hospitals: 4, protocol: {name: majority}}\n"
 ASKED = HEAD + "question: {kind: rate, of: agreement}\n"
 SILENT = HEAD + "question: {kind: threshold, of: termination}\nfaulty: {fault: {kind: silence}}\n"

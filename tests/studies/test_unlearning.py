@@ -9,6 +9,8 @@ from tclearn.config.load import load
 from tclearn.fl.membership_inference import attack_auc
 from tclearn.studies.unlearning import estimate_excess, measure_unlearning
 
+pytestmark = pytest.mark.slow
+
 LOSSES = st.lists(st.integers(0, 4), min_size=1, max_size=6)
 
 

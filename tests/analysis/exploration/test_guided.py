@@ -24,6 +24,8 @@ from tests.support.campaign import tries
 from tests.support.exploration import attacked, system
 from tests.support.own_code import EXAMPLES, allowed
 
+pytestmark = pytest.mark.slow
+
 
 def own(folder, example, old="", new=""):
     source = (EXAMPLES / example).read_text()

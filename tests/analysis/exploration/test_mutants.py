@@ -12,6 +12,8 @@ from tests.mutants.hunting import explore, study
 from tests.support.campaign import CAMPAIGN, stride, tries
 from tests.support.studies import Here, planned, run
 
+pytestmark = pytest.mark.slow
+
 ATTACKS = tries(60, 360)
 """On each sound protocol."""
 

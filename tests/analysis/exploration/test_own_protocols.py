@@ -24,6 +24,8 @@ from tests.support.program import one_object, tclearn
 from tests.support.studies import Here, planned, run
 from tests.support.trials import coalition, faults
 
+pytestmark = pytest.mark.slow
+
 VARIANTS = """
 from tclearn.protocols import SetTimer, always, sometimes
 

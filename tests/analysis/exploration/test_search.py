@@ -33,6 +33,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property
 from tests.support.exploration import ALL, Rule, explored, system
 
+pytestmark = pytest.mark.slow
+
 OTHERS = "hospital-2, hospital-3, hospital-4"
 
 

@@ -17,6 +17,8 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.exploration import system
 
+pytestmark = pytest.mark.slow
+
 PROTOCOLS = ["majority", "authority", "pbft", "scp"]
 
 

@@ -20,6 +20,8 @@ from tests.mutants.catalogue import MUTANTS
 from tests.support.campaign import CAMPAIGN
 from tests.support.exploration import system
 
+pytestmark = pytest.mark.slow
+
 
 def long(*values):
     return pytest.param(*values, marks=pytest.mark.skipif(not CAMPAIGN, reason="make campaign"))

@@ -37,6 +37,8 @@ from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.wiretap import KIND, Wiretap, read_frames
 from tests.support.engine import MADE_BY, SMALL
 
+pytestmark = pytest.mark.slow
+
 PROVEN = {"proof": {"norm_bound": 1.0}, "training": {"epochs": 1, "scheme": "fedavg"}, "rounds": 1}
 HIDDEN: Mapping[str, Any] = {"aggregation": "masking", "transport": "hybrid", "trust": "C"}
 LISTENER, ONE, TWO, THREE = range(4)

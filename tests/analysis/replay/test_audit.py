@@ -57,6 +57,8 @@ from tclearn.simulation.runs import inputs as replay_inputs
 from tclearn.simulation.runs.inputs import RunInputs
 from tests.support.places import ROOT
 
+pytestmark = pytest.mark.slow
+
 SMALL = """
 scenario: small
 seed: 42

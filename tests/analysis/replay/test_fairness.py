@@ -19,6 +19,8 @@ from tclearn.simulation.runs import inputs
 from tests.support.campaign import CAMPAIGN, stride
 from tests.support.program import in_a_process, one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 BASE = """
 scenario: fair
 rounds: 3

@@ -225,6 +225,7 @@ def kept_splitting(sets: QuorumSets) -> set[frozenset[NodeId]]:
 SPLIT_SYSTEMS = 50
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["scp", "majority"])
 def test_every_minimal_set_of_liars_forks_unlike_quorum_sets(protocol: Protocol) -> None:
     """In SCP liars may say whom they trust; the counted vote holds them to what they declared."""

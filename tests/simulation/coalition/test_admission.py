@@ -18,6 +18,8 @@ from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
 from tclearn.simulation.coalition.learning.candidates import admit_updates, negate_weights
 from tests.support.engine import MADE_BY, faults, run
 
+pytestmark = pytest.mark.slow
+
 ADMITTING = """
 hospitals: 5
 rounds: 6

@@ -14,6 +14,8 @@ from tclearn.ledger.evidence.verify import check_evidence
 from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tests.support.engine import PROTOCOLS, crash, faults, run, spoken
 
+pytestmark = pytest.mark.slow
+
 BELOW: dict[str, tuple[int, list[str]]] = {
     "two-faced verdicts": (4, ["{kind: equivocate, hospital: hospital-2, what: verdict}"]),
     "two-faced statements": (4, ["{kind: equivocate, hospital: hospital-2}"]),

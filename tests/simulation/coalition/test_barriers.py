@@ -28,6 +28,8 @@ from tclearn.simulation.engine.resume_point import Barrier
 from tclearn.simulation.runs.resuming import read_resume_inputs
 from tests.support.engine import MADE_BY, SMALL, crash
 
+pytestmark = pytest.mark.slow
+
 LIFE: dict[str, Any] = {
     "rounds": 5,
     "hospitals": 5,

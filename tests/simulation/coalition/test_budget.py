@@ -17,6 +17,8 @@ from tclearn.simulation.engine.directory import RunDirectory
 from tests.support.campaign import tries
 from tests.support.engine import MADE_BY, crash, faults, run, status_of
 
+pytestmark = pytest.mark.slow
+
 dp_accounting = pytest.importorskip("dp_accounting")
 
 PRIVACY = {"epsilon": 4, "delta": 0.001}

@@ -18,6 +18,8 @@ from tclearn.simulation.engine.payload import SyncRequest
 from tests.support.engine import PROTOCOLS, Run, check_harmless, crash, faults, run
 from tests.support.forge import model_bytes
 
+pytestmark = pytest.mark.slow
+
 VICTIM = "hospital-4"
 """It leads none of the three slots of a small run."""
 OTHERS = ["hospital-1", "hospital-2", "hospital-3"]

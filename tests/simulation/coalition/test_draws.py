@@ -19,6 +19,8 @@ from tclearn.simulation.coalition.wire.sum_messages import PartialMessage
 from tclearn.simulation.engine.host import Host
 from tests.support.engine import crash, faults, run
 
+pytestmark = pytest.mark.slow
+
 Trained = dict[tuple[int, str], NDArray[np.int64]]
 """By slot and hospital, the integers that it has hidden."""
 

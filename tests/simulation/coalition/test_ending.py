@@ -16,6 +16,8 @@ from tclearn.simulation.runs.running import summarise_outcome
 from tclearn.simulation.runs.summary import Summary
 from tests.support.engine import PROTOCOLS, Run, crash, faults, run, status_of
 
+pytestmark = pytest.mark.slow
+
 HOSPITALS = [f"hospital-{number}" for number in range(1, 5)]
 LOSSY = "network: {loss: 20 %, retransmit: never}"
 FEDAVG_PROVEN = "proof: {norm_bound: 1.0}\ntraining: {epochs: 1, scheme: fedavg}"

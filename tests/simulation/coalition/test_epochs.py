@@ -30,6 +30,8 @@ from tests.support.adversity import hidden_adversity
 from tests.support.campaign import tries
 from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
 
+pytestmark = pytest.mark.slow
+
 RUNS = tries(6, 30)
 HIDDEN = """
 hospitals: 5

@@ -3,10 +3,14 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tclearn.analysis.replay import audit_by_replay
 from tclearn.config.load import parse
 from tests.support.engine import crash, faults, run
 from tests.support.fl_only import check_equal
+
+pytestmark = pytest.mark.slow
 
 HISTORY: dict[str, Any] = {
     "rounds": 9,

@@ -31,6 +31,8 @@ from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.simulation.engine.host import Host
 from tests.support.engine import Run, check_harmless, crash, crash_after, faults, run
 
+pytestmark = pytest.mark.slow
+
 HIDDEN = """
 hospitals: 5
 training: {epochs: 1, scheme: fedavg}

@@ -27,6 +27,8 @@ from tclearn.simulation.engine.host import Host
 from tests.support.campaign import tries
 from tests.support.engine import SMALL, Run, check_harmless, crash, faults, run
 
+pytestmark = pytest.mark.slow
+
 LIFE = 20
 """Changes that are asked for in one life of a coalition."""
 DECIDED = tries(60, 600)

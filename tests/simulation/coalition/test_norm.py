@@ -25,6 +25,8 @@ from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.simulation.engine.payload import Work
 
+pytestmark = pytest.mark.slow
+
 PROVEN = """
 scenario: proven
 seed: 3

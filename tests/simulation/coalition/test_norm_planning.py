@@ -13,6 +13,8 @@ from tclearn.ledger.format.norm import RULE, derive_proof_params
 from tclearn.simulation.coalition.learning.norm_planning import make_norm
 from tests.support.engine import SMALL, run
 
+pytestmark = pytest.mark.slow
+
 
 def scenario_with(**proof):
     settings = [f"proof={ {'norm_bound': 1, **proof} }", "training.scheme=fedavg"]

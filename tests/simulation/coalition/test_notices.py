@@ -41,6 +41,8 @@ from tests.support.engine import PROTOCOLS, SMALL, Run, faults, run
 from tests.support.notices import Court, Matter, pool_that_says
 from tests.support.program import one_object, tclearn
 
+pytestmark = pytest.mark.slow
+
 TWO_FACED = faults("{kind: twin, hospital: hospital-1}")
 HONEST = [f"hospital-{number}" for number in range(2, 6)]
 NODES = [NodeId(f"hospital-{number}") for number in range(1, 5)]

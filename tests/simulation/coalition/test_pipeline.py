@@ -14,6 +14,8 @@ from tclearn.simulation.coalition.costs import PROFILES
 from tests.support.engine import PROTOCOLS, Run, check_harmless, faults, run
 from tests.support.notices import pool_that_says
 
+pytestmark = pytest.mark.slow
+
 SLOW = {"epochs": 1, "batch_size": 16}
 SLOW_NS = {"train_ns": 500_000, "validate_ns": 5_000, "sign_ns": 300_000, "verify_ns": 100_000}
 TRAINING_US = 40_000

@@ -20,6 +20,8 @@ from tclearn.simulation.runs.walk import walk
 from tests.support.engine import MADE_BY
 from tests.support.fl_only import check_equal
 
+pytestmark = pytest.mark.slow
+
 pytest.importorskip("dp_accounting")
 
 PRIVATE = """

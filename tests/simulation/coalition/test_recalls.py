@@ -16,6 +16,8 @@ from tclearn.simulation.runs.recalls import rollbacks
 from tests.support.engine import check_harmless, crash, run
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 H1, H2, H3, H4 = (f"hospital-{number}" for number in range(1, 5))
 FEDAVG = "{seed: 42, rounds: 6, training: {scheme: fedavg, epochs: 2, learning_rate: 0.05}}"
 TRIGGER = {"trigger": {"mean texture": 5}, "called": "benign"}

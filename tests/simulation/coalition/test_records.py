@@ -28,6 +28,8 @@ from tclearn.simulation.coalition.learning.judge import Judge
 from tclearn.simulation.runs.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
+pytestmark = pytest.mark.slow
+
 CHEAT = "faults=[{kind: ignore-consent, hospital: hospital-2}]"
 
 

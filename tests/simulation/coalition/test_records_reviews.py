@@ -18,6 +18,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.running import run
 from tests.support.records import audit_with_data, scenario, steps_of
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = (
     "review={reviewers: 2, every: 2}",
     "data.expert_fraction=40 %",

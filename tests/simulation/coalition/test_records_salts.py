@@ -23,6 +23,8 @@ from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.runs.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
+pytestmark = pytest.mark.slow
+
 SALTS = "hospitals/hospital-1/salts.json"
 
 

@@ -33,6 +33,8 @@ from tests.support.engine import (
     spoken,
 )
 
+pytestmark = pytest.mark.slow
+
 SWEEP_COUNT = 25 if CAMPAIGN else 10
 """Crash times that are tried with each protocol."""
 SOON_US = 100_000

@@ -9,6 +9,8 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.genesis import Genesis
 from tests.support.engine import faults, run
 
+pytestmark = pytest.mark.slow
+
 GREEDY = "{kind: poison, hospital: hospital-2, attack: label-flip, claims: 100%s}"
 
 

@@ -25,6 +25,8 @@ from tclearn.simulation.runs.defences import defence_rows, search_result
 from tests.support.campaign import CAMPAIGN
 from tests.support.engine import run
 
+pytestmark = pytest.mark.slow
+
 SEARCHING = """
 rounds: 3
 training: {epochs: 1, scheme: fedavg}

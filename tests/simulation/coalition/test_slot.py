@@ -2,11 +2,15 @@
 
 from dataclasses import replace
 
+import pytest
+
 from tclearn.ledger.secure_aggregation.key_exchange import KeyMessage
 from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
 from tclearn.simulation.coalition.state.incarnation import Incarnation
 from tclearn.simulation.coalition.wire.messages import UpdateMessage
 from tests.support.engine import check_harmless, crash, run
+
+pytestmark = pytest.mark.slow
 
 MASKED = """
 hospitals: 5

@@ -14,6 +14,8 @@ from tclearn.simulation.runs.metrics import write_tables
 from tclearn.simulation.runs.tables import COLUMNS
 from tests.support.engine import Run, crash, faults, run
 
+pytestmark = pytest.mark.slow
+
 PROVEN = "proof: {norm_bound: %s}\ntraining: {epochs: 1, scheme: %s}\nrounds: %s\n"
 
 

@@ -33,6 +33,8 @@ from tests.support.trials import (
     violated,
 )
 
+pytestmark = pytest.mark.slow
+
 Rule = Callable[[Iterable[NodeId]], QuorumSet]
 
 SEEDS = tries(40, 160)

@@ -16,6 +16,8 @@ from tclearn.simulation.consensus_only.run import run_events, run_trial
 from tclearn.simulation.consensus_only.trial import Trial, TrialTimeouts, Verdicts
 from tests.support.trials import coalition, faults, names, organisations
 
+pytestmark = pytest.mark.slow
+
 COUNTING: Sequence[Protocol] = ("majority", "authority", "pbft")
 LATENCIES: Sequence[dict[str, Any]] = (
     {"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"},

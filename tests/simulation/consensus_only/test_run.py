@@ -288,6 +288,7 @@ def test_a_trial_needs_no_torch() -> None:
     subprocess.run([sys.executable, "-c", script], check=True)
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_from_trial_to_trial() -> None:
     trial = Trial(coalition(4), "scp")
     run_trial(trial)

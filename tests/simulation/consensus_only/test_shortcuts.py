@@ -19,6 +19,8 @@ from tclearn.simulation.consensus_only.values import derive_slot_values
 from tests.support.campaign import tries
 from tests.support.trials import MINUTE_US, coalition, faults, names
 
+pytestmark = pytest.mark.slow
+
 VALUES = derive_slot_values(1).known
 VERDICT = Verdict(1, VALUES[0], True, "ok", ())
 LIARS = [{"kind": "equivocate", "hospital": each} for each in ("h01", "h02")]

@@ -15,6 +15,8 @@ from tclearn.crypto.keys.signature import providers
 from tests.support.hash_seeds import SHORT, WORK, run
 from tests.support.places import ROOT
 
+pytestmark = pytest.mark.slow
+
 LIBOQS = next(each for each in providers() if each.name == "liboqs")
 TIME_LIMIT_S = 600
 

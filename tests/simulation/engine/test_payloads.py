@@ -46,6 +46,8 @@ from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Invariant
 from tests.support.engine import MADE_BY
 
+pytestmark = pytest.mark.slow
+
 ROUNDS = 2
 PROTOCOLS = ("majority", "pbft", "scp", "authority")
 COMPARED = ("agreement", "validity", "termination")

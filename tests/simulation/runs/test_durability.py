@@ -16,6 +16,8 @@ from tclearn.simulation.runs.anchoring import build_anchor
 from tclearn.simulation.runs.running import resume, run
 from tests.support.interruption import run_with_copy
 
+pytestmark = pytest.mark.slow
+
 SMALL = ("hospitals=4", "signature=Ed25519", "model={kind: logistic}", "training.epochs=1")
 
 

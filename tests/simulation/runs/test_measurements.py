@@ -22,6 +22,8 @@ from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
 from tclearn.simulation.runs.wire_meter import make_wire_meter
 from tests.support.engine import SMALL
 
+pytestmark = pytest.mark.slow
+
 PROVEN = ("training.scheme=fedavg", "proof.norm_bound=1")
 
 

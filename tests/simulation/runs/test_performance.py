@@ -13,6 +13,8 @@ from tclearn.fl import scoring
 from tclearn.fl.model import in_batches
 from tests.support.program import called
 
+pytestmark = pytest.mark.slow
+
 BASE = {
     "scenario": "clinic",
     "rounds": 2,

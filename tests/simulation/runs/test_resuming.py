@@ -19,6 +19,8 @@ from tclearn.simulation.runs.summary import read_summary
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import run_with_copy, stopped_after
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = ("rounds=4", "screening.patients=10", "signature=Ed25519", "ledger.barrier_every=2")
 OF_CHANCE = frozenset({"worst_error", "costs"})
 """What encryption makes of chance, and processor time."""

@@ -19,6 +19,8 @@ from tclearn.simulation.runs.running import resume, run
 from tests.support.interruption import run_with_copy
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 SMALL = ("hospitals=4", "rounds=2", "model={kind: logistic}", "signature=Ed25519", "faults=[]")
 RANDOM = (*SMALL, "secrets=random")
 
