@@ -45,6 +45,8 @@ class CaseTrace:
     """The number of rounds or moves, with its unit."""
     culprits: Mapping[NodeId, str]
     """The hospitals that two of their statements convict, with the reason."""
+    livelock: Violation | None = None
+    """The livelock in which it ends. It is also the violation, unless the protocol allows it."""
 
     def last_states(self) -> list[str]:
         """The lines that give each hospital's state at the end."""
@@ -54,6 +56,8 @@ class CaseTrace:
         """The lines that follow the events."""
         if self.violation is not None:
             result = f"{self.violation.property.value} violated: {self.violation.reason}"
+        elif self.livelock is not None:
+            result = f"note: {describe_allowed_livelock(self.livelock)}"
         elif self.undecided:
             late = ", ".join(self.undecided)
             result = f"nothing violated; {late} did not decide in {self.length}"
@@ -66,6 +70,11 @@ class CaseTrace:
                 for node, why in self.culprits.items()
             ),
         ]
+
+
+def describe_allowed_livelock(livelock: Violation) -> str:
+    """The note on a livelock of a protocol that does not promise to withstand one."""
+    return f"{livelock.reason}; this protocol promises a decision only once they fall silent"
 
 
 def find_culprits(system: System, signed: Iterable[Signed]) -> dict[NodeId, str]:

@@ -81,15 +81,21 @@ def build_system(scenario: Scenario) -> System:
             "an exploration covers one round; remove 'notices' from the scenario"
         )
     check_code(scenario)
-    section = scenario.protocol
-    quorum_sets = declared_quorum_sets(section, scenario.hospitals)
+    quorum_sets = declared_quorum_sets(scenario.protocol, scenario.hospitals)
+    return make_system(scenario.protocol, quorum_sets, scenario.seed)
+
+
+def make_system(
+    section: ProtocolSection, quorum_sets: Mapping[NodeId, QuorumSet], seed: int
+) -> System:
+    """The system in which hospitals with these quorum sets run a protocol."""
     return System(
-        quorum_sets,
-        section.name,
-        section.round_timeout_us,
-        _NodeFactory(section, quorum_sets),
-        section.authority,
-        scenario.seed,
+        quorum_sets=quorum_sets,
+        protocol=section.name,
+        timeout_us=section.round_timeout_us,
+        make=_NodeFactory(section, quorum_sets),
+        authority=section.authority,
+        seed=seed,
     )
 
 

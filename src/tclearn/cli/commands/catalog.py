@@ -131,7 +131,7 @@ def examples(
     files = {
         folder / each.name: each.read_bytes()
         for each in sorted(source.iterdir())
-        if each.suffix in (".py", ".yaml")
+        if each.suffix in (".py", ".txt", ".yaml")
     }
     new = {
         path: content

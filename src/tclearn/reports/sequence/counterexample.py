@@ -40,7 +40,13 @@ def case_page(scenario: Scenario, played: CaseTrace, command: str) -> Page:
     result, *convictions = played.conclusion()
     evidence = " ".join(f"{each}." for each in convictions)
     violation = played.violation
-    if violation is None:
+    if violation is None and played.livelock is not None:
+        words = "A livelock, which this protocol allows"
+        kind, verdict = (
+            "Livelock",
+            Verdict("unsure", words, f"{played.livelock.reason}. {evidence}"),
+        )
+    elif violation is None:
         kind, verdict = "Case", Verdict("unsure", "Nothing is violated in this case", evidence)
     else:
         words = f"{violation.property.value.capitalize()} is violated"

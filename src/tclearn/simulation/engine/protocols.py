@@ -39,8 +39,11 @@ class ProtocolKind:
     contradicts: Rule = contradiction
     """The rule for two statements that convict their signer."""
     terminates: bool | None = False
-    """Whether it promises a decision despite liars, once the network has healed; None if a user's
-    file does not say."""
+    """Whether it promises a decision once the network has healed and the liars have fallen silent;
+    None if a user's file does not say."""
+    terminates_under_attack: bool = True
+    """Whether termination, where it is checked, must also hold while the liars go on. If not, a
+    livelock is a note and no violation."""
     properties: OwnProperties = OwnProperties()  # noqa: RUF009 (immutable)
     """The properties that a user's file declares."""
 
@@ -61,6 +64,8 @@ BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
         "lots",
         ("nominate", "prepare", "confirm", "externalize"),
         terminates=True,
+        # Mazières, The Stellar Consensus Protocol, promises only that a decision stays possible.
+        terminates_under_attack=False,
     ),
 }
 """The protocols that are built in: those of `config.sections.BuiltIn`."""
@@ -80,10 +85,15 @@ def protocol_kind(name: str, *, ledger: bool = False) -> ProtocolKind:
     terminates = getattr(protocol.made, "terminates", None)
     if not isinstance(terminates, bool | None):
         protocol.fail(f"expected True or False as 'terminates', found {terminates!r:.100}")
+    under_attack = getattr(protocol.made, "terminates_under_attack", True)
+    if not isinstance(under_attack, bool):
+        found = f"{under_attack!r:.100}"
+        protocol.fail(f"expected True or False as 'terminates_under_attack', found {found}")
     return ProtocolKind(
         make=partial(ProtocolPlugin, protocol, PluginSnapshots(), ledger=ledger),
         turns="order",
         contradicts=build_contradiction_rule(protocol),
         terminates=terminates,
+        terminates_under_attack=under_attack,
         properties=find_properties(protocol),
     )

@@ -11,6 +11,9 @@ slicing      cuts a schedule down to the causes of a decision
 double_votes finds the lies that excuse a stall
 attacks      plays one run of the guided search
 guided       the coverage-guided search
+timely       a run whose network becomes timely while the liars go on
+stalling     draws the moves that hold off a decision there
+livelock     the search for a livelock
 steps        the lockstep class of each built-in protocol
 systematic   the complete search of that class
 witness      minimises a violating schedule and describes it

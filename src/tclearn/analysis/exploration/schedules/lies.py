@@ -43,7 +43,7 @@ from tclearn.simulation.consensus_only.values import derive_proposal, reason_of
 from ..system import value_digests
 
 ROUND_MAX: Final = 8
-"""The last round for which lies are made up. Later, liars only copy honest statements."""
+"""The last round for which lies are made up, until the network is timely."""
 _VARIATIONS_MAX: Final = 64
 """The most variations of one message of a user's protocol, for one round and value."""
 _ANY_QUORUM_SET: Final = Digest(bytes(32))
@@ -101,7 +101,9 @@ def proposals(slot: int) -> tuple[Proposal, Proposal]:
 class Lies:
     """The numbered lies of one protocol in one slot."""
 
-    def __init__(self, protocol: str, slot: int, samples: Sequence[Lie]) -> None:
+    def __init__(self, protocol: str, slot: int, samples: Sequence[Lie], round_max: int) -> None:
+        """After the round `round_max` there are none: liars only copy honest statements."""
+        self._round_max = round_max
         self._make = _BUILT_IN.get(protocol, self._variations)
         self._slot = slot
         self._samples = samples
@@ -126,7 +128,7 @@ class Lies:
         return self._supporting[number, value]
 
     def _for_value(self, number: int, value: Digest) -> Iterator[Lie]:
-        if number <= ROUND_MAX:
+        if number <= self._round_max:
             yield from self._make(self._slot, number, value)
         if number == 0:
             yield from _judging(self._slot)

@@ -1,0 +1,100 @@
+"""Searches for a way in which given liars halt a coalition that their silence would not halt."""
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from random import Random
+from typing import Final
+
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.sections import ProtocolSection
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.simulation.consensus_only.properties import Property
+
+from .schedules.guided import scale_run_count
+from .schedules.livelock import LivelockSearch
+from .schedules.sampling import prepare_testbed
+from .schedules.schedule import LIAR, Schedule, Setup
+from .schedules.timely import replay
+from .searches import count_default_runs
+from .system import make_system
+
+_SPLITS_MAX: Final = 5
+"""The ways in which a lying leader divides the honest hospitals."""
+_BUILT_IN_RUNS: Final = 100
+"""Runs of the livelock search for a built-in protocol, for four hospitals."""
+_ONLY_ONCE_SILENT: Final = (
+    "this protocol promises a decision only once attackers fall silent; "
+    "one that goes on may delay it without limit"
+)
+_TWO_FACED: Final = "a leader that proposes two blocks keeps every honest hospital from deciding"
+
+
+@dataclass(frozen=True, slots=True)
+class HaltSearch:
+    """The result of a search for a halt."""
+
+    runs: int
+    reason: str | None = None
+    """How the liars halted the coalition; None if no run did."""
+    case: str | None = None
+    """The id of that run, for `tclearn explore --termination --case`."""
+    note: str = ""
+    """What the protocol does not promise, and was therefore not searched."""
+
+
+def find_halt(
+    section: ProtocolSection,
+    quorum_sets: Mapping[NodeId, QuorumSet],
+    liars: Collection[NodeId],
+    *,
+    seed: int = 0,
+    stop: Callable[[], bool] = lambda: False,
+) -> HaltSearch:
+    """Try a lying leader, and then a livelock if the protocol promises to withstand one.
+
+    Nothing is played without liars, or if they block a hospital: then their silence is enough.
+
+    Raises:
+        OwnCodeError: A user's protocol failed.
+    """
+    testbed = prepare_testbed(make_system(section, quorum_sets, seed), live=True)
+    note = "" if testbed.terminates_under_attack else _ONLY_ONCE_SILENT
+    lying = [index for index, each in enumerate(testbed.hospitals) if each in liars]
+    count = len(testbed.hospitals)
+    played = 0
+    for setup in _list_two_faced_leaders(count, lying):
+        run = replay(testbed, Schedule(setup, heals=True))
+        if run.blocked:
+            return HaltSearch(0, note=note)
+        played += 1
+        if run.violation is not None and run.violation.property is Property.TERMINATION:
+            return HaltSearch(played, _TWO_FACED, str(run.schedule()), note)
+    if not played or testbed.terminates is False or not testbed.terminates_under_attack:
+        return HaltSearch(played, note=note)
+
+    def draw_setup(rng: Random) -> Setup:
+        roles = (LIAR if index in lying else rng.choice("AB") for index in range(count))
+        return Setup(rng.randrange(count), "".join(roles))
+
+    runs = count_default_runs(count)
+    if not is_plugin(section.name):
+        runs = scale_run_count(_BUILT_IN_RUNS, count, power=2)
+    search = LivelockSearch(testbed, draw_setup, seed, stop)
+    while not (search.over or search.coverage.runs == runs or stop()):
+        search.play()
+    played += search.coverage.runs
+    found = search.found
+    if found is not None and found.violation.property is Property.TERMINATION:
+        return HaltSearch(played, found.violation.reason, str(found.case), note)
+    return HaltSearch(played, note=note)
+
+
+def _list_two_faced_leaders(count: int, lying: Sequence[int]) -> Iterator[Setup]:
+    """A liar leads, and gives the first honest hospitals the value A and the others B."""
+    honest = [index for index in range(count) if index not in lying]
+    # An even split is the likeliest to leave both values without a quorum.
+    sizes = sorted(range(1, len(honest)), key=lambda size: abs(2 * size - len(honest)))
+    for size in sizes[:_SPLITS_MAX] if lying else ():
+        values = {index: "A" if rank < size else "B" for rank, index in enumerate(honest)}
+        yield Setup(lying[0], "".join(values.get(index, LIAR) for index in range(count)))

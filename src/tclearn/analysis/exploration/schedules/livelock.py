@@ -1,0 +1,217 @@
+"""Searches for a livelock: liars that keep a timely network from deciding.
+
+The search saves undecided states, and continues those that have survived the most rounds. It begins
+anew when it is stuck. A livelock is a bound on rounds, not a proof that the attack lasts for ever.
+"""
+
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from random import Random
+from typing import Final
+
+from tclearn.config.plugins import PluginError
+from tclearn.config.rng import stream_seed
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NO_MARKS
+
+from ..findings import Counterexample
+from .attacker import draw_setup
+from .execution import Testbed
+from .schedule import Schedule, Setup
+from .stalling import Openings, Tactic, play_instant
+from .timely import SavedRun, TimelyRun, count_livelock_rounds, replay
+from .witness import minimise_error, minimise_schedule, shorten_livelock
+
+_FRESH: Final = 0.7
+"""The share of runs that begin with an opening; it falls with the most rounds survived."""
+_INSTANTS_MAX: Final = 12
+"""Deadlines that one run plays."""
+_PATIENCE: Final = 60
+"""Runs without a new record, for each round survived, after which the search begins anew."""
+_KEPT_MAX: Final = 200
+"""Saved states for each number of rounds survived."""
+_TACTICS_KEPT: Final = 6
+"""The latest tactics of a run, which it tends to repeat."""
+
+
+@dataclass(slots=True)
+class LivelockCoverage:
+    """What a livelock search has tried."""
+
+    bound: int
+    """The rounds without a decision that make a livelock."""
+    runs: int = 0
+    timely: int = 0
+    """Runs in which the network became timely. The others ended in their opening."""
+    blocked: int = 0
+    """Runs that were not played, since the liars block a hospital and can halt it by silence."""
+    longest: int = 0
+    """The most rounds that a timely network went without a decision."""
+
+
+@dataclass(slots=True, eq=False)
+class _Start:
+    """An undecided state, and the tactics that led to it."""
+
+    saved: SavedRun
+    tactics: tuple[Tactic, ...]
+    visits: int = 0
+
+
+@dataclass(slots=True)
+class _Level:
+    """The states that have survived the same number of rounds."""
+
+    starts: list[_Start] = field(default_factory=list)
+    visits: int = 0
+
+
+def draw_any_liars(testbed: Testbed, faulty: int) -> Callable[[Random], Setup]:
+    """The setups without verdicts in which any `faulty` hospitals lie."""
+    count = len(testbed.hospitals)
+
+    def draw(rng: Random) -> Setup:
+        setups = iter(lambda: draw_setup(count, min(faulty, count - 1), rng), None)
+        return next(each for each in setups if not each.judged)
+
+    return draw
+
+
+class LivelockSearch:
+    """Attacks the termination of one system, run by run."""
+
+    def __init__(
+        self,
+        testbed: Testbed,
+        setups: Callable[[Random], Setup],
+        seed: int,
+        stop: Callable[[], bool] = lambda: False,
+    ) -> None:
+        """Prepare a search. `setups` draws leader and liars, and `stop` ends a minimisation."""
+        self.coverage = LivelockCoverage(count_livelock_rounds(testbed))
+        self.marks = NO_MARKS
+        """Those of all runs."""
+        self.found: Counterexample[Schedule] | None = None
+        """A violation: a livelock, a stall that outlasts the attack, or any other."""
+        self.allowed: Counterexample[Schedule] | None = None
+        """A livelock of a protocol that promises a decision only once the liars fall silent."""
+        self._testbed = testbed
+        self._stop = stop
+        self._rng = Random(stream_seed(seed, "livelock"))  # noqa: S311 (no secret)
+        self._openings = Openings(setups, self._rng)
+        self._levels: dict[int, _Level] = {}
+        """By the rounds survived."""
+        self._seen: set[Hashable] = set()
+        self._improved_at = 0
+
+    @property
+    def over(self) -> bool:
+        """Whether it has found a violation or a livelock."""
+        return self.found is not None or self.allowed is not None
+
+    @property
+    def found_livelock(self) -> bool:
+        """Whether the violation is a stall that lasts only while the liars go on."""
+        found = self.found
+        if found is None or found.case.heals:
+            return False
+        return found.violation.property is Property.TERMINATION
+
+    def play(self) -> None:
+        """Play one more run.
+
+        Raises:
+            OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
+        """
+        record = max(self._levels, default=0)
+        if self.coverage.runs - self._improved_at > _PATIENCE * (1 + record):
+            self._begin_anew()
+        is_fresh = not self._levels or self._rng.random() < _FRESH / (1 + record)
+        start = _Start(SavedRun(self._openings.choose()), ()) if is_fresh else self._choose_start()
+        run = TimelyRun(self._testbed, start.saved.schedule.setup)
+        try:
+            if is_fresh:
+                self._openings.play(run, start.saved.schedule)
+            else:
+                run.restore(start.saved)
+            if run.timely:
+                self._stall(run, start.tactics)
+            attack = run.schedule()
+            is_livelocked = run.is_livelocked
+            if is_livelocked or (run.timely and run.is_deadlocked):
+                # A stall that outlasts the attack is the graver finding, so it is tried first.
+                # The run is replayed, since an excuse needs the moves that a saved state lacks.
+                run = TimelyRun(self._testbed, attack.setup)
+                run.play(attack)
+                run.finish(heals=True)
+        except PluginError as error:
+            raise minimise_error(self._testbed, run.schedule(), error) from None
+        self.coverage.runs += 1
+        self.coverage.timely += run.timely
+        self.coverage.blocked += run.blocked
+        self.marks |= run.marks
+        if run.violation is not None:
+            self.found = minimise_schedule(self._testbed, run.schedule(), run.violation, self._stop)
+        elif is_livelocked:
+            if run.decisions:
+                self._judge_livelock(attack)
+            self._begin_anew()
+
+    def _stall(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
+        for _ in range(_INSTANTS_MAX):
+            if run.violation or run.decisions:
+                return
+            self.coverage.longest = max(self.coverage.longest, run.survived)
+            if run.is_livelocked or run.is_deadlocked:
+                return
+            self._keep(run, tactics)
+            tactics = (*tactics, play_instant(run, tactics, self._rng))[-_TACTICS_KEPT:]
+
+    def _judge_livelock(self, first: Schedule) -> None:
+        """Keep a livelock, unless its shortest form needs double votes that excuse it."""
+        shortest = shorten_livelock(self._testbed, first, self._stop)
+        run = replay(self._testbed, shortest)
+        if run.livelock is None:
+            return  # the protocol keeps state outside its object, so a saved state misled
+        self.coverage.longest = max(self.coverage.longest, run.survived)
+        if run.find_excuses():
+            self.marks |= {EXCUSED_STALL}
+        elif run.violation is None:
+            self.allowed = Counterexample(run.livelock, shortest, first)
+        else:
+            self.found = Counterexample(run.livelock, shortest, first)
+
+    def _begin_anew(self) -> None:
+        self._levels = {}
+        self._seen = set()
+        self._improved_at = self.coverage.runs
+
+    def _choose_start(self) -> _Start:
+        """Prefer the states that have lasted longest, and fall back as they keep failing."""
+        record = max(self._levels)
+
+        def cost(survived: int) -> int:
+            return (1 + self._levels[survived].visits) * (2 + record - survived) ** 2
+
+        level = self._levels[min(self._levels, key=cost)]
+        start = min(self._rng.choices(level.starts, k=3), key=lambda each: each.visits)
+        level.visits += 1
+        start.visits += 1
+        return start
+
+    def _keep(self, run: TimelyRun, tactics: tuple[Tactic, ...]) -> None:
+        """Save a state, unless one with the same recent statements and timers is known."""
+        recent = tuple(
+            (tuple(e.key for e in replica.signed if e.round >= replica.round - 1), replica.timers)
+            for replica in run.replicas.values()
+        )
+        key = (run.setup, run.survived, recent)
+        if key in self._seen:
+            return
+        self._seen.add(key)
+        if run.survived not in self._levels:
+            self._improved_at = self.coverage.runs
+        starts = self._levels.setdefault(run.survived, _Level()).starts
+        starts.append(_Start(run.save(), tactics))
+        if len(starts) > _KEPT_MAX:
+            starts.remove(max(starts, key=lambda each: each.visits))

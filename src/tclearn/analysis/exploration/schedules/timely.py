@@ -1,0 +1,205 @@
+"""A run whose network becomes timely while the liars go on.
+
+From the first `Action.WAIT` on, messages take no time and timers take what they were set to. Time
+then passes in *instants*, from one deadline to the next. Within an instant, the attacker orders its
+lies, the messages and the timers that are due. Whatever it leaves out happens at the end of the
+instant, so no list of moves can make a message late.
+"""
+
+from collections.abc import Mapping
+from copy import copy
+from dataclasses import dataclass, replace
+from itertools import product
+from typing import Any, Final
+
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.plugins import PluginError
+from tclearn.simulation.consensus_only.properties import Property, Violation
+
+from ..system import value_digests
+from .execution import Execution, Observer, Testbed
+from .replica import Replica
+from .schedule import LIES, Action, Move, Schedule, Setup
+
+ROUNDS_PER_HOSPITAL: Final = 6
+"""A livelock lasts so many rounds for each hospital: each of them could have led this often."""
+_LIE_ROUNDS_FACTOR: Final = 4
+"""Lies are made up for this multiple of a livelock's rounds, since hospitals may skip rounds."""
+
+
+def count_livelock_rounds(testbed: Testbed) -> int:
+    """The rounds of a timely network within which some honest hospital must decide."""
+    return ROUNDS_PER_HOSPITAL * len(testbed.hospitals)
+
+
+@dataclass(frozen=True, slots=True)
+class _State:
+    """The honest hospitals between two instants."""
+
+    snapshots: tuple[Any, ...]
+    replicas: Mapping[int, Replica]
+    survived: int
+    lowest_round: int
+
+
+@dataclass(frozen=True, slots=True)
+class SavedRun:
+    """A run between two instants."""
+
+    schedule: Schedule
+    state: _State | None = None
+    """It saves the time to replay the schedule; None if the nodes cannot be saved."""
+
+
+class TimelyRun(Execution):
+    """A run that may wait. Until it does, it is a plain `Execution`."""
+
+    def __init__(self, testbed: Testbed, setup: Setup, observer: Observer | None = None) -> None:
+        super().__init__(testbed, setup, observer)
+        self.timely = False
+        """Whether the network has become timely."""
+        self.survived = 0
+        """The rounds that all honest hospitals have left since then."""
+        self.livelock: Violation | None = None
+        """Set by `finish`. It is also the violation, unless the protocol allows a livelock."""
+        self._chosen: list[Move] = []
+        """The attacker's moves, without those that the network makes by itself."""
+        self._gossiped = 0
+        """How many of them have been passed on to all hospitals."""
+        self._lowest_round = 0
+        self._heals = False
+
+    @property
+    def is_livelocked(self) -> bool:
+        """Whether it has been undecided for as many rounds as make a livelock."""
+        return self.survived >= count_livelock_rounds(self.testbed) and self._is_stalled()
+
+    @property
+    def is_deadlocked(self) -> bool:
+        """Whether it is undecided, and nothing will happen unless a liar speaks."""
+        busy = any(each.timers for each in self._honest) or any(self.pending.values())
+        return not busy and self._is_stalled()
+
+    def apply(self, move: Move) -> bool:
+        """Play a move of the attacker, unless a timely network rules it out."""
+        if self.violation is not None or (self.timely and not self._is_timely(move)):
+            return False
+        # The move is noted first, so that an error in a user's protocol can be replayed.
+        self._chosen.append(move)
+        if move.action is Action.WAIT:
+            self._end_instant()
+            self._advance_clocks()
+            return False
+        return self._play(move)
+
+    def wait(self) -> None:
+        """End the instant, and go on to the next deadline."""
+        self.apply(Move(next(iter(self.replicas)), Action.WAIT))
+
+    def finish(self, *, heals: bool) -> None:
+        """Judge termination: after the liars have fallen silent if it `heals`, or else now."""
+        self._heals = heals
+        if heals:
+            self.heal()
+        elif self.is_livelocked:
+            reason = (
+                f"attackers kept every honest hospital from deciding for {self.survived} rounds "
+                "of a timely network"
+            )
+            self.livelock = Violation(Property.TERMINATION, reason)
+            if self.testbed.terminates_under_attack:
+                self.violation = self.livelock
+
+    def schedule(self) -> Schedule:
+        """The schedule that repeats this run up to here."""
+        return Schedule(self.setup, tuple(self._chosen), self._heals)
+
+    def due(self) -> list[int]:
+        """The hospitals with a timer that expires in this instant."""
+        return [i for i, each in self.replicas.items() if each.timers and each.timers[0][0] == 0]
+
+    def save(self) -> SavedRun:
+        """Save the run directly after a wait."""
+        if self.setup.judged or any(self.pending.values()):
+            return SavedRun(self.schedule())
+        try:
+            snapshots = tuple(each.snapshot() for each in self._agreements.values())
+        except PluginError:  # a user's object need not be one that can be pickled
+            return SavedRun(self.schedule())
+        replicas = {index: copy(each) for index, each in self.replicas.items()}
+        state = _State(snapshots, replicas, self.survived, self._lowest_round)
+        return SavedRun(self.schedule(), state)
+
+    def restore(self, saved: SavedRun) -> None:
+        """Bring a new run of the same setup to where a saved one was."""
+        state = saved.state
+        if state is None:
+            self.play(saved.schedule)
+            return
+        for agreement, snapshot in zip(self._agreements.values(), state.snapshots, strict=True):
+            agreement.restore(snapshot)
+        for index, replica in state.replicas.items():
+            self.replicas[index] = replace(replica, node=self.replicas[index].node)
+        self._honest = tuple(self.replicas.values())
+        self._justified = set(value_digests()[:2])
+        self._chosen = list(saved.schedule.moves)
+        self._gossiped = len(self._chosen)
+        self.survived = state.survived
+        self._lowest_round = state.lowest_round
+        self._become_timely()
+
+    def _is_timely(self, move: Move) -> bool:
+        if move.action is Action.TIMEOUT:
+            return move.receiver in self.due()
+        return move.action not in (Action.JUSTIFY, Action.RESTART)
+
+    def _become_timely(self) -> None:
+        self.timely = True
+        round_max = _LIE_ROUNDS_FACTOR * count_livelock_rounds(self.testbed)
+        self.lies = self.testbed.lies(self.begin.slot, round_max)
+
+    def _end_instant(self) -> None:
+        if not self.timely:
+            self._become_timely()
+            self._lowest_round = min(each.round for each in self._honest)
+            # A value that is justified for one hospital becomes justified for all.
+            for index, number in product(self.replicas, (0, 1)):
+                self._play(Move(index, Action.JUSTIFY, number=number))
+        self._gossip()
+        self._deliver_all()
+        while self.violation is None and (due := self.due()):
+            self._play(Move(due[0], Action.TIMEOUT))
+            self._deliver_all()
+        lowest_round = min(each.round for each in self._honest)
+        if lowest_round > self._lowest_round:
+            self.survived += 1
+        self._lowest_round = lowest_round
+
+    def _gossip(self) -> None:
+        """Pass new lies on to all: a user's protocol may rely on that, as Tendermint does."""
+        if is_plugin(self.testbed.system.protocol):
+            told = [each for each in self._chosen[self._gossiped :] if each.action in LIES]
+            copies = (lie._replace(receiver=index) for lie in told for index in self.replicas)
+            for move in dict.fromkeys(copies):
+                self._play(move)
+        self._gossiped = len(self._chosen)
+
+    def _advance_clocks(self) -> None:
+        passed_us = min((each.timers[0][0] for each in self._honest if each.timers), default=0)
+        for each in self._honest:
+            each.timers = tuple((left_us - passed_us, name) for left_us, name in each.timers)
+
+
+def replay(testbed: Testbed, schedule: Schedule) -> TimelyRun:
+    """Play any schedule from the opening of the slot, and judge it."""
+    run = TimelyRun(testbed, schedule.setup)
+    run.play(replace(schedule, heals=False))
+    run.finish(heals=schedule.heals)
+    return run
+
+
+def resume(testbed: Testbed, saved: SavedRun) -> TimelyRun:
+    """A new run that continues a saved one."""
+    run = TimelyRun(testbed, saved.schedule.setup)
+    run.restore(saved)
+    return run
