@@ -5,7 +5,7 @@
 | accountability | any number |
 | agreement | split the others: 2T - n |
 | validity, consistency, chain | split the others, or are v-blocking for one: n - T + 1 |
-| termination, where the guided search checks it | the same |
+| termination, where the guided or the livelock search checks it | the same |
 """
 
 from collections.abc import Iterator, Sequence
@@ -25,6 +25,10 @@ from .results_schema import ExpectationResult
 from .task import Task
 
 _NO_PROMISE: Final = "; a protocol that promises none declares 'terminates = False'"
+_LIVELOCK: Final = (
+    "; this is a livelock: a protocol that promises a decision only once attackers fall silent "
+    "declares 'terminates_under_attack = False'"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +45,8 @@ class Breach:
     """How many hospitals were Byzantine in that run."""
     own: bool
     """Whether the protocol is a user's."""
+    livelock: bool = False
+    """Whether the hospitals stay undecided only while the attackers go on."""
 
 
 def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
@@ -51,7 +57,15 @@ def find_breaches(cell: Cell, rows: Rows) -> Iterator[Breach]:
         for of in sorted(SAFETY | {"termination"} if "coverage" in row else SAFETY):
             if row.get(of) == "violated" and is_within_bound(of, cell.task, row["seed"]):
                 liars, own = _count_liars(cell.task, row["seed"]), is_plugin(protocol)
-                yield Breach(of, cell.id, row["replication"], liars, own)
+                livelock = row.get("livelock", {}).get("found", False)
+                yield Breach(
+                    of=of,
+                    cell=cell.id,
+                    replication=row["replication"],
+                    liars=liars,
+                    own=own,
+                    livelock=livelock,
+                )
 
 
 def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
@@ -59,7 +73,9 @@ def report_breaches(breached: Sequence[Breach]) -> Iterator[ExpectationResult]:
     for of in sorted({each.of for each in breached}):
         runs = [each for each in breached if each.of == of]
         first = runs[0]
-        advice = _NO_PROMISE if of == "termination" and first.own else ""
+        advice = ""
+        if of == "termination" and first.own:
+            advice = _LIVELOCK if first.livelock else _NO_PROMISE
         yield ExpectationResult(
             expects="evidence never convicts an honest hospital"
             if of == "accountability"

@@ -1,9 +1,11 @@
 """The properties that users' protocols declare, as expectations of a study."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
+from tclearn.formatting.humanize import plural
 from tclearn.simulation.engine.own_properties import NOTES
 
 from .estimates import Rows
@@ -21,6 +23,12 @@ class _Tally:
     """Whether a guided search was among the runs."""
 
 
+def _describe_livelock_search(cell: Cell, row: Mapping[str, Any]) -> str:
+    runs = plural(row["livelock"]["runs"], "run")
+    coalition = f"{cell.task.faulty} of {len(cell.task.scenario.hospitals)} hospitals"
+    return f"no livelock was found in {runs} in which {coalition} attacked a timely network"
+
+
 class PropertyTallies:
     """Counts the runs of a study by protocol and property."""
 
@@ -33,6 +41,8 @@ class PropertyTallies:
         protocol = Path(cell.task.scenario.protocol.name).name
         for row in rows:
             self._notes |= {f"{protocol}: {NOTES[mark]}": None for mark in NOTES if mark in row}
+            if "livelock" in row and row["termination"] != "violated":
+                self._notes[f"{protocol}: {_describe_livelock_search(cell, row)}"] = None
             for kind, results in row.get("properties", {}).items():
                 if kind == "always" and not is_within_bound("consistency", cell.task, row["seed"]):
                     continue

@@ -1,14 +1,16 @@
 """The searches of `tclearn explore` as adversaries."""
 
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from functools import lru_cache
 from typing import Any, Final
 
-from tclearn.analysis.exploration.findings import CaseTrace
+from tclearn.analysis.exploration.findings import CaseTrace, Counterexample
 from tclearn.analysis.exploration.schedules import witness
 from tclearn.analysis.exploration.schedules.attacks import AttackResult
 from tclearn.analysis.exploration.schedules.guided import GuidedSearch, scale_run_count
+from tclearn.analysis.exploration.schedules.livelock import LivelockSearch, draw_any_liars
 from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
+from tclearn.analysis.exploration.schedules.schedule import Schedule
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule
 from tclearn.analysis.exploration.searches import count_default_runs
 from tclearn.analysis.exploration.system import build_system
@@ -33,7 +35,7 @@ RUNS_ALONE: Final = 1_000
 RUNS_MAX: Final = 10_000
 """The most runs of one search: a study cannot be resumed within it."""
 OWN_SIZE_MAX: Final = 7
-"""Up to this many hospitals, a user's protocol with liars gets the search of `tclearn explore`."""
+"""Up to this many hospitals, a user's protocol with liars is searched as by `explore`."""
 _UNCHECKED: Final = ("termination", "judgement")
 """Measures that a search never reports as held."""
 
@@ -86,8 +88,29 @@ class TwinsAdversary:
         return lockstep, space.case(stream_seed(seed, "case") % space.size)
 
 
+@dataclass(frozen=True, slots=True)
+class _Searched:
+    """The searches of one attack, after they have ended."""
+
+    guided: GuidedSearch
+    last: AttackResult
+    """The last run of the guided search."""
+    livelock: LivelockSearch | None
+    """None if it did not run."""
+
+    @property
+    def violation(self) -> Violation | None:
+        """The violation that either search found."""
+        if self.livelock is not None and self.livelock.found is not None:
+            return self.livelock.found.violation
+        return self.last.violation
+
+
 class GuidedAdversary:
-    """One attack is a whole guided search: until a violation, or for its share of the budget."""
+    """One attack is a whole guided search: until a violation, or for its share of the budget.
+
+    If a user's protocol passes the first one, the livelock search follows.
+    """
 
     name: Final = "guided"
 
@@ -96,7 +119,7 @@ class GuidedAdversary:
         live = protocol_kind(protocol).terminates is not False
         self._testbed = prepare_testbed(build_system(task.scenario), live=live)
         self._task = task
-        self._search = lru_cache(1)(self._run_search)  # `--show` asks twice
+        self._search = lru_cache(1)(self._run_searches)  # `--show` asks twice
         runs = min(RUNS_MAX, task.budget * (RUNS_PER_ATTACK if task.faulty else 1))
         if set(task.adversaries) == {self.name}:
             runs = RUNS_ALONE
@@ -105,32 +128,40 @@ class GuidedAdversary:
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
         """Search, and return the result with the coverage."""
-        last, search = self._search(*self._plan(turn, seed))
-        row, coverage = search_row(last.violation), search.coverage
+        searched = self._search(turn, seed)
+        row = search_row(searched.violation)
+        coverage = searched.guided.coverage
         if coverage.blocked == coverage.runs:
             row["validity"] = "undecided"
-        own = self._testbed.properties.report(search.marks)
-        return {**row, "coverage": asdict(coverage), **own}
+        row["coverage"] = asdict(coverage)
+        marks = searched.guided.marks
+        if (livelock := searched.livelock) is not None:
+            row["livelock"] = {**asdict(livelock.coverage), "found": livelock.found_livelock}
+            marks |= livelock.marks
+        return {**row, **self._testbed.properties.report(marks)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
         """The options of `tclearn explore` that replay the violation, or else the search."""
-        runs, seed = self._plan(turn, seed)
-        last, _ = self._search(runs, seed)
-        if last.violation is None or last.schedule is None:
+        found = self._minimise(turn, seed)
+        if found is None:
+            runs, seed = self._plan(turn, seed)
             size = "--faulty", str(self._task.faulty), "--limit", str(runs)
             live = ["--termination"] * self._testbed.live
             return "--search", self.name, *size, *live, "--set", f"seed={seed}"
-        case = minimise_schedule(self._testbed, last.schedule, last.violation).case
-        stalls = last.violation.property is Property.TERMINATION
-        return *["--termination"] * stalls, "--case", str(case)
+        stalls = found.violation.property is Property.TERMINATION
+        return *["--termination"] * stalls, "--case", str(found.case)
 
     def trace(self, turn: int, seed: int) -> CaseTrace | None:
         """The events of the minimised violation; None if the search finds none."""
-        last, _ = self._search(*self._plan(turn, seed))
-        if last.violation is None or last.schedule is None:
-            return None
-        smallest = minimise_schedule(self._testbed, last.schedule, last.violation).case
-        return witness.trace(self._testbed, smallest)
+        found = self._minimise(turn, seed)
+        return None if found is None else witness.trace(self._testbed, found.case)
+
+    def _minimise(self, turn: int, seed: int) -> Counterexample[Schedule] | None:
+        searched = self._search(turn, seed)
+        last = searched.last
+        if last.violation is not None and last.schedule is not None:
+            return minimise_schedule(self._testbed, last.schedule, last.violation)
+        return None if searched.livelock is None else searched.livelock.found
 
     def _plan(self, turn: int, seed: int) -> tuple[int, int]:
         """The runs and the seed of a search; that of `explore` has the study's seed."""
@@ -138,6 +169,17 @@ class GuidedAdversary:
             return self._runs, seed
         return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed
 
-    def _run_search(self, runs: int, seed: int) -> tuple[AttackResult, GuidedSearch]:
-        search = GuidedSearch(self._testbed, self._task.faulty, seed)
-        return next(e for e in search.runs() if e.violation or search.coverage.runs == runs), search
+    def _run_searches(self, turn: int, seed: int) -> _Searched:
+        testbed, faulty = self._testbed, self._task.faulty
+        runs, seed = self._plan(turn, seed)
+        guided = GuidedSearch(testbed, faulty, seed)
+        last = next(e for e in guided.runs() if e.violation or guided.coverage.runs == runs)
+        promised = testbed.live and testbed.terminates_under_attack
+        always_blocked = guided.coverage.blocked == guided.coverage.runs
+        if turn or not self._explores or not promised or always_blocked or last.violation:
+            return _Searched(guided, last, None)
+        livelock = LivelockSearch(testbed, draw_any_liars(testbed, faulty), seed)
+        runs = count_default_runs(len(testbed.hospitals))
+        while not livelock.over and livelock.coverage.runs < runs:
+            livelock.play()
+        return _Searched(guided, last, livelock)
