@@ -49,7 +49,7 @@ def test_passes_change_no_result_and_compute_nothing_twice(engine, tmp_path):
 def test_a_quick_study_runs_both_sides_of_theory_and_resumes_to_the_whole(engine, tmp_path):
     quick = run_study(planned(), tmp_path / "s", quick=True).facts
     assert len(engine.computed) <= 4 * 2 * 2
-    assert all(each.provisional and each.agrees for each in quick.thresholds)
+    assert all(each.provisional and each.agrees is None for each in quick.thresholds)
     whole = run_study(planned(), tmp_path / "s", resume=True).facts
     assert whole.provisional is None
     assert [each.interval for each in whole.thresholds] == [

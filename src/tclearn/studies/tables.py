@@ -63,6 +63,11 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         )
     if any("distinct" in each for each in bounds):
         yield "distinct runs: they bound no failure rate; an attacker chooses its own schedule"
+    if any(each.of == "termination" for each in results.thresholds):
+        yield (
+            "termination: with this study's faults; 'tclearn explore --termination' also tries "
+            "attackers that time their messages"
+        )
     if not results.provisional:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
@@ -211,6 +216,8 @@ def _describe_agreement(threshold: ThresholdResult) -> Text:
     bound = _describe_limit(threshold)
     if not threshold.decided and threshold.agrees is None:
         verdict = unsure(threshold.note)
+    elif threshold.agrees is None and threshold.provisional and threshold.theory_interval:
+        verdict = unsure("search unfinished")
     elif threshold.agrees is None:
         return bound or _describe_drops(threshold)
     elif not threshold.agrees:

@@ -90,7 +90,10 @@ def threshold_result(
         note = _describe_failures(family, probes, bounds)
     expected = family_theory(family)
     agrees = None
-    if expected is not None and not undecided:
+    if expected is not None and tentative:
+        # An early pass has not tried every attack, so it can only refute theory.
+        agrees = False if _breaks_early(family, bounds, expected) else None
+    elif expected is not None and not undecided:
         agrees = _agree(bounds, expected) or _missed_rare_failures(family, probes)
     if (
         agrees is False
@@ -246,6 +249,13 @@ def _agree(measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
     if measured.broken is None:
         return held_below and expected.broken is None
     return held_below and expected.broken is not None and expected.broken <= measured.broken
+
+
+def _breaks_early(family: Family, measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
+    """Whether a run has failed with fewer faulty hospitals than theory needs."""
+    if not family.question.breaks_once or measured.broken is None:
+        return False
+    return expected.broken is None or measured.broken < expected.broken
 
 
 def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> bool:
