@@ -6,11 +6,10 @@ a column that the reader refuses is dropped, with the reason.
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from itertools import product
 from typing import Final
 
 import numpy as np
@@ -24,7 +23,7 @@ from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
-from ..tasks import guess_task
+from ..tasks import CLASSIFICATION, TASKS
 from ..text import fold_text, format_names, split_words
 from .column_meanings import (
     NO,
@@ -32,8 +31,6 @@ from .column_meanings import (
     find_test_values,
     is_fold_column,
     likely_positive,
-    names_event,
-    names_follow_up,
     names_outcome,
     non_feature_reason,
     rank_outcomes,
@@ -41,26 +38,32 @@ from .column_meanings import (
 from .columns import (
     build_dataset,
     check_length,
+    drop_if_incomplete,
     drop_incomplete_rows,
     encode_categories,
     read_numbers,
+    state_reason,
 )
 from .dataset import Dataset
+from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .partition import SAMPLES_MIN, Iid
 from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
 from .splits import Fractions, check_rows, hospital_count
-from .targets import read_targets, read_test_fold
+from .target_inference import (
+    CLASSES_MAX,
+    SAMPLE_ROWS,
+    has_few_values,
+    offer_regression,
+    propose_targets,
+)
+from .targets import read_test_fold
 
-CLASSES_MAX: Final = 10
-"""Classes of a column that is proposed to be learned."""
 CATEGORIES_MAX: Final = 50
 """Categories of a column that is proposed to hold some; of more, it holds remarks or the like."""
 VALUES_MIN: Final = 30
 """With fewer values, a mostly empty column may have none in G to impute from."""
 
-_SAMPLE_ROWS: Final = 2000
-"""Rows by which it is judged whether a column is a measurement."""
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
 
 _IDENTIFYING: Final = ("id", "no", "nr", "nbr", "num", "number", "code", "name", "study", "record")
@@ -99,7 +102,13 @@ class InferredTable:
 
 
 def infer_columns(
-    table: Table, name: str, declared: TableSpec, fractions: Fractions, *, only_label: bool = False
+    table: Table,
+    name: str,
+    declared: TableSpec,
+    fractions: Fractions,
+    *,
+    task: str | None = None,
+    only_label: bool = False,
 ) -> InferredTable:
     """Propose what the columns of a table are.
 
@@ -108,21 +117,25 @@ def infer_columns(
         name: The name of the data set.
         declared: The declarations so far; a label without a name is searched for.
         fractions: How much of the data goes where.
+        task: The built-in task that the user named, if any.
         only_label: Whether to propose neither targets nor a test fold.
 
     Raises:
-        DataError: Nothing is left to learn from.
+        DataError: Nothing is left to learn from, or the table does not fit the named task.
     """
     for column, what in declared.named():
         table.check(column, what)
     check_length(table.path, len(table))
     spec = replace(declared, missing=tuple(dict.fromkeys((*declared.missing, *_gaps_in(table)))))
     remarks: list[str] = []
-    spec = spec if only_label or spec.outcomes else _infer_survival(table, spec, remarks)
-    for target in spec.targets:
-        spec = _drop_incomplete(table, spec, target)
-    spec = spec if spec.targets else _infer_label(table, spec, remarks)
-    spec = _drop_follow_up(table, spec, remarks)
+    proposal = propose_targets(table, spec, CLASSIFICATION.name if only_label else task)
+    spec = proposal.spec
+    remarks += proposal.remarks
+    if not spec.targets and not proposal.obstacle:
+        spec = _infer_label(table, spec, remarks)
+        remarks += offer_regression(table, spec, is_guess=not declared.label)
+    if not proposal.obstacle:
+        spec = _leave_out(spec, find_named_endpoints(table, spec, proposal.task), remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
     spec = spec if only_label or spec.test else _infer_test_fold(table, spec, remarks)
     sign, complete = (
@@ -131,22 +144,40 @@ def infer_columns(
     )
     for column in table.names:
         roles = (*spec.outcomes, *spec.test, spec.site, spec.patient, *spec.drop, *spec.categories)
-        if column in roles or column in table.index:
+        if column in roles or column in table.index or column == spec.censoring_time:
             continue
         spec, reason = _infer_feature(complete, column, spec, sign)
         if reason:
             remarks.append(f"{column!r} is left out: {reason}")
     dataset = build_dataset(name, {"": table}, spec)
-    dataset = dataset.with_task(guess_task(dataset.targets))
+    if proposal.task == "survival" and (hidden := find_hidden_endpoints(dataset, declared)):
+        spec = _leave_out(spec, hidden, remarks)
+        dataset = build_dataset(name, {"": table}, spec)
+    dataset = dataset.with_task(TASKS[proposal.task])
     hospitals = hospital_count(dataset, fractions) if spec.outcomes else 0
-    obstacle = _find_obstacle(dataset, spec, fractions) if hospitals == 0 else ""
+    obstacle = proposal.obstacle
+    if hospitals == 0 and not obstacle:
+        obstacle = _find_obstacle(dataset, spec, fractions)
     return InferredTable(spec, dataset, hospitals, tuple(remarks), obstacle)
+
+
+def _leave_out(spec: TableSpec, reasons: Mapping[str, str], remarks: list[str]) -> TableSpec:
+    """Drop some columns, each with its reason."""
+    remarks += (f"{name!r} is left out: {reason}" for name, reason in reasons.items())
+    return replace(
+        spec,
+        drop=(*spec.drop, *reasons),
+        categories=tuple(name for name in spec.categories if name not in reasons),
+    )
 
 
 def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> str:
     """Say why a table cannot be split even for one hospital."""
     if not spec.outcomes:
-        return "No label column was found; name one with --set data.label=COLUMN"
+        return (
+            "No label column was found; name one with --set data.label=COLUMN, or name a number "
+            "to predict by regression with --set data.targets=COLUMN"
+        )
     try:
         check_rows(dataset, 1, Iid(), fractions)
     except SplitError as error:
@@ -169,7 +200,7 @@ def infer_image_roles(table: Table, declared: TableSpec) -> tuple[TableSpec, tup
     remarks: list[str] = []
     for name in paths:
         table.check(name, "column of paths")
-        spec = _drop_incomplete(table, spec, name)
+        spec = drop_if_incomplete(table, spec, name)
     if spec.mask is None:
         spec = _infer_label(table, spec, remarks)
     return replace(_infer_site_and_patient(table, spec, remarks), drop=()), tuple(remarks)
@@ -180,7 +211,8 @@ def _gaps_in(table: Table) -> Iterator[str]:
     for column in table.columns:
         words = _words(column)
         for text in words:
-            if is_missing_marker(text) and not may_be_name(text, words):
+            # TCGA writes `[Not Available]`.
+            if is_missing_marker(text.strip("[]")) and not may_be_name(text, words):
                 yield text
 
 
@@ -193,39 +225,11 @@ def _words(column: Column) -> list[str]:
     return words
 
 
-def _infer_survival(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
-    """Find a time and an event, unless another column is named as the outcome."""
-    names = [name for name in table.names if name not in spec.drop]
-    pairs = product(filter(names_follow_up, names), filter(names_event, names))
-    for time, event in () if any(map(names_outcome, names)) else pairs:
-        tried = replace(spec, targets=(time, event))
-        tried = _drop_incomplete(table, _drop_incomplete(table, tried, time), event)
-        with suppress(DataError):
-            separator = partial(infer_decimal_separator, table)
-            targets = read_targets([drop_incomplete_rows(table, tried)], tried, [separator])
-            if guess_task(targets).name == "survival":
-                remarks.append(
-                    f"survival is a guess, with the time {time!r} and 1 in {event!r} for an event; "
-                    "data.label classifies instead"
-                )
-                return tried
-    return spec
-
-
-def _drop_follow_up(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
-    """If an event is predicted, leave out the times of follow-up, which are known only later."""
-    for name in filter(names_follow_up, table.names):
-        if any(map(names_event, spec.outcomes)) and name not in dict(spec.named()):
-            remarks.append(f"{name!r} is left out: a time of follow-up is part of the outcome")
-            spec = replace(spec, drop=(*spec.drop, name))
-    return spec
-
-
 def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find a column that marks the test rows."""
     complete = drop_incomplete_rows(table, spec)
     for name in table.names:
-        if name in dict(spec.named()) or not _has_few_values(complete, name, spec):
+        if name in dict(spec.named()) or not has_few_values(complete, name, spec):
             continue
         texts = read_names(complete.cells(name), spec.gaps(name)).texts
         if is_fold_column(name, texts) and (values := find_test_values(texts)):
@@ -233,7 +237,7 @@ def _infer_test_fold(table: Table, spec: TableSpec, remarks: list[str]) -> Table
                 whose, _ = read_patients([complete], spec, *read_sites({"": complete}, spec))
                 read_test_fold([complete], name, values, whose)
             except DataError as error:
-                remarks.append(f"{name!r} cannot give the test fold: {_reason(table, error)}")
+                remarks.append(f"{name!r} cannot give the test fold: {state_reason(table, error)}")
                 return spec
             return replace(spec, test={name: values})
     return spec
@@ -253,7 +257,7 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
         try:
             read_classes([drop_incomplete_rows(table, tried)], tried, None, ())
         except DataError as error:
-            remarks.append(f"{name!r} cannot be the outcome: {_reason(table, error)}")
+            remarks.append(f"{name!r} cannot be the outcome: {state_reason(table, error)}")
             continue
         others = candidates[position:]
         if not names_outcome(name) or any(map(names_outcome, others)):
@@ -265,15 +269,10 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
 
 def _has_classes(table: Table, name: str, spec: TableSpec) -> bool:
     """Whether a column has few enough values for an outcome, and is no train/test column."""
-    if not _has_few_values(table, name, spec):
+    if not has_few_values(table, name, spec):
         return False
     texts = read_names(table.cells(name), spec.gaps(name)).texts
     return 1 < len(texts) <= CLASSES_MAX and not is_fold_column(name, texts)
-
-
-def _has_few_values(table: Table, name: str, spec: TableSpec) -> bool:
-    """A quick test on the first rows."""
-    return len(read_names(table.cells(name)[:_SAMPLE_ROWS], spec.gaps(name)).texts) <= CLASSES_MAX
 
 
 def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
@@ -284,26 +283,14 @@ def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
         spec = replace(spec, positive=yes, negative=no)
     elif not spec.positive and texts and likely_positive(texts) == texts[0]:
         spec = replace(spec, positive=(texts[0],), negative=(texts[1],))
-    return _drop_incomplete(table, spec, spec.label)
-
-
-def _reason(table: Table, error: DataError) -> str:
-    return str(error).removeprefix(str(table.path)).lstrip(",: ")
-
-
-def _drop_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
-    """Leave out the rows in which a column is missing, if there are any."""
-    missing = (read_names(table.cells(name), spec.gaps(name)).codes < 0).any()
-    if not missing or name in spec.drop_rows:
-        return spec
-    return replace(spec, drop_rows=(*spec.drop_rows, name))
+    return drop_if_incomplete(table, spec, spec.label)
 
 
 def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the columns of site and patient by their names."""
     assigned = (*spec.outcomes, spec.site, spec.patient, *spec.drop, *spec.categories)
     for name in _find_named(table, _SITES, assigned) if spec.site is None else (spec.site,):
-        tried = _drop_incomplete(table, replace(spec, site=name), name)
+        tried = drop_if_incomplete(table, replace(spec, site=name), name)
         with suppress(DataError):
             _, names = read_sites({"": drop_incomplete_rows(table, tried)}, tried)
             if 1 < len(names) <= len(table) / SAMPLES_MIN:
@@ -314,7 +301,7 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
         try:
             whose, _ = read_patients([complete], tried, *read_sites({"": complete}, tried))
         except DataError as error:
-            remarks.append(f"{name!r} is left out: {_reason(table, error)}")
+            remarks.append(f"{name!r} is left out: {state_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
             continue
         if whose is not None and len(np.unique(whose)) > CLASSES_MAX:
@@ -346,7 +333,7 @@ def _infer_feature(
     table: Table, name: str, spec: TableSpec, sign: Callable[[], DecimalSeparator | None]
 ) -> tuple[TableSpec, str]:
     """Find the type of a feature; if none fits, drop the column and return the reason."""
-    sample = read_names(table.cells(name)[:_SAMPLE_ROWS], spec.gaps(name))
+    sample = read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name))
     if reason := non_feature_reason(name, sample.texts, int((sample.codes >= 0).sum())):
         return replace(spec, drop=(*spec.drop, name)), reason
     if name in table.categories:
@@ -363,7 +350,7 @@ def _infer_feature(
             else:
                 values = read_numbers([table], name, tried, [sign])
         except DataError as error:
-            reason = _reason(table, error)
+            reason = state_reason(table, error)
             continue
         present = int((~np.isnan(values)).sum())
         if len(names) > min(CATEGORIES_MAX, len(table) / 2):

@@ -22,29 +22,6 @@ _POSSIBLE_OUTCOMES: Final = (
 )
 """Words that also name features: `heart_disease`, `smoking_status`, `age_group`."""
 
-_TIME_WORDS: Final = frozenset(
-    {"time", "t", "days", "months", "duration", "futime", "survtime", "followup", "follow"}
-)
-_EVENT_WORDS: Final = frozenset(
-    {"event", "e", "status", "fustat", "death", "dead", "died", "deceased", "relapse", "recurrence"}
-)
-_SURVIVAL_QUALIFIERS: Final = frozenset(
-    {
-        "os",
-        "pfs",
-        "dfs",
-        "rfs",
-        "overall",
-        "survival",
-        "vital",
-        "observed",
-        "to",
-        "up",
-        "in",
-        "years",
-    }
-)
-
 _FOLDS: Final = re.compile(r"train(ing)?|test(ing)?|val(id(ation)?)?|dev|hold[ -]?out")
 _FOLD_WORDS: Final = frozenset({"fold", "kfold", "split", "train", "training", "holdout"})
 _FOLD_QUALIFIERS: Final = frozenset({"is", "in", "cv", "k", "id", "set", "data", "test", "or"})
@@ -81,17 +58,9 @@ def names_outcome(name: str) -> bool:
     return fold_text(name) in _SURE_OUTCOMES
 
 
-def names_event(name: str) -> bool:
-    """Whether a column is named like the end of a follow-up: `event`, `OS_STATUS`."""
-    words = split_words(name)
-    return bool(words & _EVENT_WORDS) and words <= _EVENT_WORDS | _SURVIVAL_QUALIFIERS
-
-
-def names_follow_up(name: str) -> bool:
-    """Whether a column is named like the time until an event: `time`, `days_to_death`."""
-    words = split_words(name)
-    is_time = bool(words & _TIME_WORDS) or words == {"survival", "years"}
-    return is_time and words <= _TIME_WORDS | _EVENT_WORDS | _SURVIVAL_QUALIFIERS
+def suggests_outcome(name: str) -> bool:
+    """Whether a column has a word in its name that outcomes often have."""
+    return not split_words(name).isdisjoint(_LIKELY_OUTCOMES) or fold_text(name) in ("class", "y")
 
 
 def find_test_values(texts: Collection[str]) -> tuple[str, ...]:
@@ -134,6 +103,8 @@ def non_feature_reason(name: str, texts: Collection[str], row_count: int) -> str
         return "it seems to assign rows to training and test sets"
     if words >= {"redcap", "repeat"} or fold_text(name) in ("repeat instrument", "repeat instance"):
         return "REDCap numbers its repeating forms with it"
+    if fold_text(name) in ("rownames", "row.names", "row names"):
+        return "R names the rows with it"
     if len(texts) <= _FEW or any(re.fullmatch(r"\d+[.,]\d*[1-9]", text) for text in texts):
         return ""
     if words & _CONTACT_WORDS:

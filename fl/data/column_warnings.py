@@ -26,7 +26,7 @@ UNIT_FACTOR: Final = 5.0
 _EXAMPLES_MAX: Final = 3
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
-_SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
+SENTINELS: Final = frozenset({-1, -9, -99, -999, -9999, 9, 88, 99, 888, 999, 8888, 9999, 99999})
 
 
 def warn_of_numbers(
@@ -58,26 +58,44 @@ def warn_of_numbers(
             f"contains the numbers {', '.join(f'{value:g}' for value in values)} only: if they "
             "are codes, list it under data.columns.categories"
         )
+    yield from _warn_of_sentinels(name, values, counts)
+    yield from _warn_of_units(medians)
+    yield from _warn_of_label_leak(column, labels)
+
+
+def warn_of_target(
+    name: str, column: Measurements, medians: Mapping[str, float | None]
+) -> Iterator[str]:
+    """Say what looks odd in a target, given its median at each site."""
+    values, counts = np.unique(column, return_counts=True)
+    if len(values) == 1:
+        yield "has one value in all rows"
+        return
+    for remark in _warn_of_sentinels(name, values, counts):
+        yield f"{remark}, and add the column to data.missing.drop_rows"
+    yield from _warn_of_units(medians)
+
+
+def _warn_of_sentinels(name: str, values: Measurements, counts: Labels) -> Iterator[str]:
     for at in (0, -1):
         if (value := _find_sentinel(values, counts, at)) is not None:
             yield (
                 f"is {value:g} in {counts[at]} rows, far from all others: if that marks a missing "
                 f"value, set data.missing.where: {{{name}: {value:g}}}"
             )
-    positive_medians = {
-        site: median for site, median in medians.items() if median is not None and median > 0
-    }
-    if len(positive_medians) > 1:
-        low, high = (
-            min(positive_medians, key=positive_medians.__getitem__),
-            max(positive_medians, key=positive_medians.__getitem__),
+
+
+def _warn_of_units(medians: Mapping[str, float | None]) -> Iterator[str]:
+    positive = {site: median for site, median in medians.items() if median and median > 0}
+    if not positive:
+        return
+    low = min(positive, key=positive.__getitem__)
+    high = max(positive, key=positive.__getitem__)
+    if positive[high] >= UNIT_FACTOR * positive[low]:
+        yield (
+            f"has a median of {positive[low]:g} at {low} and {positive[high]:g} at {high}: "
+            "another unit?"
         )
-        if positive_medians[high] >= UNIT_FACTOR * positive_medians[low]:
-            yield (
-                f"has a median of {positive_medians[low]:g} at {low} and "
-                f"{positive_medians[high]:g} at {high}: another unit?"
-            )
-    yield from _warn_of_label_leak(column, labels)
 
 
 def warn_of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> Iterator[str]:
@@ -104,7 +122,7 @@ def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:
     """Remark on classes that may be a code for an unknown outcome, or a typing error."""
     for name, count in counts.items():
         number = as_number(name)
-        if len(counts) > 2 and number in _SENTINELS and str(number - 1) not in counts:
+        if len(counts) > 2 and number in SENTINELS and str(number - 1) not in counts:
             yield f"{name!r} is a class: if it means unknown, add it to data.missing.where"
         elif count == 1:
             yield f"the class {name!r} has one row: a typing error, or a row of totals?"
@@ -133,6 +151,9 @@ def collect_warnings(dataset: Dataset) -> Iterator[str]:
         counts = np.bincount(dataset.labels, minlength=len(dataset.class_names)).tolist()
         yield from warn_of_classes(dict(zip(dataset.class_names, counts, strict=True)))
         yield from warn_of_positive(dataset.class_names)
+    elif not dataset.has_masks:
+        for name, column in zip(dataset.target_names, dataset.targets.T, strict=False):
+            yield from (f"{name}: {remark}" for remark in warn_of_target(name, column, {}))
     for index, names in dataset.categories.items():
         for remark in _spellings(names, "categories"):
             yield f"{dataset.feature_names[index]}: {remark}"
@@ -176,11 +197,11 @@ def _find_sentinel(values: Measurements, counts: Labels, at: int) -> float | Non
     """Return the least or largest value if it looks like a code for a missing value."""
     value, others = float(values[at]), values[1:] if at == 0 else values[:-1]
     nearest, spread = float(others[at]), float(others[-1] - others[0])
-    if value in _SENTINELS and spread and abs(nearest - value) > max(spread / 2, 1):
+    if value in SENTINELS and spread and abs(nearest - value) > max(spread / 2, 1):
         return value
     if counts[at] < 2 or len(others) < CODES_MAX:
         return None
-    if value in _SENTINELS and value < 0 <= nearest:
+    if value in SENTINELS and value < 0 <= nearest:
         return value
     # A living patient's cholesterol is not 0, where the least of the others is 85.
     is_zero = value == 0 == at and nearest > float(np.median(others)) / 4

@@ -25,7 +25,8 @@ from .arrivals import find_placeholder_days
 from .dataset import Dataset, Labels, Measurements
 from .roles import locate_row, read_classes, read_patients, read_sites
 from .spec import TableSpec
-from .targets import read_targets, read_test_fold
+from .target_warnings import warn_of_events
+from .targets import find_missing, read_targets, read_test_fold
 
 ROW_COUNT_MIN: Final = 20
 CATEGORY_COUNT_MAX: Final = 1000
@@ -75,6 +76,8 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
     whose, unknown = read_patients(each, spec, places, site_names)
     days, odd_days = (None, ()) if spec.arrival is None else _read_days(each, spec.arrival, spec)
     folds = (read_test_fold(each, *fold, whose) for fold in spec.test.items())
+    targets = read_targets(each, spec, shown) if spec.targets else None
+    odd_events = () if targets is None else warn_of_events(each, spec, targets, places, site_names)
     return Dataset(
         name,
         measurements,
@@ -86,9 +89,9 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         site_names,
         whose,
         reserved=next(folds, None),
-        targets=read_targets(each, spec, shown) if spec.targets else None,
+        targets=targets,
         target_names=spec.targets,
-        remarks=(*_remarks(each), *merges, *unknown, *odd_days),
+        remarks=(*_remarks(each), *merges, *unknown, *odd_days, *odd_events),
         rules={at: spec.rule(name) for at, name in enumerate(features)},
         days=days,
         dropped_rows=read_count - count,
@@ -129,7 +132,14 @@ def list_features(table: Table, spec: TableSpec) -> tuple[str, ...]:
     Raises:
         DataError: There is none.
     """
-    non_features = {spec.label, spec.site, spec.patient, spec.arrival, *spec.drop}
+    non_features = {
+        spec.label,
+        spec.site,
+        spec.patient,
+        spec.arrival,
+        spec.censoring_time,
+        *spec.drop,
+    }
     non_features.update(spec.targets, spec.test, _unnamed_index(table, spec))
     features = tuple(name for name in table.names if name not in non_features)
     if not features:
@@ -160,11 +170,23 @@ def _check_alike(first: Table, other: Table, spec: TableSpec) -> None:
 def drop_incomplete_rows(table: Table, spec: TableSpec) -> Table:
     """Leave out the rows that lack what each row is to have, and the index."""
     for name in spec.drop_rows:
-        missing = read_names(table.cells(name), spec.gaps(name)).codes < 0
+        missing = find_missing(table, name, spec)
         table = table.keep(~missing, f"{missing.sum()} rows without {name!r} are left out")
     index = _unnamed_index(table, spec)
     remarks = (f"column {name!r} labels the rows and is skipped" for name in index)
     return replace(table, remarks=(*table.remarks, *remarks))
+
+
+def drop_if_incomplete(table: Table, spec: TableSpec, name: str) -> TableSpec:
+    """Declare that the rows in which a column is missing are left out, if there are any."""
+    if name in spec.drop_rows or not find_missing(table, name, spec).any():
+        return spec
+    return replace(spec, drop_rows=(*spec.drop_rows, name))
+
+
+def state_reason(table: Table, error: DataError) -> str:
+    """Return the message of an error without the name of the file."""
+    return str(error).removeprefix(str(table.path)).lstrip(",: ")
 
 
 def read_numbers(

@@ -17,12 +17,14 @@ from .column_warnings import (
     warn_of_positive,
     warn_of_site_names,
     warn_of_sites,
+    warn_of_target,
 )
 from .dataset import Dataset, Labels, Measurements, Rows
 from .spec import TableSpec
 
 if TYPE_CHECKING:
     from ..readers.table import Table
+    from .targets import EventCounts
 
 Role = Literal[
     "outcome", "site", "patient", "arrival", "test fold", "feature", "image", "mask", "dropped"
@@ -78,6 +80,8 @@ class ColumnDictionary:
     """In the order of the file; of images, the outcome alone."""
     remarks: tuple[str, ...]
     """Remarks on input that was skipped in the files, one sentence each."""
+    events: "EventCounts | None" = None
+    """How the event column of a survival table was read."""
 
 
 def build_dictionary(
@@ -101,6 +105,7 @@ def build_dictionary(
     from ..readers.cells import read_names  # Arrow loads here
     from ..readers.names import concatenate_names
     from .columns import drop_incomplete_rows
+    from .targets import count_events
 
     tables = [drop_incomplete_rows(table, spec) for table in tables]
     roles: dict[str | None, Role] = {
@@ -111,6 +116,7 @@ def build_dictionary(
         spec.image: "image",
         spec.mask: "mask",
     }
+    events = count_events(tables, spec) if dataset.task.name == "survival" else None
     entries = []
     for name in tables[0].names:
         if name in features:
@@ -119,9 +125,11 @@ def build_dictionary(
             distinct, values = len(np.unique(dataset.days)), _describe_numbers(dataset.days)
             entries.append(ColumnSummary(name, "arrival", "dates", distinct, values))
         elif name in spec.targets and dataset.targets is not None:
-            targets = Dataset("", dataset.targets, dataset.labels, dataset.target_names, ())
-            entry = _describe_feature(targets, spec.targets.index(name), by_site)
-            entries.append(replace(entry, role="outcome", remarks=()))
+            column = dataset.targets[:, spec.targets.index(name)]
+            entries.append(_describe_target(name, column.astype(np.float64), by_site))
+        elif name == spec.censoring_time and dataset.targets is not None:
+            times, is_event = dataset.targets.T
+            entries.append(_describe_target(name, times[is_event == 0].astype(np.float64), {}))
         elif all(name in table.names for table in tables):
             cell_names = concatenate_names(
                 [read_names(table.cells(name), spec.gaps(name)) for table in tables]
@@ -130,7 +138,22 @@ def build_dictionary(
                 name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
             )
             entries.append(_add_remarks(entry, spec))
-    return ColumnDictionary(tuple(entries), dataset.remarks)
+    return ColumnDictionary(tuple(entries), dataset.remarks, events)
+
+
+def _describe_target(name: str, column: Measurements, by_site: Mapping[str, Rows]) -> ColumnSummary:
+    """Describe a target by the numbers that are learned."""
+    sites = {site: _describe_numbers(column[rows]) for site, rows in by_site.items()}
+    medians = {site: values.median for site, values in sites.items()}
+    return ColumnSummary(
+        name=name,
+        role="outcome",
+        kind="numbers",
+        distinct=len(np.unique(column)),
+        values=_describe_numbers(column),
+        sites=sites,
+        remarks=tuple(warn_of_target(name, column, medians)) if len(column) else (),
+    )
 
 
 def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows]) -> ColumnSummary:

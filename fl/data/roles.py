@@ -76,7 +76,7 @@ def read_classes(
     if len(outcomes.texts) > CLASS_COUNT_MAX:
         raise DataError(
             f"{where}: {len(outcomes.texts)} classes, over the limit of {CLASS_COUNT_MAX}; "
-            f"name a column of classes, not of measurements"
+            "name a column of classes, or predict numbers with task: regression and data.targets"
         )
     return outcomes.codes, outcomes.texts
 

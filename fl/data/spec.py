@@ -53,6 +53,16 @@ class TableSpec:
     """The column with the path of each image's mask."""
     targets: tuple[str, ...] = ()
     """Instead of a label, the columns that another task predicts."""
+    event: tuple[str, ...] = ()
+    """The values of the second target that are the event; none where 1 or a word says it."""
+    censored: tuple[str, ...] = ()
+    """Its values that are censoring; none where all others are."""
+    censoring_time: str | None = None
+    """The column with the time of censored rows, if the first target has only that of events."""
+    present: tuple[str, ...] = ()
+    """Values of multi-label targets that count as 1."""
+    absent: tuple[str, ...] = ()
+    """Those that count as 0."""
     test: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """At most one column, with the values that reserve a row for T."""
     codes_as_numbers: bool = False
@@ -80,7 +90,11 @@ class TableSpec:
 
     def named(self) -> tuple[tuple[str, str], ...]:
         """Return every column that is named, and what it is to be."""
-        roles = ((self.site, "site column"), (self.patient, "patient column"))
+        roles = (
+            (self.site, "site column"),
+            (self.patient, "patient column"),
+            (self.censoring_time, "column for data.censoring_time"),
+        )
         several = (
             (self.targets, "target column"),
             (self.test, "column of the test fold"),

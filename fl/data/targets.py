@@ -1,18 +1,19 @@
 """Reads the columns of a table that hold a task's targets, and the one that gives the test fold."""
 
-from collections.abc import Callable, Sequence
-from typing import Final
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..errors import DataError
 from ..readers.cells import read_names
-from ..readers.measurements import read_measurements
-from ..readers.missing_values import MissingValues, as_number
+from ..readers.measurements import CODES_MAX, read_measurements
+from ..readers.missing_values import MissingValues, as_number, is_missing_marker
+from ..readers.names import concatenate_names
 from ..readers.rules import DecimalSeparator
-from ..readers.table import Table
-from ..text import fold_text, format_names
+from ..readers.table import BoolArray, Table
+from ..text import fold_text, format_names, quote_cell
 from .dataset import FOR_T, Labels, Measurements
 from .spec import TableSpec
 
@@ -21,35 +22,148 @@ _ABSENT: Final = ("no", "n", "false", "absent", "negative", "censored", "alive",
 FLAG_WORDS: Final = dict.fromkeys(_PRESENT, 1.0) | dict.fromkeys(_ABSENT, 0.0)
 """The words that a target may have instead of 1 and 0."""
 
+Separator = Callable[[], DecimalSeparator | None]
+"""Returns the decimal separator that the columns of a table show."""
+
+
+class EventCounts(NamedTuple):
+    """How an event column was read: each of its values, with its number of rows."""
+
+    column: str
+    events: Mapping[str, int]
+    censored: Mapping[str, int]
+
 
 def read_targets(
-    tables: Sequence[Table],
-    spec: TableSpec,
-    separators: Sequence[Callable[[], DecimalSeparator | None]],
+    tables: Sequence[Table], spec: TableSpec, separators: Sequence[Separator]
 ) -> NDArray[np.float32]:
     """Return the targets, float32[n, k], given the decimal separator of each table.
 
     Raises:
-        DataError: One is missing, or is neither a number nor a word for yes or no.
+        DataError: One is missing, nothing says what it means, or the declared event never occurs.
     """
     parts = [
         np.column_stack([_read_target(table, name, spec, separator) for name in spec.targets])
         for table, separator in zip(tables, separators, strict=True)
     ]
     with np.errstate(over="ignore"):  # the task refuses what becomes infinite
-        return np.concatenate(parts).astype(np.float32)
+        targets = np.concatenate(parts).astype(np.float32)
+    if spec.event and not targets[:, 1].any():
+        found = format_names(sorted(count_events(tables, spec).censored))
+        raise DataError(
+            f"{tables[0].path}, column {spec.targets[1]!r}: no row has the value "
+            f"{format_names(spec.event)} of data.event; found {found}"
+        )
+    return targets
 
 
-def _read_target(
-    table: Table, name: str, spec: TableSpec, separator: Callable[[], DecimalSeparator | None]
-) -> Measurements:
+def find_missing(table: Table, name: str, spec: TableSpec) -> BoolArray:
+    """Return the rows that lack a value in a column, and would need one."""
+    if _has_declared_flags(name, spec):
+        return np.isnan(read_flags(table, name, spec))
+    missing = read_names(table.cells(name), spec.gaps(name)).codes < 0
+    if spec.censoring_time is not None and name in (spec.targets[0], spec.censoring_time):
+        missing &= read_flags(table, spec.targets[1], spec) == (name == spec.targets[0])
+    return missing
+
+
+def read_flags(table: Table, name: str, spec: TableSpec) -> Measurements:
+    """Return an event column or a multi-label target as 1 and 0, with NaN where it is missing.
+
+    Raises:
+        DataError: Nothing says what a value means.
+    """
+    cells = read_names(table.cells(name), MissingValues(()))
+    flags = []
+    for code, text in enumerate(cells.texts):
+        flag = _flag_of(text, name, spec)
+        if flag is None:
+            row = int((cells.codes == code).argmax())
+            raise DataError(f"{table.at(row, name)}: {quote_cell(text)} {_advise_on_flag(spec)}")
+        flags.append(flag)
+    of_empty_cells = _flag_of("", name, spec)  # their code is -1, so this comes last
+    return np.array([*flags, of_empty_cells], np.float64)[cells.codes]
+
+
+def plain_flag(text: str) -> float | None:
+    """Return 1 or 0 for these numbers and for the words that stand for them, or else None."""
+    number = as_number(text)
+    return float(number) if number in (0, 1) else FLAG_WORDS.get(fold_text(text))
+
+
+def count_events(tables: Sequence[Table], spec: TableSpec) -> EventCounts:
+    """Count the values of the event column of complete rows, by what they mean."""
+    name = spec.targets[1]
+    cells = concatenate_names([read_names(each.cells(name), MissingValues(())) for each in tables])
+    counts = {**cells.counts(), "": int((cells.codes < 0).sum())}
+    found = sorted(text for text, count in counts.items() if count)
+    events = {text: counts[text] for text in found if _flag_of(text, name, spec) == 1}
+    return EventCounts(name, events, {text: counts[text] for text in found if text not in events})
+
+
+def _has_declared_flags(name: str, spec: TableSpec) -> bool:
+    if spec.event:
+        return name == spec.targets[1]
+    return name in spec.targets and bool(spec.present or spec.absent)
+
+
+def _flag_of(text: str, name: str, spec: TableSpec) -> float | None:
+    """Return 1, 0, or NaN for a missing value; None if nothing says what the text means."""
+    for flag, declared in ((1.0, spec.event or spec.present), (0.0, spec.censored or spec.absent)):
+        if _comparable(text) in map(_comparable, declared):
+            return flag
+    if not text or text in spec.gaps(name):
+        return np.nan
+    if not spec.event:
+        return plain_flag(text)
+    return None if spec.censored or is_missing_marker(text) else 0.0
+
+
+def _advise_on_flag(spec: TableSpec) -> str:
+    unknown = "or under data.missing.values if it means unknown"
+    if spec.event or spec.censoring_time:
+        return f"is neither event nor censoring; list it under data.event, data.censored, {unknown}"
+    return f"is neither present nor absent; list it under data.findings, {unknown}"
+
+
+def _read_target(table: Table, name: str, spec: TableSpec, separator: Separator) -> Measurements:
+    if _has_declared_flags(name, spec):
+        _refuse_missing(table, name, spec)
+        return read_flags(table, name, spec)
+    if spec.censoring_time is None or name != spec.targets[0]:
+        return _read_numbers(table, name, spec, separator)
+    is_event = read_flags(table, spec.targets[1], spec) == 1
+    times = np.empty(len(table))
+    for column, rows in ((name, is_event), (spec.censoring_time, ~is_event)):
+        times[rows] = _read_numbers(table.keep(rows), column, spec, separator)
+    return times
+
+
+def _read_numbers(table: Table, name: str, spec: TableSpec, separator: Separator) -> Measurements:
     cells = read_names(table.cells(name), spec.gaps(name))
-    for row in np.flatnonzero(cells.codes < 0)[:1].tolist():
-        advice = f"fill it in, or add {name!r} to data.missing.drop_rows"
-        raise DataError(f"{table.at(row, name)}: the target is missing; {advice}")
+    if cells.missing:
+        _refuse_missing(table, name, spec)
     if all(fold_text(text) in FLAG_WORDS for text in cells.texts):
         return np.array([FLAG_WORDS[fold_text(text)] for text in cells.texts])[cells.codes]
-    return read_measurements(table, name, spec.rule(name), separator)
+    try:
+        return read_measurements(table, name, spec.rule(name), separator)
+    except DataError:
+        if len(cells.texts) > CODES_MAX or any(map(is_missing_marker, cells.texts)):
+            raise
+        raise DataError(
+            f"{table.path}, column {name!r}: expected numbers, or words for yes and no, found "
+            f"{format_names(sorted(cells.texts))}; declare their meaning with data.event for "
+            "survival, or with data.findings for multi-label"
+        ) from None
+
+
+def _refuse_missing(table: Table, name: str, spec: TableSpec) -> None:
+    for row in np.flatnonzero(find_missing(table, name, spec))[:1].tolist():
+        raise DataError(
+            f"{table.at(row, name)}: the target is missing; fill it in, or add {name!r} to "
+            "data.missing.drop_rows; if the empty cell has a meaning, see data.findings, "
+            "data.censored and data.censoring_time"
+        )
 
 
 def read_test_fold(

@@ -168,7 +168,17 @@ def apply_task(dataset: Dataset, name: str) -> Dataset:
     try:
         return dataset.with_task(task)
     except DataError as error:
-        raise MisfitError(("task",), str(error)) from None
+        raise MisfitError(("task",), f"{error}{_advise_on_targets(dataset, name)}") from None
+
+
+def _advise_on_targets(dataset: Dataset, task: str) -> str:
+    """Name the key that reads other values as 1 and 0, if the targets of a table need one."""
+    targets = dataset.targets
+    if targets is None or not dataset.rules:
+        return ""
+    if task == "survival" and not set(targets[:, -1].tolist()) <= {0, 1}:
+        return "; data.event declares which values are the event"
+    return "; data.findings declares what other values mean" if task == "multi-label" else ""
 
 
 def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
@@ -310,6 +320,11 @@ def build_table_spec(data: DataSection) -> TableSpec:
         positive=declared.positive if declared else (),
         negative=declared.negative if declared else (),
         targets=data.targets,
+        event=data.event,
+        censored=data.censored,
+        censoring_time=data.censoring_time,
+        present=data.findings.present,
+        absent=data.findings.absent,
         test=data.test,
         site=data.site,
         patient=data.patient,

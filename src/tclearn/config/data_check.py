@@ -22,23 +22,24 @@ from tclearn.fl.readers.suffixes import (
     suffix_of,
 )
 from tclearn.fl.row_counts import RowCounts
-from tclearn.fl.tasks import TASKS, guess_task
+from tclearn.fl.tasks import CLASSIFICATION, TASKS, guess_task
 
 from .data import account_for_rows, apply_task, build_table_spec, fractions_of, read_described
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
-from .document import is_folder
+from .document import Document, is_folder
 from .errors import ScenarioError
 from .load import library, parse_document, validate_document
 from .scenario import BY_SITE, Scenario
 from .site_names import name_hospitals_by_site
-from .starter import as_scenario_keys, compact, propose_scenario
+from .starter import as_scenario_keys, compact, find_unscorable_set, propose_scenario
+from .task_checks import TASK_OF_KEY
 from .yaml_loader import as_yaml
 
 if TYPE_CHECKING:
     from tclearn.fl.readers.table import Table
 
-_UNKNOWN: Final = "?"
-"""A placeholder for the label until it is found."""
+_UNKNOWN: Final = ("?", "??")
+"""Placeholders for the label or the targets until they are found."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -110,31 +111,54 @@ def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
         as_yaml({"scenario": "x", "data": {"source": name}}), name, Path(), overrides
     )
     is_table = suffix_of(path) in TABLE_SUFFIXES
-    section = document.tree["data"]
-    if isinstance(section, dict) and "targets" in section:
-        document.tree.setdefault("task", "regression")  # the targets will show which
-    elif is_table and isinstance(section, dict) and "mask" not in section:
-        section.setdefault("label", _UNKNOWN)
-    data = validate_document(document).data
+    data, task = _validate_settings(document, is_table=is_table)
     if data.folders:
         paths = [each.path for each in list_folder(data.files[""]).images]
-        return _inspect_source(data, {"source": name}, paths)
+        return _inspect_source(data, {"source": name}, task, paths)
     if not is_table:
-        return _inspect_source(data, {"source": name})
-    declared_section = data if data.label != _UNKNOWN else data.model_copy(update={"label": None})
-    declared = build_table_spec(declared_section)
+        return _inspect_source(data, {"source": name}, task)
+    declared = build_table_spec(data)
     table = read_table(next(iter(data.files.values()), path), declared)
     with_paths = find_path_columns(table, declared)
+    fractions = fractions_of(data)
     if with_paths.image is None:
-        return inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
+        return inspect_table(table, path.stem, declared, fractions, name, task)[0]
     try:
-        return _inspect_image_table(data, table, with_paths, name)
+        return _inspect_image_table(data, table, with_paths, name, task)
     except DataError as error:
         if declared.image is None:  # a table of measurements may name the images that they are from
             with suppress(DataError):
-                check = inspect_table(table, path.stem, declared, fractions_of(data), name)[0]
+                check = inspect_table(table, path.stem, declared, fractions, name, task)[0]
                 return _with_remarks(check, [f"the images are not used: {error}"])
         raise
+
+
+def _validate_settings(document: Document, *, is_table: bool) -> tuple[DataSection, str | None]:
+    """Return the data keys that the overrides give, and the task that they name or imply.
+
+    A table is valid only with an outcome, so placeholders stand in for one that is yet to be found.
+    """
+    tree, section = document.tree, document.tree["data"]
+    keys = section if isinstance(section, dict) else {}
+    implied = (task for key, task in TASK_OF_KEY.items() if key in keys)
+    task = tree.get("task", next(implied, None))
+    if task is not None or "targets" in keys:
+        tree["task"] = task or "regression"
+    lacks_outcome = is_table and keys.keys().isdisjoint(("label", "targets", "mask"))
+    if lacks_outcome and task in (None, CLASSIFICATION.name):
+        keys["label"] = _UNKNOWN[0]
+    elif lacks_outcome:
+        keys["targets"] = list(_UNKNOWN)
+    scenario = validate_document(document)
+    if scenario.task not in TASKS:
+        raise ScenarioError(
+            "task: starters are proposed for the built-in tasks only; name your task in a "
+            "scenario, and check that file"
+        )
+    data = scenario.data
+    if lacks_outcome:
+        data = data.model_copy(update={"label": None, "targets": ()})
+    return data, None if task is None else scenario.task
 
 
 def _with_remarks(check: DataCheck, remarks: Sequence[str]) -> DataCheck:
@@ -143,7 +167,7 @@ def _with_remarks(check: DataCheck, remarks: Sequence[str]) -> DataCheck:
 
 
 def _inspect_image_table(
-    data: DataSection, table: "Table", declared: TableSpec, source: str
+    data: DataSection, table: "Table", declared: TableSpec, source: str, task: str | None
 ) -> DataCheck:
     """Describe a table with the paths of images, and guess the roles of its other columns."""
     from tclearn.fl.data.column_inference import infer_image_roles  # Arrow loads here
@@ -157,24 +181,41 @@ def _inspect_image_table(
     keys = compact(keys)
     stated = DataSection.model_validate({**keys, "source": data.source})
     data = data.model_copy(update={key: getattr(stated, key) for key in ("label", *keys)})
-    return _with_remarks(_inspect_source(data, keys, read_paths(table, spec.image, spec)), remarks)
+    check = _inspect_source(data, keys, task, read_paths(table, spec.image, spec))
+    return _with_remarks(check, remarks)
 
 
 def _inspect_source(
-    data: DataSection, keys: Mapping[str, Any], images: Sequence[Path] = ()
+    data: DataSection, keys: Mapping[str, Any], task: str | None, images: Sequence[Path] = ()
 ) -> DataCheck:
     """Describe a source whose columns need no guess, with a scenario that has these data keys."""
     if size := data.image_size or (propose_size(images) if images else None):
         data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
     dataset, tables, spec = read_described(data)
-    dataset = dataset.with_task(guess_task(dataset.targets))
-    count = hospital_count(dataset, fractions_of(data))
-    first = propose_scenario(dataset, count, keys)
-    return DataCheck(dataset, build_dictionary(dataset, tables, spec), {}, first)
+    dataset = dataset.with_task(guess_task(dataset.targets) if task is None else TASKS[task])
+    check = DataCheck(dataset, build_dictionary(dataset, tables, spec), {})
+    fractions = fractions_of(data)
+    return _with_starter(check, hospital_count(dataset, fractions), keys, fractions)
+
+
+def _with_starter(
+    check: DataCheck, count: int | None, keys: Mapping[str, Any], fractions: Fractions
+) -> DataCheck:
+    """Add a scenario for `count` hospitals with these data keys, or why none would run."""
+    if count == 0:
+        return replace(check, first_scenario="")
+    if obstacle := find_unscorable_set(check.dataset, fractions):
+        return replace(check, first_scenario="", obstacle=obstacle)
+    return replace(check, first_scenario=propose_scenario(check.dataset, count, keys, fractions))
 
 
 def inspect_table(
-    table: "Table", name: str, declared: TableSpec, fractions: Fractions, source: str
+    table: "Table",
+    name: str,
+    declared: TableSpec,
+    fractions: Fractions,
+    source: str,
+    task: str | None = None,
 ) -> tuple[DataCheck, TableSpec]:
     """Describe a table with few known column rules, and return the proposed rules.
 
@@ -182,21 +223,22 @@ def inspect_table(
         name: The name of the data set.
         declared: The known column rules.
         source: The file name to put into the scenario; empty for a frame, which has a label.
+        task: The task that the user named, if any.
     """
     from tclearn.fl.data.column_inference import infer_columns  # Arrow loads here
 
-    inferred = infer_columns(table, name, declared, fractions, only_label=not source)
+    inferred = infer_columns(table, name, declared, fractions, task=task, only_label=not source)
     described = build_dictionary(inferred.dataset, [table], inferred.spec)
     described = replace(described, remarks=(*described.remarks, *inferred.remarks))
     keys = {"source": source, **as_scenario_keys(inferred.spec)}
-    first = propose_scenario(inferred.dataset, inferred.hospital_count, keys)
+    count = inferred.hospital_count
     names: Mapping[str, str] = {}
-    if inferred.hospital_count is None:
+    if count is None:
         try:
             sites = inferred.dataset.site_names
             names = dict(zip(sites, name_hospitals_by_site(sites, 1), strict=True))
         except ScenarioError as error:
             described = replace(described, remarks=(*described.remarks, str(error)))
-            first = propose_scenario(inferred.dataset, 2, keys)
-    check = DataCheck(inferred.dataset, described, names, first, obstacle=inferred.obstacle)
-    return check, inferred.spec
+            count = 2
+    check = DataCheck(inferred.dataset, described, names, obstacle=inferred.obstacle)
+    return _with_starter(check, count, keys, fractions), inferred.spec

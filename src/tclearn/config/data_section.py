@@ -111,6 +111,16 @@ def _form_of_label(value: object) -> str:
     return "(name)" if isinstance(value, str) else "(label)"
 
 
+class FindingsSection(Section):
+    """Values of multi-label targets other than 1 and 0; `""` is an empty cell."""
+
+    present: OneOrMore = ()
+    """The values that count as 1."""
+
+    absent: OneOrMore = ()
+    """The values that count as 0, such as `["", -1]`."""
+
+
 class MissingSection(Section):
     """Markers of missing values."""
 
@@ -231,7 +241,21 @@ class DataSection(Section):
 
     targets: OneOrMore = ()
     """Instead of `label`, the columns that another task predicts; for `survival` the time, and then
-    the event (1) or censoring (0)."""
+    the event."""
+
+    event: OneOrMore = ()
+    """For `survival`, the values of the second target that are the event. By default 1 is, or a
+    word such as `yes` or `dead`."""
+
+    censored: OneOrMore = ()
+    """Its values that mean censored; `""` is an empty cell. By default all but those of `event`."""
+
+    censoring_time: Column | None = None
+    """The column with the time of the censored rows, if the first target has only the time of
+    events: `days_to_last_follow_up` beside `days_to_death`."""
+
+    findings: FindingsSection = Field(default_factory=FindingsSection)
+    """For `multi-label`, what empty cells and values such as -1 mean."""
 
     test: Annotated[Mapping[str, OneOrMore], Field(max_length=1)] = Field(default={})
     """A column with the values that put a row into T: `{fold: test}`. It replaces `test_fraction`,
@@ -439,6 +463,10 @@ def table_settings(data: DataSection) -> dict[str, Any]:
     keys = {
         "label": data.label,
         "targets": data.targets or None,
+        "event": data.event or None,
+        "censored": data.censored or None,
+        "censoring_time": data.censoring_time,
+        "findings": data.findings if data.findings != FindingsSection() else None,
         "test": data.test or None,
         "site": data.site,
         "patient": data.patient,

@@ -30,9 +30,13 @@ _LATER: Final = later_keys(
         Scenario: {"recall": None, "secrets": "seed", "task": CLASSIFICATION, "withdraw": []},
         DataSection: {
             "arrivals": None,
+            "censored": [],
+            "censoring_time": None,
             "decimal": None,
             "encoding": None,
+            "event": [],
             "expert_fraction": 0,
+            "findings": {"present": [], "absent": []},
             "image": None,
             "image_size": None,
             "mask": None,

@@ -60,6 +60,7 @@ from .sections import (
     ScreeningSection,
 )
 from .task_checks import (
+    problems_in_cox_batches,
     problems_in_score,
     problems_in_targets,
     problems_without_classes,
@@ -310,6 +311,7 @@ class Scenario(Section):
             *problems_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
             *problems_in_data(self.data),
             *problems_in_targets(self.task, self.data),
+            *problems_in_cox_batches(self.task, self.training, self.data),
             *problems_in_score(self.task, self.validation),
             *problems_without_classes(
                 self.task,

@@ -2,38 +2,81 @@
 
 import re
 from collections.abc import Mapping
+from dataclasses import asdict
 from typing import Any, Final
 
-from tclearn.fl.data import Dataset
+import numpy as np
+
+from tclearn.fl.data import Dataset, Fractions, Iid, divide
 from tclearn.fl.data.spec import TableSpec
+from tclearn.fl.sampling_error import jackknife
 from tclearn.fl.tasks import CLASSIFICATION
 
+from .data import fractions_of
+from .data_section import DataSection
 from .fields import AUTO, NAME_PATTERN
-from .scenario import BY_SITE
+from .rng import stream_seed
+from .scenario import BY_SITE, Scenario
 from .task_checks import IMAGES_AT_ONCE
 from .yaml_loader import as_yaml
 
 _LINE_CHARACTERS: Final = 88
+_AMPLE_ROWS: Final = 500
+"""With so many rows in every stratum, G and T have a score."""
 
 
-def propose_scenario(dataset: Dataset, hospital_count: int | None, data: Mapping[str, Any]) -> str:
-    """Return a scenario that trains on a data set; empty if there are too few patients.
+def propose_scenario(
+    dataset: Dataset, hospital_count: int | None, data: Mapping[str, Any], fractions: Fractions
+) -> str:
+    """Return a scenario that trains on a data set.
 
     Args:
         dataset: The data, with their task.
         hospital_count: How many hospitals share them; None if each site is one.
-        data: The section `data` of the scenario.
+        data: The keys by which the scenario reads them.
+        fractions: The sizes of the sets.
     """
-    if hospital_count == 0:
-        return ""
     plain = re.sub(r"[^a-z0-9]+", "-", dataset.name.lower()).strip("-")
     tree = {
         "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
         "hospitals": BY_SITE if hospital_count is None else hospital_count,
-        "data": data,
+        "data": {**data, **_state_fractions(fractions)},
         **_propose_learning(dataset),
     }
     return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)
+
+
+def find_unscorable_set(dataset: Dataset, fractions: Fractions) -> str:
+    """Say why a run of the starter would refuse its G or T; empty if it would not."""
+    task, targets = dataset.task, dataset.targets
+    if targets is None or dataset.has_masks:
+        return ""
+    if dataset.reserved is None and np.bincount(dataset.labels).min() >= _AMPLE_ROWS:
+        return ""
+    seed = stream_seed(Scenario.model_fields["seed"].default, "cohort")
+    division = divide(dataset, 1, Iid(), fractions, seed)  # G and T are drawn before the hospitals
+    # Whether a set has a score depends on its targets alone.
+    tallies = np.hstack((np.zeros((len(dataset), *dataset.output_shape)), targets))
+    problem = f"have too few different outcomes for the {task.reported}; add rows, or raise"
+    rows = division.global_rows
+    if task.name == "survival":  # the other tasks vote on a loss, which every set has
+        samples = dataset.samples(rows, np.empty((len(rows), 0), np.float32), None)
+        if jackknife(task, task.reported, tallies[rows], samples) is None:
+            return f"The {len(rows)} rows of G {problem} data.global_fraction with --set"
+    rows = division.test_rows
+    if len(rows) and task.score(task.reported, tallies[rows]) is None:
+        return f"The {len(rows)} rows of T {problem} data.test_fraction with --set"
+    return ""
+
+
+def _state_fractions(fractions: Fractions) -> dict[str, str]:
+    """Return the keys of those fractions that differ from the defaults."""
+    defaults = asdict(fractions_of(DataSection()))
+    return {
+        name.replace("_ppm", "_fraction"): f"{ppm / 10_000:g} %"
+        for name, ppm in asdict(fractions).items()
+        if ppm != defaults[name]
+    }
 
 
 def _propose_learning(dataset: Dataset) -> dict[str, Any]:
@@ -73,6 +116,10 @@ def as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
     keys = {
         "label": label,
         "targets": spec.targets,
+        "event": spec.event,
+        "censored": spec.censored,
+        "censoring_time": spec.censoring_time,
+        "findings": {"present": spec.present, "absent": spec.absent},
         "test": spec.test,
         "site": spec.site,
         "patient": spec.patient,

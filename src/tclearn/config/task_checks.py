@@ -6,15 +6,30 @@ from typing import Final
 from pydantic import ValidationError
 
 from .checks import Problem, find_repeats
-from .data_section import DataSection
+from .data_section import DataSection, table_settings
 from .errors import sanitise_input, suggestion
 from .faults import Backdoor, Fault, MissedClass
 from .fields import AUTO
-from .learning_sections import CLASSIFICATION, TASK_SCORES, PrivacySection, ValidationSection
+from .learning_sections import (
+    CLASSIFICATION,
+    TASK_SCORES,
+    PrivacySection,
+    TrainingSection,
+    ValidationSection,
+)
 from .plugin_refs import is_plugin
+from .semantics import SECOND_SEMANTICS
 
 IMAGES_AT_ONCE: Final = 8
 """The default `validation.batch_size` of image files and masks, which bounds their memory."""
+
+TASK_OF_KEY: Final = {
+    "event": "survival",
+    "censored": "survival",
+    "censoring_time": "survival",
+    "findings": "multi-label",
+}
+"""The keys of `data` that declare the meaning of targets, each with the task that reads them."""
 
 
 def with_task_defaults(tree: object) -> object:
@@ -70,6 +85,40 @@ def problems_in_targets(task: str, data: DataSection) -> Iterator[Problem]:
         yield ("data", "targets"), f"expected two columns, the time and then the event, {actual}"
     for index in find_repeats(data.targets):
         yield ("data", "targets", index), f"'{data.targets[index]}' is listed twice"
+    yield from _problems_in_meanings(task, data)
+
+
+def _problems_in_meanings(task: str, data: DataSection) -> Iterator[Problem]:
+    """Check that the declared meanings of targets fit the task and each other."""
+    stated = [key for key in table_settings(data) if key in TASK_OF_KEY]
+    for key in stated:
+        if task != TASK_OF_KEY[key] and not is_plugin(task):
+            yield ("data", key), f"applies to the task '{TASK_OF_KEY[key]}', found '{task}'"
+        elif key == "findings" and len(stated) > 1:
+            yield ("data", key), f"expected this or data.{stated[0]}, found both"
+        elif key != "findings" and task != "survival" and len(data.targets) != 2:
+            yield ("data", key), "needs two data.targets, the time and then the event"
+    if data.censored and not data.event:
+        yield ("data", "event"), "missing; data.censored needs the values of the event as well"
+    if data.censoring_time in data.targets:
+        yield ("data", "censoring_time"), "expected a column other than those of data.targets"
+    opposites = {
+        "censored": (data.event, data.censored),
+        "findings": (data.findings.present, data.findings.absent),
+    }
+    for key, (ones, zeros) in opposites.items():
+        for value in sorted({*ones} & {*zeros}):
+            yield ("data", key), f"'{sanitise_input(value)}' is listed with both meanings"
+
+
+def problems_in_cox_batches(
+    task: str, training: TrainingSection, data: DataSection
+) -> Iterator[Problem]:
+    """Refuse batches in which nobody can be compared. Earlier runs with them still open."""
+    is_cox = task == "survival" and training.loop is None
+    if is_cox and training.batch_size == 1 and data.semantics > SECOND_SEMANTICS:
+        why = "the Cox loss compares the patients of a batch, and learns nothing from one"
+        yield ("training", "batch_size"), f"expected at least 2, such as 32: {why}"
 
 
 def problems_without_classes(

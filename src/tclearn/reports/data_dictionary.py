@@ -24,11 +24,14 @@ from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.text import format_names
+from tclearn.formatting.humanize import plural
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
 if TYPE_CHECKING:
     from pandas import DataFrame
+
+    from tclearn.fl.data.targets import EventCounts
 
 COLUMNS_MAX: Final = 60
 """The most columns that are printed; frames and JSON have all."""
@@ -121,6 +124,8 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
     yield describe_dataset(check.dataset)
     if (rows := _row_counts(check)).used < rows.read:
         yield f"rows: {rows.describe()}"
+    if check.dictionary.events is not None:
+        yield _describe_events(check.dictionary.events)
     for grid in _grids(check):
         yield from ("", align_grid(grid))
     if remarks := collect_remarks(check):
@@ -130,6 +135,18 @@ def check_parts(check: DataCheck) -> Iterator[Part]:
         yield Verbatim(f"{check.first_scenario.rstrip()}\n")
     elif check.first_scenario is not None:
         yield from ("", check.obstacle)
+
+
+def _describe_events(counts: "EventCounts") -> str:
+    """Say how many rows are events and how many are censored, and by which values."""
+    events = plural(sum(counts.events.values()), "event")
+    line = f"{events}, {sum(counts.censored.values())} censored"
+    meanings = [
+        f"{format_names([*values])} as {meaning}"
+        for meaning, values in (("the event", counts.events), ("censored", counts.censored))
+        if values
+    ]
+    return f"{line}; in {counts.column!r}, read {' and '.join(meanings)}"
 
 
 def _row_counts(check: DataCheck) -> RowCounts:
@@ -154,6 +171,7 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         for site, rows in rows_by_site(dataset).items()
     }
     first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
+    events = check.dictionary.events
     return {
         **figures(dataset),
         "row_counts": asdict(_row_counts(check)),
@@ -161,6 +179,7 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         "hospitals": dict(check.hospitals),
         "columns": [asdict(entry) for entry in check.dictionary.entries],
         "remarks": list(check.dictionary.remarks),
+        **({} if events is None else {"events": events._asdict()}),
         **first,
     }
 

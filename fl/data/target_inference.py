@@ -1,0 +1,360 @@
+"""Proposes the task of a table, its targets, and what their values mean.
+
+A task that the user named is kept, or refused with the reason. Every guess gets a remark.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import product
+from typing import Final
+
+import numpy as np
+
+from ..errors import DataError
+from ..readers.cells import read_names
+from ..readers.measurements import read_measurements
+from ..readers.missing_values import MissingValues, as_number
+from ..readers.numbers import infer_decimal_separator
+from ..readers.table import BoolArray, Table
+from ..tasks import CLASSIFICATION
+from ..text import format_names, split_words
+from .column_meanings import names_outcome, suggests_outcome
+from .columns import drop_if_incomplete, state_reason
+from .dataset import Measurements
+from .endpoint_names import (
+    DEATH,
+    describes_event,
+    endpoints_of,
+    meaning_of_one,
+    names_event,
+    names_follow_up,
+    names_survival,
+)
+from .spec import TableSpec
+from .targets import plain_flag, read_flags
+
+CLASSES_MAX: Final = 10
+"""Classes of a column that is proposed to be learned."""
+SAMPLE_ROWS: Final = 2000
+"""Rows by which it is judged whether a column is a measurement."""
+
+_CLASS_ROWS_MIN: Final = 5
+"""A class with fewer rows cannot be in every set."""
+_UNKNOWN_SHARE_MAX: Final = 0.1
+"""If more rows have an empty finding, empty cells mean absent rather than unknown."""
+_NAME_TARGETS: Final = "--set 'data.targets=[TIME, EVENT]'"
+
+
+@dataclass(frozen=True, slots=True)
+class Proposal:
+    """A task for a table. Classification leaves the search for its label to the caller."""
+
+    spec: TableSpec
+    task: str = CLASSIFICATION.name
+    remarks: tuple[str, ...] = ()
+    obstacle: str = ""
+    """Why no outcome is proposed, if the user has to decide something first."""
+
+
+def propose_targets(table: Table, spec: TableSpec, task: str | None) -> Proposal:
+    """Complete the declarations of the targets, given the task that the user named, if any.
+
+    Raises:
+        DataError: The table does not fit the named task, or the declared targets are ambiguous.
+    """
+    if task == CLASSIFICATION.name:
+        return Proposal(spec)
+    if spec.label:
+        return _reconsider_label(table, spec)
+    if spec.targets:
+        return _complete_targets(table, spec, task)
+    proposal = Proposal(spec)
+    if task in (None, "survival"):
+        proposal = _find_survival(table, spec, is_named=task is not None)
+    if proposal.spec.targets:
+        return proposal
+    outcomes = [name for name in table.names if names_outcome(name) and name not in spec.drop]
+    if task in (None, "regression") and len(outcomes) == 1:
+        numeric = _reconsider_label(table, replace(spec, label=outcomes[0]), task)
+        if numeric.spec.targets:
+            return replace(numeric, remarks=(*proposal.remarks, *numeric.remarks))
+    if task is None:
+        return proposal
+    key = "data.image and data.mask" if task == "segmentation" else "data.targets"
+    raise DataError(f"{table.path}: name the columns of the task {task!r} with --set {key}")
+
+
+def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterator[str]:
+    """Remark on a number that may be the outcome: the label, or a last column beside a guess."""
+    name = spec.label
+    if is_guess and not suggests_outcome(name):
+        name = table.names[-1]
+    if name and not spec.positive and (count := _count_numbers(table, name, spec)) > CLASSES_MAX:
+        yield (
+            f"{name!r} has {count} different numbers: to predict it by regression, name it under "
+            "data.targets"
+        )
+
+
+def has_few_values(table: Table, name: str, spec: TableSpec) -> bool:
+    """A quick test on the first rows."""
+    return len(read_names(table.cells(name)[:SAMPLE_ROWS], spec.gaps(name)).texts) <= CLASSES_MAX
+
+
+def is_follow_up(table: Table, name: str, spec: TableSpec) -> bool:
+    """Whether a column seems to be a time of follow-up. `T` with few values is a tumour's stage."""
+    return names_follow_up(name) and not (len(name) == 1 and has_few_values(table, name, spec))
+
+
+def _read_numbers(table: Table, name: str, spec: TableSpec) -> Measurements:
+    return read_measurements(table, name, spec.rule(name), partial(infer_decimal_separator, table))
+
+
+def _count_numbers(table: Table, name: str, spec: TableSpec) -> int:
+    """Return how many different numbers a column has; 0 for text, or for a few values."""
+    if has_few_values(table, name, spec):
+        return 0
+    try:
+        numbers = _read_numbers(table, name, spec)
+    except DataError:
+        return 0
+    return len(np.unique(numbers[~np.isnan(numbers)]))
+
+
+def _texts(table: Table, name: str, spec: TableSpec) -> tuple[str, ...]:
+    return read_names(table.cells(name), spec.gaps(name)).texts
+
+
+def _is_empty(table: Table, name: str) -> BoolArray:
+    return read_names(table.cells(name), MissingValues(())).codes < 0
+
+
+def _with_complete_rows(table: Table, spec: TableSpec) -> TableSpec:
+    for name in filter(None, (*spec.targets, spec.censoring_time)):
+        spec = drop_if_incomplete(table, spec, name)
+    return spec
+
+
+def _reconsider_label(table: Table, spec: TableSpec, task: str | None = None) -> Proposal:
+    """Propose regression for a label whose numbers are too many to be classes."""
+    name = spec.label
+    count = 0 if spec.positive else _count_numbers(table, name, spec)
+    if count <= CLASSES_MAX:
+        return Proposal(spec)
+    class_rows = np.unique(_read_numbers(table, name, spec), return_counts=True)[1]
+    if task is None and class_rows.min() >= _CLASS_ROWS_MIN:
+        return Proposal(spec)
+    remark = (
+        f"{name!r} has {count} different numbers, so the starter predicts it by regression; "
+        "--set task=classification makes classes of them"
+    )
+    spec = _with_complete_rows(table, replace(spec, label="", targets=(name,)))
+    return Proposal(spec, "regression", (remark,))
+
+
+def _complete_targets(table: Table, spec: TableSpec, task: str | None) -> Proposal:
+    """Propose the meaning of declared targets, and their task unless it is named."""
+    remarks = []
+    if task in (None, "survival") and _is_reversed(table, spec):
+        spec = replace(spec, targets=spec.targets[::-1])
+        remarks.append("the two targets are exchanged: survival needs the time first")
+    if task is None:
+        task = _guess_task(table, spec)
+        if len(spec.targets) > 1 or task != "regression":
+            remarks.append(f"the task {task!r} is a guess; --set task=NAME chooses another")
+    if task == "survival":
+        spec = _complete_survival(table, spec, remarks)
+    elif task == "multi-label":
+        spec = _complete_findings(table, spec, remarks)
+    elif any(names_follow_up(name) and names_survival(name) for name in spec.targets):
+        remarks.append(f"regression ignores censoring; for survival, {_NAME_TARGETS}")
+    return Proposal(_with_complete_rows(table, spec), task, tuple(remarks))
+
+
+def _is_reversed(table: Table, spec: TableSpec) -> bool:
+    if len(spec.targets) != 2:
+        return False
+    event, time = spec.targets
+    is_named = names_event(event) or names_follow_up(time)
+    return is_named and has_few_values(table, event, spec) and not has_few_values(table, time, spec)
+
+
+def _guess_task(table: Table, spec: TableSpec) -> str:
+    few = [name for name in spec.targets if has_few_values(table, name, spec)]
+    values = {name: _texts(table, name, spec) for name in few}
+    unusual = {text for texts in values.values() for text in texts if plain_flag(text) is None}
+    has_uncertain = len(few) > 1 and all(as_number(text) == -1 for text in unusual)
+    if len(few) == len(spec.targets) and (not unusual or has_uncertain):
+        return "multi-label"
+    if len(spec.targets) != 2 or spec.targets[1] not in few:
+        return "regression"
+    time, event = spec.targets
+    is_survival = names_follow_up(time) or names_event(event) or len(values[event]) <= 2
+    return "survival" if is_survival else "regression"
+
+
+def _complete_findings(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Read -1, and empty cells if there are many, as absent, unless their meaning is declared."""
+    declared = MissingValues((*spec.present, *spec.absent))
+    texts = {text for name in spec.targets for text in _texts(table, name, spec)}
+    absent = ["-1"] if any(as_number(text) == -1 for text in texts) and "-1" not in declared else []
+    has_empty = np.any([_is_empty(table, name) for name in spec.targets], axis=0)
+    wants_drop = not set(spec.targets).isdisjoint(spec.drop_rows)
+    if has_empty.mean() > _UNKNOWN_SHARE_MAX and "" not in declared and not wants_drop:
+        absent.insert(0, "")
+    if absent:
+        listing = " and ".join(text or "an empty cell" for text in absent)
+        remarks.append(
+            f"reading {listing} in the targets as absent is a guess; data.findings.present reads "
+            "a value as present, and data.missing leaves its rows out"
+        )
+    return replace(spec, absent=(*spec.absent, *absent))
+
+
+def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal:
+    """Find a time and an event, or say why columns that are named like them do not serve."""
+    names = [name for name in table.names if name not in spec.drop]
+    pairs = _rank_pairs(table, names, spec)
+    if not pairs:
+        if is_named:
+            problem = "no two columns are named like a time and its event"
+            raise DataError(f"{table.path}: {problem}; name them with {_NAME_TARGETS}")
+        times = [name for name in names if names_follow_up(name) and names_survival(name)]
+        problem = "is named like a time of follow-up, but no column like its event"
+        lonely = (f"{name!r} {problem}; for survival, {_NAME_TARGETS}" for name in times[:1])
+        return Proposal(spec, remarks=tuple(lonely))
+    not_survival = f"{' and '.join(map(repr, pairs[0]))} are not read as survival"
+    if not is_named and (outcomes := list(filter(names_outcome, names))):
+        why = f"{outcomes[0]!r} is named as the outcome; --set task=survival prefers them"
+        return Proposal(spec, remarks=(f"{not_survival}: {why}",))
+    time, event = pairs[0]
+    guess = (
+        f"survival is a guess, with the time {time!r} and the event in {event!r}; "
+        "data.targets chooses other columns, and data.label classifies instead"
+    )
+    remarks = [guess]
+    try:
+        found = _complete_survival(table, replace(spec, targets=pairs[0]), remarks)
+    except DataError as error:
+        if is_named:
+            raise
+        remark = f"{not_survival}: {state_reason(table, error)}"
+        others = [name for name in names if not (names_event(name) or names_survival(name))]
+        if any(map(suggests_outcome, others)):
+            return Proposal(spec, remarks=(remark,))
+        obstacle = (
+            "No starter is proposed for a table that nearly is survival; follow the remark above, "
+            "or classify with --set data.label=COLUMN"
+        )
+        return Proposal(spec, remarks=(remark,), obstacle=obstacle)
+    return Proposal(_with_complete_rows(table, found), "survival", tuple(remarks))
+
+
+def _rank_pairs(table: Table, names: list[str], spec: TableSpec) -> list[tuple[str, str]]:
+    """Return the pairs of a time and an event of one endpoint, the likeliest first."""
+    like_events = list(filter(names_event, names))
+    events = [name for name in like_events if has_few_values(table, name, spec)]
+    # A column named `OS` or `survival` holds the event in some tables, and the time in others.
+    times = [name for name in like_events if name not in events and names_survival(name)]
+    times = [*(name for name in names if is_follow_up(table, name, spec)), *times]
+    ranks = {}
+    for time, event in product(times, events):
+        of_time, of_event = endpoints_of(time), endpoints_of(event)
+        if of_time and of_event and of_time != of_event:
+            continue
+        is_death = of_event == {DEATH}
+        fits = of_time == of_event or (is_death and names_survival(time))
+        shared_words = len(split_words(time) & split_words(event))
+        ranks[time, event] = (fits, is_death, of_time == of_event, shared_words)
+    return sorted(ranks, key=ranks.__getitem__, reverse=True)
+
+
+def _complete_survival(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Declare the values of the event, the time of censored rows, and times that are unknown.
+
+    Raises:
+        DataError: The event is ambiguous, or the times are no numbers or leave out the censored.
+    """
+    if not spec.event:
+        spec = _guess_event(table, spec, remarks)
+    time, event = spec.targets
+    is_censored = read_flags(table, event, spec) == 0
+    if spec.censoring_time is None and not _has_times(table, time, spec, is_censored):
+        spec = _guess_censoring_time(table, spec, is_censored, remarks)
+    for name in filter(None, (time, spec.censoring_time)):
+        times = _read_numbers(table, name, spec)
+        negative = tuple(f"{each:.15g}" for each in np.unique(times[times < 0]))
+        if len(negative) > CLASSES_MAX:
+            raise DataError(
+                f"{table.path}, column {name!r}: {(times < 0).sum()} times are negative"
+            )
+        if negative:
+            remarks.append(f"the negative times in {name!r} are taken for missing values")
+            markers = (*spec.missing_where.get(name, ()), *negative)
+            spec = replace(spec, missing_where={**spec.missing_where, name: markers})
+    return spec
+
+
+def _guess_event(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
+    """Declare which values are the event, unless they are read rightly without that."""
+    name = spec.targets[1]
+    counts = dict(sorted(read_names(table.cells(name), spec.gaps(name)).counts().items()))
+    meanings = _guess_meanings(name, list(counts))
+    events = tuple(text for text, is_event in meanings.items() if is_event)
+    if None in meanings.values() or not events:
+        listing = ", ".join(f"{text} ({counts[text]} rows)" for text in [*counts][:CLASSES_MAX])
+        raise DataError(
+            f"{table.path}, column {name!r}: nothing shows which of {listing or 'its values'} is "
+            "the event; name it with --set data.event=VALUE"
+        )
+    if len(events) == len(counts) and _is_empty(table, name).mean() > _UNKNOWN_SHARE_MAX:
+        remarks.append(f"reading an empty {name!r} as censored is a guess; see data.censored")
+        return replace(spec, event=events, censored=("",))
+    is_one_form = len({as_number(text) is None for text in counts}) == 1
+    if is_one_form and all(plain_flag(text) == meanings[text] for text in counts):
+        return spec
+    remarks.append(
+        f"the event {format_names(events)} in {name!r} is a guess; data.event names another value"
+    )
+    return replace(spec, event=events)
+
+
+def _guess_meanings(name: str, texts: list[str]) -> dict[str, bool | None]:
+    """Return for each value of an event column whether it is the event; None if that is unclear."""
+    if set(map(as_number, texts)) == {1, 2}:  # the convention of R's `Surv`
+        return {text: as_number(text) == 2 for text in texts}
+    one_is_event = meaning_of_one(name) != "censored"
+    meanings = {text: describes_event(text) for text in texts}
+    for text in texts:
+        if meanings[text] is None and (flag := plain_flag(text)) is not None:
+            meanings[text] = bool(flag) == one_is_event
+    return meanings
+
+
+def _has_times(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> bool:
+    """Whether at least half of some rows have a time in a column."""
+    return bool(2 * (_read_numbers(table, name, spec)[rows] > 0).sum() >= rows.sum())
+
+
+def _guess_censoring_time(
+    table: Table, spec: TableSpec, is_censored: BoolArray, remarks: list[str]
+) -> TableSpec:
+    """Find the time of the censored rows in another column, so that they are not dropped."""
+    time = spec.targets[0]
+    for name in filter(names_follow_up, table.names):
+        fits = endpoints_of(name) <= endpoints_of(time) and name not in spec.drop
+        if (
+            fits
+            and _count_numbers(table, name, spec)
+            and _has_times(table, name, spec, is_censored)
+        ):
+            remarks.append(
+                f"censored rows have no {time!r}; that their time is in {name!r} is a guess, and "
+                "data.censoring_time names another column"
+            )
+            return replace(spec, censoring_time=name)
+    raise DataError(
+        f"{table.path}, column {time!r}: most of the {is_censored.sum()} censored rows have no "
+        "time; name the column with their time with --set data.censoring_time=COLUMN"
+    )
