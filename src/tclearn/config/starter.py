@@ -21,6 +21,8 @@ from .task_checks import IMAGES_AT_ONCE
 from .yaml_loader import as_yaml
 
 _LINE_CHARACTERS: Final = 88
+_LINEAR_TRAINING: Final = {"steps": 10, "batch_size": 32, "learning_rate": 0.1, "weight_decay": 0.1}
+"""Chosen on FLamby's heart disease and TCGA-BRCA tables."""
 _AMPLE_ROWS: Final = 500
 """With so many rows in every stratum, G and T have a score."""
 
@@ -81,23 +83,30 @@ def _state_fractions(fractions: Fractions) -> dict[str, str]:
 
 def _propose_learning(dataset: Dataset) -> dict[str, Any]:
     """Return the task of a scenario, and the sections that differ from the defaults."""
-    task, adam = dataset.task, {"scheme": "fedavg", "optimizer": "adam"}
-    sections: dict[str, Any] = {"task": task.name}
+    task = dataset.task
+    model, training = _propose_model(dataset)
+    sections: dict[str, Any] = {} if task is CLASSIFICATION else {"task": task.name}
+    sections["model"] = {"kind": model}
+    sections["training"] = {"scheme": "fedavg", **training}
     if task is CLASSIFICATION:
-        sections = {"validation": {"epsilon_global": AUTO, "epsilon_local": AUTO}}
-    small_batches = {**adam, "batch_size": 2 if len(dataset.image_shape) > 3 else 8}
-    if task.name == "segmentation":
-        sections["model"] = {"kind": "unet"}
-        sections["training"] = {**small_batches, "learning_rate": 0.01, "epochs": 3}
-    elif dataset.normalisation is not None:
-        sections["model"] = {"kind": "cnn"}
-        sections["training"] = {**small_batches, "learning_rate": 0.001, "epochs": 1}
-    elif task is not CLASSIFICATION:
-        sections["model"] = {"kind": "logistic" if task.name == "survival" else "mlp"}
-        sections["training"] = {**adam, "learning_rate": 0.01}
+        sections["validation"] = {"epsilon_global": AUTO, "epsilon_local": AUTO}
     if not dataset.has_masks and (dataset.normalisation is not None or dataset.is_many_images):
         sections.setdefault("validation", {})["batch_size"] = IMAGES_AT_ONCE
     return sections
+
+
+def _propose_model(dataset: Dataset) -> tuple[str, Mapping[str, Any]]:
+    """Return a kind of model, and the settings with which it trains."""
+    small_batches = {"optimizer": "adam", "batch_size": 2 if len(dataset.image_shape) > 3 else 8}
+    if dataset.task.name == "segmentation":
+        return "unet", {**small_batches, "learning_rate": 0.01, "epochs": 3}
+    if dataset.normalisation is not None:
+        return "cnn", {**small_batches, "learning_rate": 0.001, "epochs": 1}
+    if dataset.task is CLASSIFICATION and dataset.image_shape:
+        return "mlp", {}
+    if dataset.task.name in (CLASSIFICATION.name, "survival"):
+        return "logistic", _LINEAR_TRAINING
+    return "mlp", {"optimizer": "adam", "learning_rate": 0.01}
 
 
 def as_scenario_keys(spec: TableSpec) -> dict[str, Any]:
