@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import torch
 
-from tclearn.fl.admission import Admission
+from tclearn.fl.admission import Admission, UpdateStatus
 from tclearn.fl.baselines import score_baselines
 from tclearn.fl.collusion import (
     adaptive_attack,
@@ -32,7 +32,7 @@ from tclearn.fl.collusion import (
 from tclearn.fl.data import BySite, Cohort, Dataset, Iid, Samples, breast_cancer, split
 from tclearn.fl.data.sources import read_files
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
-from tclearn.fl.round import Combination, step
+from tclearn.fl.round import Combination
 from tclearn.fl.training.kernel import StackedSamples, slice_logits, stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -189,9 +189,13 @@ def play(
             honest, liars = own[:-colluders], own[-colluders:].clone()
             scene = Scene(spec, models[replica], honest, liars, global_set, last[replica], rng)
             own[-colluders:] = ATTACKS[attack](scene)
-            combined = step(spec, models[replica], list(own), RULES[rule], global_set).delta
+            statuses = RULES[rule].admit(spec, models[replica], own, global_set)
+            admitted = own[[each is UpdateStatus.ADMITTED for each in statuses]]
             last[replica] = honest[0]
-            candidates[replica] += torch.nan if combined is None else combined
+            if len(admitted):
+                candidates[replica] += RULES[rule].combine(spec, models[replica], admitted)
+            else:
+                candidates[replica] = torch.nan
         on_g = accuracy(slice_logits(spec, candidates, global_sets.features), global_sets.targets)
         wide = candidates.repeat_interleave(HOSPITALS, 0)
         on_l = accuracy(slice_logits(spec, wide, locals_.features), locals_.targets)

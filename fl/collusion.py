@@ -24,6 +24,23 @@ Passes = Callable[[torch.Tensor], torch.Tensor]
 """Whether each row of float32[k, n_params] is accepted if all colluders submit it."""
 
 
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class Landscape:
+    """What colluders need to follow the gradients of a loss."""
+
+    spec: ModelSpec
+    base: torch.Tensor
+    """The current model, float32[n_params]."""
+    own_set: Samples
+    """Their training records."""
+    global_set: Samples
+    """G."""
+    decay: float
+    """The weight of the penalty on the squared norm in the cost of an update."""
+    bound: float | None
+    """The norm bound; None without proofs."""
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class AttackerKnowledge:
     """The colluders' knowledge before they submit."""
@@ -34,6 +51,14 @@ class AttackerKnowledge:
     """The colluders' own trained updates, float32[c, n_params]."""
     passes: Passes
     """The public acceptance rules."""
+    landscape: Landscape | None = None
+    """The model and the records; None where the updates stand alone."""
+
+
+def clip_rows(updates: torch.Tensor, bound: float) -> torch.Tensor:
+    """Shorten each row of float32[k, n_params] to a norm of at most `bound`."""
+    norms: torch.Tensor = updates.norm(dim=1, keepdim=True)
+    return updates * (bound / norms.clamp(min=1e-30)).clamp(max=1)
 
 
 def alie_attack(honest: torch.Tensor, deviations: float) -> torch.Tensor:

@@ -45,7 +45,7 @@ def tally(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> 
 
 
 def loss(spec: ModelSpec, weights: Weights, samples: Samples) -> float:
-    """Return the mean loss, for figures only: never compared, never hashed.
+    """Return the mean loss. Its last digits may differ between machines.
 
     Raises:
         DataError: The samples do not fit this model.

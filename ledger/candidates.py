@@ -19,10 +19,11 @@ from .format.notice import (
     RollBackNotice,
 )
 from .format.protection import MEMBERS_MAX, MEMBERS_MIN
-from .membership import RefusedChange
+from .membership import RefusedChange, names
 from .models import check_known_model
 from .reputation import check_row_counts
 from .reviewing import check_review
+from .selection import check_selection
 from .state import ChainState
 
 
@@ -46,6 +47,9 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         )
     if isinstance(candidate, ModelCandidate):
         _check_model(state, candidate)
+        _check_submitted(state, candidate)
+        if state.genesis.selection is not None and core.type is RecordType.ACCEPTED:
+            check_selection(state, state.genesis.selection, candidate)
     elif isinstance(candidate, CollectionCandidate):
         _check_collection(state, candidate)
     elif isinstance(candidate, EpochCandidate):
@@ -97,6 +101,20 @@ def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
         raise Violation("BAD_COLLECTION", "the updates of its collection", "others")
 
 
+def _check_submitted(state: ChainState, candidate: ModelCandidate) -> None:
+    """Check that a list of submitted updates names each update of the candidate once."""
+    if not candidate.submitted and not candidate.left_out:
+        return
+    if state.genesis.masks:
+        raise Violation("BAD_SUBMITTED", "no list of masked updates", "one")
+    authors = [entry.author for entry in candidate.entries]
+    listed = [each.author for each in candidate.submitted]
+    if listed != authors:
+        raise Violation("BAD_SUBMITTED", f"one update each of {names(authors)}", names(listed))
+    if candidate.costs and state.genesis.selection is None:
+        raise Violation("BAD_SUBMITTED", "no costs without selection", "costs")
+
+
 def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None:
     _check_contributions(state, candidate)
     if not state.genesis.masks or state.collection is not None:
@@ -132,16 +150,16 @@ def _check_contributions(
     if not candidate.updates:
         raise Violation("BAD_AUTHOR", "an update by a node of the genesis", "no update")
     proven = state.genesis.norm is not None
-    if any((entry.proof is not None) is not proven for entry in candidate.updates):
+    if any((entry.proof is not None) is not proven for entry in candidate.entries):
         expected = "a proof of every update" if proven else "no proofs"
         raise Violation("BAD_NORM", expected, "others")
     members = state.members.nodes  # content from non-members is not examined further
     check_row_counts(
-        state.consented, (each for each in candidate.updates if each.author in members)
+        state.consented, (each for each in candidate.entries if each.author in members)
     )
-    for entry in candidate.updates:
+    for entry in candidate.entries:
         check_data_statement(state.holdings, entry)
-    excluded = sorted({entry.author for entry in candidate.updates} & state.excluded)
+    excluded = sorted({entry.author for entry in candidate.entries} & state.excluded)
     if excluded:
         raise Violation("BAD_AUTHOR", "authors who are not excluded", ", ".join(excluded))
 
@@ -192,7 +210,7 @@ def _named_nodes(candidate: Candidate) -> set[NodeId]:
     """The nodes that a candidate names as authors or culprits; a joining node may be unknown."""
     match candidate:
         case ModelCandidate() | CollectionCandidate():
-            return {entry.author for entry in candidate.updates}
+            return {entry.author for entry in candidate.entries}
         case EvidenceNotice():
             return set(candidate.culprits)
         case MembershipNotice():

@@ -117,7 +117,7 @@ def data_commitments_after(
     if not isinstance(core.body, ModelCandidate):
         return holdings
     hospitals, votes = dict(holdings.hospitals), dict(holdings.votes)
-    for entry in core.body.updates:
+    for entry in core.body.admitted:
         if entry.data is None:
             continue
         new = (RecordedBlock(each, core.height, model, next_round) for each in entry.data.new)

@@ -93,8 +93,9 @@ def left_out_after(
     """
     core = block.core
     match core.type, core.body:
-        case RecordType.ACCEPTED, ModelCandidate(scheme="fedavg", updates=updates) if needed:
-            present = {entry.author for entry in updates}
+        case RecordType.ACCEPTED, ModelCandidate(scheme="fedavg") as model if needed:
+            # Some updates are outranked in every round, also if all are honest.
+            present = {entry.author for entry in model.admitted}
             return {
                 node: (*counted.get(node, ()), _left_out_of(block, node))[-needed:]
                 for node in sorted(contributing - present)

@@ -124,6 +124,6 @@ def _read_commitments(replica: Path) -> Iterator[tuple[NodeId, _Commitment]]:
         block, value = decode_block(record.payload)
         if state is not None and isinstance(body := block.core.body, ModelCandidate):
             when = state.round_count + 1, block.core.height
-            stated = ((each.author, each.data) for each in body.updates if each.data)
+            stated = ((each.author, each.data) for each in body.admitted if each.data)
             yield from ((author, _Commitment(*when, data.root)) for author, data in stated)
         state = chain.start(block, value) if state is None else chain.extend(state, block, value)

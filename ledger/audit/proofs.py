@@ -89,6 +89,8 @@ class ProofAudit:
             commitments = [
                 self._verify_commitment(rule, place, entry, height) for entry in candidate.updates
             ]
+            for entry in candidate.left_out:  # these are not in the total
+                self._verify_commitment(rule, place, entry, height)
         else:
             commitments = self._collected.get(candidate.collection, [None])
         if candidate not in self._totals:

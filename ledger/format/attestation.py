@@ -67,7 +67,7 @@ def required_attestations(
         case ModelCandidate() | CollectionCandidate():
             return tuple(
                 update_attestation(launch_id, slot, parent, body.base, entry)
-                for entry in body.updates
+                for entry in body.entries
             )
         case OpinionNotice():
             fields: list[Value] = [*place, body.expert, body.model, body.rating, body.text]

@@ -1,5 +1,6 @@
 """Candidates for the coalition's model, and the proposal to end the run."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -8,7 +9,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .data_blocks import DataStatement
 from .model import ModelFile
-from .scalars import Positive
+from .scalars import INTEGER_MAX, Positive
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +26,18 @@ class UpdateEntry:
     """SHA-256 of its norm proof; None if the genesis requires none."""
     data: DataStatement | None = None
     """The records that it was trained on; None if the genesis does not keep data in blocks."""
+
+
+@dataclass(frozen=True, slots=True)
+class Submission:
+    """What a leader states about one update that it received in plaintext."""
+
+    author: NodeId
+    """The hospital that trained it."""
+    file: Digest
+    """SHA-256 of the update as it was sent. That file is private, unlike a block's other files."""
+    cost: Annotated[int, range(-INTEGER_MAX, INTEGER_MAX + 1)] | None = None
+    """Its cost on G, in millionths; None without selection, or if the update was refused."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +61,37 @@ class ModelCandidate:
     individual updates."""
     short_count: int | None = None
     """Authors that report an update below an adaptive bound; None if the bound is fixed."""
+    left_out: tuple[Annotated[UpdateEntry, list], ...] = ()
+    """The updates that were submitted and not aggregated, sorted by author."""
+    submitted: tuple[Annotated[Submission, list], ...] = ()
+    """One for each of `entries` where updates are filtered, ranked or combined by a rule."""
+
+    @property
+    def entries(self) -> tuple[UpdateEntry, ...]:
+        """All updates that it lists, aggregated or not, sorted by author."""
+        return tuple(sorted((*self.updates, *self.left_out), key=lambda entry: entry.author))
+
+    @property
+    def costs(self) -> Mapping[NodeId, int]:
+        """The cost of each update that was ranked."""
+        return {each.author: each.cost for each in self.submitted if each.cost is not None}
+
+    @property
+    def outranked(self) -> frozenset[NodeId]:
+        """The authors who were left out for their rank, which is no misconduct."""
+        return frozenset(entry.author for entry in self.left_out).intersection(self.costs)
+
+    @property
+    def admitted(self) -> tuple[UpdateEntry, ...]:
+        """The updates that were not refused: those aggregated and those outranked."""
+        refused = self.refused
+        return tuple(entry for entry in self.entries if entry.author not in refused)
+
+    @property
+    def refused(self) -> tuple[NodeId, ...]:
+        """The authors whose updates did not pass the filter, sorted."""
+        costs = self.costs
+        return tuple(entry.author for entry in self.left_out if entry.author not in costs)
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,6 +55,11 @@ class CollectionCandidate:
     direction: Digest | None = None
     """SHA-256 of the direction that all proofs are about; None if none is required."""
 
+    @property
+    def entries(self) -> tuple[UpdateEntry, ...]:
+        """All updates that it lists; unlike a model, it leaves none of them out."""
+        return self.updates
+
 
 @dataclass(frozen=True, slots=True)
 class Pledge:

@@ -160,8 +160,6 @@ def test_a_hospital_may_be_called_last() -> None:
 @pytest.mark.parametrize(
     "setting",
     [
-        "combination.declared_faulty=1",
-        "admission={}",
         "privacy={level: hospital, epsilon: 8}",
         "faults=[{kind: poison, hospital: last, attack: nan}]",
     ],
@@ -177,18 +175,28 @@ def test_other_proofs_are_removed_only_on_request() -> None:
     assert loaded("training.scheme=fedavg", name="quickstart")[0].proof is not None
     assert loaded("proof=none", name="norm-proof")[0].proof is None
     for name, *asked in (["norm-proof"], ["quickstart", "proof.norm_bound=3"]):
-        with pytest.raises(ScenarioError, match="remove one of the two"):
-            loaded("training.scheme=fedavg", "admission={}", *asked, name=name)
+        with pytest.raises(ScenarioError, match="nan"):
+            loaded(NOT_A_NUMBER, *asked, name=name)
 
 
+@pytest.mark.parametrize("section", ["admission", "combination", "selection"])
+def test_a_defence_keeps_optional_proofs_and_none_removes_it(section: str) -> None:
+    settings = "training.scheme=fedavg", f"{section}={{}}"
+    edited, sentences = loaded(*settings, name="quickstart")
+    assert edited.proof is not None
+    assert not sentences
+    assert getattr(loaded(f"{section}=none", text=resolved_yaml(edited))[0], section) is None
+
+
+NOT_A_NUMBER = "faults=[{kind: poison, hospital: last, attack: nan}]"
 OPTIONAL = "scenario: x\ntraining: {scheme: fedavg}\nproof: {norm_bound: 1.0, optional: true}\n"
 
 
 def test_any_scenario_can_make_its_proofs_optional() -> None:
-    assert loaded("admission={}", text=OPTIONAL)[0].proof is None
-    assert loaded("admission={}", "proof.optional=true", name="norm-proof")[0].proof is None
-    with pytest.raises(ScenarioError, match="remove one of the two"):
-        loaded("admission={}", "proof.optional=false", text=OPTIONAL)
+    assert loaded(NOT_A_NUMBER, text=OPTIONAL)[0].proof is None
+    assert loaded(NOT_A_NUMBER, "proof.optional=true", name="norm-proof")[0].proof is None
+    with pytest.raises(ScenarioError, match="nan"):
+        loaded(NOT_A_NUMBER, "proof.optional=false", text=OPTIONAL)
 
 
 def test_optional_proofs_that_were_kept_are_kept_when_a_stored_run_is_loaded() -> None:

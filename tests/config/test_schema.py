@@ -234,7 +234,8 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         poison(attack="sign-flop"),
         (
             "faults.0.attack: expected one of a-little, backdoor, bit-flip, gaussian, "
-            "inner-product, label-flip, mimic, min-max, missed-class, nan, scaling, scanner, "
+            "inner-product, just-kept, label-flip, mimic, min-max, missed-class, nan, scaling, "
+            "scanner, "
             "sign-flip, stale-model, within, wrong-preprocessing, "
             "or a Python file of your own, found 'sign-flop'; did you mean 'sign-flip'?"
         ),

@@ -17,9 +17,6 @@ from tclearn.fl.collusion import (
     make_admission_test,
     min_max,
 )
-from tclearn.fl.model import unflatten
-from tclearn.fl.round import Combination, make_acceptance_test
-from tclearn.fl.validate import evaluate
 from tests.support.learning import ADMISSION, BYZFL, COHORT, SPEC, honest
 from tests.support.places import needs
 
@@ -53,23 +50,6 @@ def test_who_has_read_the_rule_goes_as_far_as_it_lets_him() -> None:
         rows = torch.cat([others, factor * found[None]])
         fates = admit(SPEC, base, rows, ADMISSION, COHORT.global_set)
         assert (fates[-1] is UpdateStatus.ADMITTED) is fate
-
-
-def test_without_admission_he_goes_as_far_as_the_score_on_g_allows() -> None:
-    base, updates = honest()
-    others, wanted = torch.stack(updates[:5]), -updates[6]
-    least = evaluate(SPEC, unflatten(SPEC, base), COHORT.global_set, "accuracy") - 30_000
-    robust = Combination(("median",), 2, None)
-    far = []
-    for rules in (None, robust):
-        passes = make_acceptance_test(
-            SPEC, base, others, 2, rules, COHORT.global_set, ("accuracy", least)
-        )
-        found = adaptive_attack(wanted, passes)
-        far.append(float(found.norm() / wanted.norm()))
-        assert bool(passes(found[None])[0])
-    assert far[0] > 1
-    assert far[1] == pytest.approx(float(STEPS[-1]), rel=1e-3)  # two of seven move no median far
 
 
 def test_colluders_hand_in_what_they_trained_where_nobody_else_does() -> None:

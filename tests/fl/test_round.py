@@ -7,7 +7,7 @@ from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, f
 from tclearn.fl.baselines import score_baselines
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import initial_weights
-from tclearn.fl.round import Combination, step
+from tclearn.fl.round import Combination
 from tclearn.fl.training.numerics import pin
 from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
 
@@ -46,23 +46,11 @@ def test_who_has_many_patients_may_go_far_and_who_has_few_in_each_step() -> None
     assert are_too_long(4 * norms, steps[[0, 1, 2, 0]], ADMISSION).tolist()[-1]
 
 
-def test_what_is_left_out_changes_nothing_in_what_is_combined() -> None:
+def test_without_admission_only_an_update_that_is_not_finite_is_refused() -> None:
     base, updates = honest()
-    combination = Combination(("clip", "nearest-neighbour-mixing", "trimmed-mean"), 1, ADMISSION)
-    with_attack = step(SPEC, base, [*updates, -50 * updates[0]], combination, COHORT.global_set)
-    without = step(SPEC, base, updates, combination, COHORT.global_set)
-    assert with_attack.fates[-1] is UpdateStatus.TOO_LONG
-    assert with_attack.delta is not None
-    assert without.delta is not None
-    assert torch.equal(with_attack.delta, without.delta)
-
-
-def test_a_round_in_which_nobody_is_admitted_makes_no_step() -> None:
-    base, updates = honest()
-    found = step(
-        SPEC, base, [updates[0] * torch.nan], Combination(("mean",), 0, None), COHORT.global_set
-    )
-    assert (found.delta, found.fates) == (None, (UpdateStatus.NOT_FINITE,))
+    rows = torch.stack([updates[0] * torch.nan, -50 * updates[1]])
+    statuses = Combination(("mean",), 0, None).admit(SPEC, base, rows, COHORT.global_set)
+    assert statuses == (UpdateStatus.NOT_FINITE, UpdateStatus.ADMITTED)
 
 
 @pytest.mark.parametrize(("times_median", "class_loss"), [(0.5, 0.1), (2, -1), (float("nan"), 1)])

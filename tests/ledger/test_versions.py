@@ -150,14 +150,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 7}, "format 7: get a newer tclearn"),
+        ({"version": 8}, "format 8: get a newer tclearn"),
         (
-            {"version": 7, "writer": "0.4.0"},
-            "format 7: get tclearn 0.4.0 or a later one",
+            {"version": 8, "writer": "0.5.0"},
+            "format 8: get tclearn 0.5.0 or a later one",
         ),
         (
-            {"version": 7, "body": ["another", "form"]},
-            "format 7: get a newer tclearn",
+            {"version": 8, "body": ["another", "form"]},
+            "format 8: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (
@@ -191,9 +191,13 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         (5, {"body_data": {"blocks": {"sets": bytes(32)}}}, "without features of format 6"),
         (5, {"version": 6, "body_semantics": 1}, "without environment"),
         (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),
+        (6, {"body_selection": {}}, "without features of format 7"),
+        (5, {"body_selection": {}}, "without features of format 7"),
     ],
 )
-def test_formats_5_and_6_do_not_mix(number: int, changes: dict[str, Any], message: str) -> None:
+def test_a_format_has_no_features_of_another(
+    number: int, changes: dict[str, Any], message: str
+) -> None:
     with pytest.raises(Violation, match=message):
         decode_block(_relabelled(Forge(format=FORMATS[number]), **changes))
 

@@ -129,7 +129,7 @@ class Reader:
         assert outer.keys() == {"core", "seal"}
         core = decoded(outer["core"])
         core_hash = hashlib.sha256(b"tclearn/core/v1\0" + outer["core"]).digest()
-        assert core["version"] == 6
+        assert core["version"] == 7
         if self.genesis is None:
             self.found(core, core_hash, outer["seal"]["launch"])
             self._check_possessions(outer["seal"])
@@ -320,7 +320,7 @@ class Reader:
         match body["kind"]:
             case "model":
                 place = self.launch, core["slot"], core["prev"], body["base"]
-                for row in body["updates"]:
+                for row in (*body["updates"], *body.get("left_out", ())):
                     yield row[0], update_text(*place, row)
             case "opinion":
                 words = [body["expert"], body["model"], body["rating"], body["text"]]

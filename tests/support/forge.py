@@ -147,7 +147,7 @@ def in_format(core: Core, wanted: Format) -> Core:
     )
     value: Any = decode(payload["core"])
     value["version"] = wanted.number
-    if isinstance(core.body, Genesis):
+    if isinstance(core.body, Genesis) and not wanted.has_launch:
         del value["body"]["semantics"]
         value["body"]["environment"] = payload["seal"].pop("launch")["environment"]
     if wanted.number == 1 and isinstance(core.body, Genesis):

@@ -7,7 +7,8 @@ its predecessor in the new terms.
     v1   tclearn 0.1.0, commit 3c210e3
     v4   tclearn 0.1.0, commit a3abdcc
     v5   tclearn 0.2.0, commit 2fae1ed4
-    v6   tclearn 0.3.0, and what is written now
+    v6   tclearn 0.3.0, commit 76695823
+    v7   what is written now
 
 Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
 """
@@ -21,11 +22,12 @@ from .v1 import FORMAT_1
 from .v4 import FORMAT_4
 from .v5 import FORMAT_5, RELEASE_MARK
 from .v6 import FORMAT_6
+from .v7 import FORMAT_7
 
-CURRENT = FORMAT_6
+CURRENT = FORMAT_7
 """The format that is written."""
 FORMATS: Mapping[int, Format] = {
-    each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6)
+    each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7)
 }
 """The formats that are read, by number."""
 

@@ -45,3 +45,5 @@ class Format:
     """Whether record digests are keyed, so that a hospital's list of records confirms no guess."""
     withholds_quality: bool = True
     """Whether the data blocks of a run with differential privacy state no quality."""
+    lists_submitted: bool = True
+    """Whether a model that is built from single updates lists all that were submitted."""

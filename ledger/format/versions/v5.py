@@ -24,7 +24,7 @@ last draft. It means format 5 for ever; any other value is that of an earlier dr
 
 def _upgrade(core: Map) -> Map:
     """Refuse a genesis that 0.2.0 could not read, and state what its format implies."""
-    body = core.get("body")
+    body = FORMAT_6.as_now(core).get("body")
     if type(body) is not dict or "nodes" not in body:
         return core
     later = body.keys() & {"semantics", "frozen", "witnesses"}

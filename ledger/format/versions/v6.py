@@ -1,5 +1,27 @@
-"""Format 6, which is written now."""
+"""Format 6, which tclearn 0.3.0 wrote at commit 76695823.
 
-from .format import Format
+selection         none
+candidates        name only the updates that were aggregated
+"""
 
-FORMAT_6 = Format(6)
+from dataclasses import replace
+
+from ..scalars import schema_violation
+from .format import Map
+from .v7 import FORMAT_7
+
+
+def _upgrade(core: Map) -> Map:
+    """Refuse a record that uses a later feature, which 0.3.0 could not read."""
+    body = core.get("body")
+    if type(body) is not dict:
+        return core
+    later = body.keys() & {"selection"}
+    if type(candidate := body.get("candidate")) is dict:
+        later |= candidate.keys() & {"left_out", "submitted"}
+    if later:
+        raise schema_violation("a record without features of format 7", min(later))
+    return core
+
+
+FORMAT_6 = replace(FORMAT_7, number=6, as_now=_upgrade, lists_submitted=False)

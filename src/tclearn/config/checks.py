@@ -149,17 +149,15 @@ def problems_in_screening(data: DataSection, model: Model) -> Iterator[Problem]:
 
 
 def problems_in_combination(
-    *, combines: bool, admits: bool, scheme: str, proven: bool
+    sections: Mapping[str, object], *, scheme: str, hidden: bool
 ) -> Iterator[Problem]:
-    """Check that aggregation rules and filters have individual updates to work on."""
-    for key in (*(["combination"] if combines else []), *(["admission"] if admits else [])):
+    """Check that the sections which work on single updates have such updates."""
+    for key in (key for key, section in sections.items() if section is not None):
         if scheme != "fedavg":
             yield (key,), f"requires the training scheme 'fedavg', found '{scheme}'"
-        elif proven:
-            yield (
-                (key,),
-                "needs individual updates, which norm proofs hide; remove one of the two",
-            )
+        elif hidden:
+            why = "needs single updates, which secure aggregation hides"
+            yield (key,), f"{why}; '{key}: none' removes it"
 
 
 def problems_in_tags(

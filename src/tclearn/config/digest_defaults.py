@@ -27,7 +27,13 @@ def later_keys(table: LaterKeys) -> LaterKeys:
 
 _LATER: Final = later_keys(
     {
-        Scenario: {"recall": None, "secrets": "seed", "task": CLASSIFICATION, "withdraw": []},
+        Scenario: {
+            "recall": None,
+            "secrets": "seed",
+            "selection": None,
+            "task": CLASSIFICATION,
+            "withdraw": [],
+        },
         DataSection: {
             "arrivals": None,
             "censored": [],

@@ -149,7 +149,7 @@ class TrainingSection(Section):
 
 
 class CombinationSection(Section):
-    """The aggregation of a `fedavg` round; not with `proof`."""
+    """The aggregation of a `fedavg` round in plaintext; all updates weigh the same."""
 
     rules: Annotated[tuple[RuleName, ...], Listed, Field(min_length=1, max_length=8)] = (
         "clip",
@@ -163,7 +163,7 @@ class CombinationSection(Section):
 
 
 class AdmissionSection(Section):
-    """Per-update filtering before the aggregation of a `fedavg` round; not with `proof`."""
+    """Per-update filtering before the aggregation of a `fedavg` round in plaintext."""
 
     times_median: Annotated[float, Field(ge=1, le=1e6)] = 3.0
     """An update is refused if both its norm and its norm per training step exceed this multiple of
@@ -174,6 +174,14 @@ class AdmissionSection(Section):
 
     class_loss: Annotated[float, Field(ge=0, le=1e6)] = 0.5
     """The tolerated rise of the cross-entropy of any one class of G, in nats."""
+
+
+class SelectionSection(Section):
+    """Leaves out the updates of a `fedavg` round that G ranks last, and combines the others."""
+
+    leave_out: Annotated[int, Field(ge=1, le=499)] | None = None
+    """The number of updates that are left out in each round. By default it is the largest number
+    below a third of the hospitals that contribute."""
 
 
 SAMPLING_MIN_PPM: Final = 10_000

@@ -1,16 +1,27 @@
-"""Removes the section `proof` from a scenario, on request or because it is optional.
+"""Removes sections from a scenario, on request or because they are optional.
 
-`--set proof=none` removes it from any scenario. With `proof.optional` it also gives way to settings
-that cannot be combined with it; otherwise such a setting is refused. That key only directs loading:
-it is not part of the checked scenario, of its digest, or of the copy that a run stores.
+The value `none` removes `proof` or a defence. With `proof.optional`, proofs also give way to
+settings that cannot be combined with them; otherwise such a setting is refused. That key only
+directs loading: it is not part of the checked scenario, its digest, or the copy that a run stores.
 """
 
 from collections.abc import Iterator
+from typing import Final
 from warnings import warn
 
 from .checks import Path as YamlPath
 from .document import Document, at, matches
 from .errors import DroppedSettingWarning
+
+REMOVABLE: Final = ("admission", "combination", "proof", "selection")
+"""The sections that the value `none` removes, so that an override or a sweep can turn them off."""
+
+
+def drop_removed(document: Document) -> None:
+    """Remove the sections whose value is `none`."""
+    for key in REMOVABLE:
+        if document.tree.get(key) == "none":
+            del document.tree[key]
 
 
 def has_optional_proofs(document: Document) -> bool:
@@ -20,10 +31,8 @@ def has_optional_proofs(document: Document) -> bool:
 
 
 def drop_proofs(document: Document) -> None:
-    """Remove the section `proof` if an override asks for it, or if it is optional and conflicts."""
+    """Remove the section `proof` if it is optional and conflicts with another setting."""
     edits = {path[1:] for path in document.overrides if path[0] == "proof"}
-    if edits and document.tree["proof"] == "none":
-        del document.tree["proof"]
     if not has_optional_proofs(document):
         return
     del at(document.tree, ("proof",))["optional"]
@@ -38,9 +47,6 @@ def drop_proofs(document: Document) -> None:
 def _conflicts(document: Document) -> Iterator[tuple[YamlPath, str]]:
     """Yield the settings that rule out optional proofs, each with the reason."""
     tree = document.tree
-    for key in ("combination", "admission"):
-        if key in tree:
-            yield (key,), "updates with norm proofs can only be averaged"
     for path in matches(tree, ("privacy", "level")):
         if at(tree, path) == "hospital":
             yield path, "the bound is not calibrated for noised updates"

@@ -39,6 +39,7 @@ from .learning_sections import (
     AdmissionSection,
     CombinationSection,
     PrivacySection,
+    SelectionSection,
     TaskName,
     TrainingSection,
     ValidationSection,
@@ -59,6 +60,7 @@ from .sections import (
     ProtocolSection,
     ScreeningSection,
 )
+from .selection import problems_in_selection, with_selection_defaults
 from .task_checks import (
     problems_in_cox_batches,
     problems_in_score,
@@ -179,6 +181,9 @@ class Scenario(Section):
     admission: AdmissionSection | None = None
     """Per-update filtering; off if absent."""
 
+    selection: SelectionSection | None = None
+    """Leaves out the updates that G ranks last; off if absent or `none`."""
+
     proof: ProofSection | None = None
     """Norm proofs of updates; off if absent."""
 
@@ -230,6 +235,16 @@ class Scenario(Section):
         return self.protection is not None and self.protection.aggregation == "masking"
 
     @property
+    def shows_updates(self) -> bool:
+        """Whether every hospital receives all updates, to repeat a filter, a ranking or a rule."""
+        return any(each is not None for each in self._single_update_sections().values())
+
+    @property
+    def weights(self) -> Literal["rows", "equal"]:
+        """The weight of an update in an aggregate. Defences ignore the rows that authors claim."""
+        return "rows" if self.proof is None and not self.shows_updates else "equal"
+
+    @property
     def keeps_blocks(self) -> bool:
         """Whether the records change during the run, and are committed to in every round."""
         return self.data.arrivals is not None or bool(self.withdraw)
@@ -264,6 +279,13 @@ class Scenario(Section):
         """The expected status of an invariant."""
         return getattr(self.expect, invariant) or ("held" if self.faults else "any")
 
+    def _single_update_sections(self) -> Mapping[str, Section | None]:
+        return {
+            "combination": self.combination,
+            "admission": self.admission,
+            "selection": self.selection,
+        }
+
     def _fault_context(self) -> FaultContext:
         aggregation = "clear" if self.protection is None else self.protection.aggregation
         return FaultContext(
@@ -292,8 +314,8 @@ class Scenario(Section):
 
     @model_validator(mode="before")
     @classmethod
-    def _add_task_defaults(cls, tree: object) -> object:
-        return with_task_defaults(tree)
+    def _add_defaults(cls, tree: object) -> object:
+        return with_selection_defaults(with_task_defaults(tree))
 
     @model_validator(mode="after")
     def _check_relations(self) -> Self:
@@ -340,16 +362,15 @@ class Scenario(Section):
             *problems_in_training(self.training, self.privacy, score=self.validation.score),
             *problems_in_rounds(
                 self.training,
-                self.combination,
-                proven=self.proof is not None,
+                recomputed=self.proof is not None or self.shows_updates,
                 hidden=self._fault_context().secure_aggregation,
             ),
             *problems_in_combination(
-                combines=self.combination is not None,
-                admits=self.admission is not None,
+                self._single_update_sections(),
                 scheme=self.training.scheme,
-                proven=self.proof is not None,
+                hidden=self._fault_context().secure_aggregation,
             ),
+            *problems_in_selection(self.selection, self.training, len(self.hospitals)),
             *problems_in_protection(
                 self.protection,
                 self.protocol,

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from .checks import Problem
-from .learning_sections import CombinationSection, PrivacySection, TrainingSection
+from .learning_sections import PrivacySection, TrainingSection
 
 _BEYOND_PLAIN_SGD = ("optimizer", "weight_decay", "steps", "loop", "device")
 
@@ -26,18 +26,19 @@ def problems_in_training(
 
 
 def problems_in_rounds(
-    training: TrainingSection,
-    combination: CombinationSection | None,
-    *,
-    proven: bool,
-    hidden: bool,
+    training: TrainingSection, *, recomputed: bool, hidden: bool
 ) -> Iterator[Problem]:
-    """Check FedAdam and the sampling of hospitals; `hidden` is whether only sums are revealed."""
+    """Check FedAdam and the sampling of hospitals.
+
+    Args:
+        recomputed: Whether validators build each candidate again.
+        hidden: Whether only sums of updates are revealed.
+    """
     if training.scheme != "fedavg":
         for key, is_used in (("fraction", training.is_sampled), ("server", training.server)):
             if is_used:
                 yield ("training", key), f"requires the scheme 'fedavg', found '{training.scheme}'"
-    elif training.server is not None and not proven and combination is None:
+    elif training.server is not None and not recomputed:
         why = "without proof or combination nobody recomputes a leader's moments"
         yield ("training", "server"), f"{why}; add proof, or combination: {{rules: [mean]}}"
     if training.is_sampled and hidden:

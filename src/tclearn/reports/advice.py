@@ -11,6 +11,7 @@ from typing import Final
 from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
+from tclearn.config.selection import HOSPITALS_MIN
 from tclearn.config.units import format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.consensus.statements import REASON_DEADLINE
@@ -155,7 +156,9 @@ def _explain_missed_deadlines(scenario: Scenario) -> Advice:
 def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
     """A poisoner whose update enters every average unchecked."""
     poisoners = {each.hospital for each in scenario.faults if isinstance(each, Poison)}
-    if not poisoners or scenario.training.scheme != "fedavg" or scenario.admission is not None:
+    if not poisoners or scenario.training.scheme != "fedavg":
+        return
+    if scenario.admission is not None or scenario.selection is not None:
         return
     why = (
         f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and a vote"
@@ -163,11 +166,12 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
     )
     protection = scenario.protection
     if protection is None or protection.aggregation == "clear":
-        unproven = () if scenario.proof is None else ("proof=none",)
-        if scenario.task == "classification":
-            yield Advice(f"{why}; admission checks each update", ("admission={}", *unproven))
+        if len(scenario.hospitals) >= HOSPITALS_MIN and not scenario.training.is_sampled:
+            yield Advice(f"{why}; selection leaves out the worst updates", ("selection={}",))
+        elif scenario.task == "classification":
+            yield Advice(f"{why}; admission checks each update", ("admission={}",))
         elif scenario.combination is None:
-            yield Advice(f"{why}; robust rules limit its weight", ("combination={}", *unproven))
+            yield Advice(f"{why}; robust rules limit its weight", ("combination={}",))
     elif scenario.hides_updates and protection.search is None:
         yield Advice(f"{why}; a search can find its author", ("protection.search={}",))
 

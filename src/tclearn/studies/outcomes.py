@@ -116,7 +116,7 @@ def measure_updates(outcome: Outcome) -> dict[str, Value]:
         "false_alarm_rate": _fated(honest, UpdateOutcome.REJECTED) / len(honest)
         if honest
         else None,
-        "honest_left_out": _fated(honest, UpdateOutcome.LEFT_OUT),
+        "honest_left_out": _fated(honest, UpdateOutcome.LEFT_OUT, UpdateOutcome.OUTRANKED),
         "honest_over_bound": _over(honest),
         "honest_over_rate": _over(honest) / len(honest) if honest else None,
         "poisoned_count": len(poisoned),
@@ -132,8 +132,8 @@ def measure_updates(outcome: Outcome) -> dict[str, Value]:
     }
 
 
-def _fated(rows: Sequence[UpdateRow], fate: UpdateOutcome) -> int:
-    return sum(row.fate is fate for row in rows)
+def _fated(rows: Sequence[UpdateRow], *fates: UpdateOutcome) -> int:
+    return sum(row.fate in fates for row in rows)
 
 
 def _over(rows: Sequence[UpdateRow]) -> int:

@@ -224,7 +224,7 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('base',))}: base: {error}") from None
     base = named.tree
-    if optional:  # proofs rule out robust rules and the fidelity `learning`
+    if optional:  # a study has proofs only if it asks for them, or its base requires them
         base.pop("proof", None)
     merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)
     if not isinstance(merged, dict):

@@ -611,11 +611,14 @@ def test_a_model_that_is_not_the_mean_of_its_updates_is_found_by_any_version(
 ) -> None:
     scenario = load("fedavg", ["rounds=2", "hospitals=4", "signature=Ed25519"])
     with monkeypatch.context() as patch:
-        honest, calls = clear.average_updates, count()
+        honest, calls = clear.build_model, count()
         patch.setattr(
             clear,
-            "average_updates",
-            lambda plan, base, updates: honest(plan, base, updates[next(calls) :]),
+            "build_model",
+            lambda plan, state, base, updates: replace(
+                honest(plan, state, base, updates),
+                file=honest(plan, state, base, updates[next(calls) :]).file,
+            ),
         )
         run = recorded(scenario, tmp_path / "run")
     monkeypatch.setattr(replay_inputs, "provenance", lambda: OTHER_SOURCES)

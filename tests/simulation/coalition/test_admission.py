@@ -1,7 +1,7 @@
 """Updates are judged one by one: an attacker is contained and named, and no leader can cheat."""
 
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -11,11 +11,10 @@ from tclearn.config.load import parse
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.reputation import refusal_score_name
 from tclearn.simulation.coalition.aggregation import clear
-from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
 from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.hospital.validation import COMBINED_REASON
-from tclearn.simulation.coalition.learning.candidates import admit_updates, negate_weights
+from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.candidates import make_candidate, negate_weights
 from tests.support.engine import MADE_BY, faults, run
 
 pytestmark = pytest.mark.slow
@@ -87,24 +86,16 @@ admission: {{}}
     assert outcome.accepted_count >= 11
 
 
-def _admit_and_negate(plan, *arguments):
-    """A leader's aggregation that puts another model beside true updates."""
-    candidate, statuses = admit_updates(plan, *arguments)
-    return negate_weights(plan, candidate), statuses
-
-
 def test_a_leader_that_combines_otherwise_is_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    original = ClearAggregation._admit
+    def build_and_negate(plan, state, *arguments):
+        built = build_model(plan, state, *arguments)
+        if state.leader != "hospital-2":
+            return built
+        return replace(built, file=negate_weights(plan, make_candidate(plan, built.file)).file)
 
-    def admit(self: ClearAggregation, parts: Any) -> Any:
-        with monkeypatch.context() as patch:
-            if self._slot.leader == "hospital-2":
-                patch.setattr(clear, "admit_updates", _admit_and_negate)
-            return original(self, parts)
-
-    monkeypatch.setattr(ClearAggregation, "_admit", admit)
+    monkeypatch.setattr(clear, "build_model", build_and_negate)
     found = run(tmp_path, ADMITTING, rounds=3)
     assert found.types[:3] == ["accepted", "rejected", "accepted"]
-    assert found.outcome.rounds[1].reject_reasons == {COMBINED_REASON: 5}
+    assert found.outcome.rounds[1].reject_reasons == {"not-combined": 5}

@@ -65,7 +65,7 @@ def test_learning_alone_is_what_a_whole_run_learns(seed: int) -> None:
 
 @pytest.mark.parametrize("name", ["quickstart", "one-stops-all"])
 def test_so_it_is_in_the_library(name: str) -> None:
-    check_equal(load(name, ["rounds=7", "signature=Ed25519", "proof=none"]))
+    check_equal(load(name, ["rounds=7", "signature=Ed25519"]))
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_so_it_is_in_the_library(name: str) -> None:
     [
         ("framed-hospital", "faults.0: 'frame' is a fault of messages or proofs"),
         ("masked-round", "protection: key exchange and secure aggregation need a full run"),
-        ("norm-proof", "proof: norm proofs need a full run"),
+        ("norm-proof", "faults.0: 'poison' is a fault of messages or proofs"),
         ("contained", "notices: votes on them need a full run"),
         ("authority-lies", "protocol: these quorum sets need more than a count of verdicts"),
     ],

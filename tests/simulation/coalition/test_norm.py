@@ -1,5 +1,6 @@
 """Proofs of norms in the whole engine: what is proven counts, what is forged convicts."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -8,7 +9,6 @@ import pytest
 from tclearn.config.load import parse
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate
 from tclearn.fl.model import from_bytes, to_bytes
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.evidence.verify import FalseProof, check_evidence, decode_evidence
@@ -18,7 +18,7 @@ from tclearn.ledger.format.notice import Misconduct
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning import norms
-from tclearn.simulation.coalition.learning.candidates import apply_total, make_candidate
+from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
@@ -124,13 +124,14 @@ def test_a_leader_whose_model_is_not_the_sum_of_what_was_proven_is_refused(
 ) -> None:
     """Each leader proposes a model of its own under sound proofs."""
 
-    def another(plan, *arguments) -> Candidate:
-        weights = from_bytes(plan.model, apply_total(plan, *arguments).file)
+    def another(plan, *arguments):
+        built = build_model(plan, *arguments)
+        weights = from_bytes(plan.model, built.file)
         for tensor in weights.values():
             tensor += 0.01
-        return make_candidate(plan, to_bytes(weights))
+        return replace(built, file=to_bytes(weights))
 
-    monkeypatch.setattr(clear, "apply_total", another)
+    monkeypatch.setattr(clear, "build_model", another)
     outcome, report = run(tmp_path, scenario())
     assert outcome.rounds[0].type is RecordType.REJECTED
     assert outcome.rounds[0].reject_reasons == {"sum": 4}

@@ -1,10 +1,12 @@
 """The view of an auditor or a disk thief, who has the files of a run and no key."""
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -27,9 +29,18 @@ def read_drafts(directory: RunDirectory, instance: str) -> Iterator[Content]:
     for step in walk(directory.ledger(instance)):
         if isinstance(step, ChainStep):
             draft = rebuild_draft(files.get, step.block)
-            content = None if draft is None else to_wire_value(draft)
+            content = None if draft is None else to_wire_value(_with_updates(draft, files))
             if isinstance(content, dict):
                 yield content
+
+
+def _with_updates(draft: Draft, files: BlobStore) -> Draft:
+    """Add the single updates, which the whole run stores beside the files of its blocks."""
+    submitted = draft.candidate.submitted if isinstance(draft.candidate, ModelCandidate) else ()
+    try:
+        return replace(draft, update_files=tuple(files.get(each.file) for each in submitted))
+    except BlobError:
+        return draft
 
 
 def read_epochs(replica: Path) -> Iterator[EpochCandidate]:
@@ -56,7 +67,7 @@ def rebuild_draft(get: Callable[[Digest], bytes], block: Block) -> Draft | None:
     if not isinstance(body, CollectionCandidate | ModelCandidate):
         return None
     proven_before = isinstance(body, ModelCandidate) and body.collection is not None
-    named = () if proven_before else (each.proof for each in body.updates)
+    named = () if proven_before else (each.proof for each in body.entries)
     proofs = tuple(get(each) for each in named if each is not None)
     if isinstance(body, CollectionCandidate):
         pledges = tuple(get(entry.update) for entry in body.updates)

@@ -179,7 +179,7 @@ class ObserverTranscript:
         names = [self._enter(of, entry) for entry in cast("list[Value]", candidate["updates"])]
         if not opens:
             self._counted[slot] = names
-            self._proofs.update(zip(names, cast("list[bytes]", draft["proofs"]), strict=False))
+            self._take_listed(of, names, draft)
             self._pledges.update(zip(names, cast("list[bytes]", draft["pledges"]), strict=False))
         if collects:
             self._collections.add(slot)
@@ -190,6 +190,15 @@ class ObserverTranscript:
         self._take_model(slot, candidate, cast(bytes, draft["file"]))
         if total:
             self._totals.append((names, total))
+
+    def _take_listed(self, slot: int, kept: Sequence[Name], draft: Content) -> None:
+        """Note the proofs and the files of all updates that a draft lists, also those left out."""
+        left_out = cast("list[Value]", cast(Content, draft["candidate"]).get("left_out", []))
+        listed = sorted([*kept, *(self._enter(slot, entry) for entry in left_out)])
+        proofs = cast("list[bytes]", draft["proofs"])
+        self._proofs.update(zip(listed, proofs, strict=False))
+        files = zip(listed, cast("list[bytes]", draft["update_files"]), strict=False)
+        (self._plain if proofs else self._deltas).update(files)
 
     def _take_model(self, slot: int, candidate: Content, file: bytes) -> None:
         tensors = cast(Digest, cast(Content, candidate["model"])["tensors"])

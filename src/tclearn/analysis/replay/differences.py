@@ -50,6 +50,7 @@ class Kind(StrEnum):
     VERDICTS = "verdicts on models"
     OTHER_VERDICTS = "verdicts on other candidates"
     CLAIMS = "claimed scores on G"
+    COSTS = "costs of updates"
     RECORDS = "commitments to records"
     UPDATES = "updates"
     MEANS = "means of updates"

@@ -15,6 +15,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit
+from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.update import update_digest
 from tclearn.ledger.audit.chains import ConvictionScope
@@ -27,7 +28,7 @@ from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, r
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import make_batch_training, make_trainer
-from tclearn.simulation.coalition.learning.candidates import average_updates
+from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD
 from tclearn.simulation.coalition.learning.norms import proof_randomness
@@ -90,11 +91,11 @@ class _Retraining:
             self._work.tally.leave("updates without valid signatures were not trained again")
             return False
         self._load_round(state)
-        updates = [self._check_update(each, step, state, signers) for each in body.updates]
+        updates = [self._check_update(each, step, state, signers) for each in body.entries]
         reproduced = [each for each in updates if each is not None]
         if isinstance(body, ModelCandidate) and len(reproduced) == len(updates):
             self._check_mean(body, reproduced, step, state, signers)
-        return all(signers.is_on_chain(each.author) for each in body.updates)
+        return all(signers.is_on_chain(each.author) for each in body.entries)
 
     def _load_round(self, state: ChainState) -> None:
         """Give every hospital the records that a chain allows it; they train in one batch."""
@@ -201,15 +202,15 @@ class _Retraining:
     ) -> None:
         """Compare a model with the mean of its updates, which no validator has checked.
 
-        Level L4 checks a proven sum. Other rules also depend on updates that the ledger omits.
+        Level L4 checks a proven sum, and the rules for single updates.
         """
         work, plan, leader = self._work, self._coalition.plan, step.block.core.proposer
         if plan.norm is not None or plan.combination is not None or leader is None:
             return
-        pairs = zip(updates, candidate.updates, strict=True)
+        pairs = zip(updates, candidate.entries, strict=True)
         weighted = [replace(each, sample_count=entry.sample_count) for each, entry in pairs]
-        mean = average_updates(plan, self._blobs.get(state.model.file), weighted)
-        if mean.claim.tensor_digest == candidate.model.tensors:
+        mean = build_model(plan, state, self._blobs.get(state.model.file), weighted)
+        if tensor_digest(mean.file) == candidate.model.tensors:
             work.comparisons.add_equal(Kind.MEANS, leader)
         elif leader not in self._lying:
             actual = f"another, proposed by {leader} {_NO_PROOF}"
@@ -225,7 +226,7 @@ def _are_signed(
     """Whether each author has signed its update; level L2 reports it if not."""
     verifier = Verifier(state.launch_id)
     try:
-        for entry, seal in zip(body.updates, step.block.seal.attestations, strict=True):
+        for entry, seal in zip(body.entries, step.block.seal.attestations, strict=True):
             verifier.check_update(state, body.base, entry, seal.signature)
     except (SignatureError, ValueError):
         return False

@@ -6,7 +6,7 @@ function of the chain. All hospitals are recomputed as honest, poisoners and twi
 work of the levels below.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,7 +16,6 @@ from tclearn.consensus.statements import (
     Proposal,
     Verdict,
 )
-from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.validate import Reason, Validation
@@ -32,12 +31,11 @@ from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, forma
 from tclearn.ledger.reputation import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.coalition.hospital.validation import (
-    COMBINED_REASON,
     DIRECTION_REASON,
     END_REASON,
     PENDING_REASON,
-    SUM_REASON,
 )
+from tclearn.simulation.coalition.learning.building import Flaw, are_close
 from tclearn.simulation.coalition.learning.judge import stated_scores
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
 
@@ -64,6 +62,7 @@ class Assessment:
 
 _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 """The verdict on a candidate that did not arrive in time."""
+_UPDATES_MISSING = "the filter, costs and rule of some models: the run lacks their single updates"
 
 
 def revalidate(
@@ -105,6 +104,8 @@ class _Replica:
             except (BlobError, WeightsError):
                 return self._stop(step.after.height, "an accepted model cannot be read")
         body = step.block.core.body
+        if isinstance(body, ModelCandidate):
+            self._check_costs(step, body, signers)
         if not isinstance(body, ModelCandidate) or self._check_claim(step, body, signers):
             for seal in step.block.seal.verdicts:
                 self._check_verdict(step, seal, signers)
@@ -185,12 +186,28 @@ class _Replica:
         )
         return True
 
-    def _is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool | None:
-        """Where norms are proven: whether the candidate is the proven sum; None if unreadable."""
-        try:
-            return self._cache.is_sum(before, candidate)
-        except (BlobError, WeightsError, ProofError):
-            return None  # a finding of level L3
+    def _check_costs(self, step: ChainStep, candidate: ModelCandidate, signers: Signers) -> None:
+        """Compare the costs that a leader states with those of the stored updates."""
+        work, core, before = self._work, step.block.core, step.before
+        rebuilt = None if before is None else self._cache.rebuilt(before, candidate)
+        if before is None or rebuilt is None:
+            return
+        if not rebuilt.is_complete and before.genesis.format.lists_submitted:
+            work.tally.leave(_UPDATES_MISSING)
+        rule, leader = before.genesis.selection, core.proposer
+        if rule is None or rebuilt.costs is None or leader is None:
+            return
+        if are_close(candidate.costs, rebuilt.costs, rule):
+            work.comparisons.add_equal(Kind.COSTS, leader)
+        elif core.type is RecordType.ACCEPTED:  # a refused one is a record of what happened
+            actual = f"{_format_costs(candidate.costs)}, stated by {leader}"
+            violation = Violation(
+                "COST_DIFFERS", f"costs of {_format_costs(rebuilt.costs)}", actual
+            )
+            finding = finding_at("L4", violation, work.run, step, self._name)
+            work.add_difference(
+                Kind.COSTS, leader, finding, answers=signers.answers(leader, Proposal)
+            )
 
     def _expected(
         self, step: ChainStep, before: ChainState, seal: VerdictSeal
@@ -204,11 +221,11 @@ class _Replica:
                 bar = self._bars.get(seal.node)
                 if bar is None or seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
-                if seal.reason == COMBINED_REASON and self._cache.plan.combination is not None:
-                    return None  # single updates are not kept; a replay has them again
-                is_sum = self._is_sum(before, body)
-                if not is_sum:
-                    return None if is_sum is None else Assessment(accept=False, reason=SUM_REASON)
+                rebuilt = self._cache.rebuilt(before, body)
+                if rebuilt is None or (not rebuilt.is_complete and seal.reason in tuple(Flaw)):
+                    return None  # only the single updates show whether this reason was true
+                if rebuilt.flaw is not None:
+                    return Assessment(accept=False, reason=rebuilt.flaw.value)
                 validation = self._cache.validation(seal.node, body, bar)
                 return _assessment(self._cache.guarded(validation, body, before), before)
             case EndCandidate():
@@ -240,6 +257,10 @@ class _Replica:
             reason = f"the current model from height {core.height} on cannot be read"
             return self._stop(core.height + 1, reason)
         return True
+
+
+def _format_costs(costs: Mapping[NodeId, int]) -> str:
+    return ", ".join(f"{cost} for {author}" for author, cost in costs.items()) or "no update"
 
 
 def _assessment(validation: Validation, before: ChainState) -> Assessment:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from tclearn.crypto.digest import Digest
+from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.model import from_bytes
@@ -20,6 +21,8 @@ from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.judge import FIRST_THRESHOLD, Judge
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from tclearn.simulation.coalition.learning.triggers import refuse_backdoor
+
+from .rebuilding import Rebuilt, rebuild
 
 ThresholdsByHospital = Mapping[NodeId, AcceptanceThreshold]
 """The acceptance thresholds, by hospital."""
@@ -38,6 +41,7 @@ class ValidationCache:
         self._scores: dict[Digest, int | None] = {}
         self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
         self._raised: dict[tuple[NodeId, Digest, AcceptanceThreshold], AcceptanceThreshold] = {}
+        self._rebuilt: dict[tuple[Digest, Digest], Rebuilt | None] = {}
         self._followed: tuple[Digest, ThresholdsByHospital] | None = None
         self.validation_count = 0
         """Validations that were computed."""
@@ -57,7 +61,7 @@ class ValidationCache:
 
     def forget(self) -> None:
         """Drop all answers, because the replicas advance to the next height."""
-        for answers in (self._files, self._scores, self._validations, self._raised):
+        for answers in (self._files, self._scores, self._validations, self._raised, self._rebuilt):
             answers.clear()
 
     def follow(self, data: CommittedData, state: ChainState) -> ThresholdsByHospital:
@@ -96,25 +100,15 @@ class ValidationCache:
             self._scores[name] = _score(self._plan, self._file(candidate))
         return self._scores[name]
 
-    def is_sum(self, before: ChainState, candidate: ModelCandidate) -> bool:
-        """Whether a candidate is its base and the mean of what was proven, if anything was.
-
-        Args:
-            before: The chain before the candidate.
-            candidate: The candidate.
-
-        Raises:
-            BlobError: When a file cannot be read.
-            WeightsError: When the base holds no model of ours.
-            ProofError: When the total has another size.
-        """
-        if self._plan.norm is None or candidate.total is None:
-            return True
-        file, total = self._blobs.get(before.model.file), self._blobs.get(candidate.total)
-        expected = self._plan.proven_sum(
-            file, total, len(candidate.updates), before.bound_step, retry=not before.is_new
-        )
-        return expected == self._file(candidate)
+    def rebuilt(self, before: ChainState, candidate: ModelCandidate) -> Rebuilt | None:
+        """What building a candidate again shows; None if its files cannot be read."""
+        name = before.head, candidate_digest(candidate)
+        if name not in self._rebuilt:
+            try:
+                self._rebuilt[name] = rebuild(self._plan, self._blobs, before, candidate)
+            except (BlobError, WeightsError, ProofError):
+                self._rebuilt[name] = None  # a finding of level L3
+        return self._rebuilt[name]
 
     def has_false_direction(self, before: ChainState, candidate: CollectionCandidate) -> bool:
         """Whether a collection names another direction than that of the gradient on G."""

@@ -230,7 +230,17 @@ class AdaptiveAttack(Poison):
 
     attack: Literal["within"]
     """The attackers train on flipped labels and on the true G. They scale the update so that it
-    just passes ``admission`` or, without that, the check on G."""
+    just passes ``admission`` or, without that, the check on G, and is kept by ``selection``."""
+
+
+class JustKept(Poison):
+    """Adaptive colluders who know the ranking of `selection`."""
+
+    requires = (*Poison.requires, ("attack", "fedavg"))
+
+    attack: Literal["just-kept"]
+    """The attackers see the honest updates and G. They search by gradient ascent for the update
+    that most harms the model on their own records, and is still kept and accepted."""
 
 
 class PluginAttack(Poison):
@@ -260,6 +270,7 @@ Attack: TypeAlias = Annotated[
     | InnerProduct
     | MinMax
     | AdaptiveAttack
+    | JustKept
     | PluginAttack,
     Field(discriminator="attack"),
 ]

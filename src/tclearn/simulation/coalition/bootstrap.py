@@ -301,6 +301,7 @@ def _make_genesis(
         review=_review_rule(scenario, cohort),
         frozen=frozen_digest(plan.model),
         witness_count_max=scenario.ledger.witnesses,
+        selection=plan.selection,
     )
 
 

@@ -87,7 +87,7 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
     is_linear_classifier = plan.model.is_linear and plan.model.task is CLASSIFICATION
     if norm is None or not is_linear_classifier or not updates:
         return {}
-    if plan.server is not None:  # the norm bound does not limit FedAdam's step
+    if plan.server is not None or plan.combination is not None:  # it holds for the plain mean only
         return {}
     bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
     return {

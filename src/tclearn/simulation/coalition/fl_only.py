@@ -1,4 +1,4 @@
-"""Runs only the learning of a scenario, without messages, signatures, files or time.
+"""Runs only the learning of a scenario, without messages, signatures, proofs, files or time.
 
 Hospitals train, admit, combine, judge and vote as in a whole run, by the same functions, and the
 chain's own rules say who leads, who is quarantined and when it ends. So models, verdicts and
@@ -7,7 +7,7 @@ nobody lies but in verdicts.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -15,11 +15,9 @@ from tclearn.config.faults import Bias, Collude, IgnoreConsent, Poison
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
-from tclearn.crypto.digest import Digest
+from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import Candidate
-from tclearn.fl.update import Update
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.body import Candidate as Body
@@ -27,21 +25,22 @@ from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.seal import Seal, VerdictSeal, VoteSeal
-from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, build_interposer
 from ..engine.findings import Ending, Invariant, Status
 from .bootstrap import Coalition, make_batch_training, make_trainer
 from .evaluation import evaluate_on_test
-from .hospital.validation import REFUSALS_MAX, judge_end
-from .learning.candidates import admit_updates, average_updates, model_candidate
+from .hospital.validation import judge_end, refusal_scores
+from .learning.building import build_model
+from .learning.candidates import list_submitted, make_candidate, model_candidate
 from .learning.judge import stated_scores
 from .learning.participation import sample_authors
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
 from .learning.prover import Prover
 from .learning.round_numbers import RoundNumbers
+from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
@@ -52,6 +51,8 @@ from .wire.messages import Draft
 
 UNSIGNED: Final = b""
 """The stand-in for every signature."""
+UNPROVEN: Final = b"unproven"
+"""The stand-in for every proof and total."""
 
 
 def unsupported_reason(scenario: Scenario) -> str | None:
@@ -62,8 +63,8 @@ def unsupported_reason(scenario: Scenario) -> str | None:
     section = scenario.protection
     if scenario.makes_keys or (section is not None and section.encrypts):
         return "protection: key exchange and secure aggregation need a full run"
-    if scenario.proof is not None:
-        return "proof: norm proofs need a full run"
+    if scenario.proof is not None and scenario.proof.adaptive is not None:
+        return "proof: an adaptive bound needs a full run"
     if scenario.recall is not None:
         return "recall: votes on recalls need a full run"
     if scenario.review is not None:
@@ -161,35 +162,34 @@ class _Run:
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
-        updates, entries, rules = [], [], RoundRules()
-        for author in authors:
-            trainer = self._trainers[author]
-            update = trainer.train(slot, self.model, rules, self._validators[author].threshold)
-            entry = Prover(trainer.data, rules).make_entry(update)
-            self.recorder.updates.submitted(author, slot, entry, update.origin)
-            updates.append(update)
-            entries.append(entry)
-        candidate, statuses = self._aggregate(leader, updates) if updates else (None, ())
-        if candidate is None:
+        submitted = [self._train(author, slot) for author in authors]
+        plan = self._trainers[leader].data.plan
+        built = build_model(plan, state, self.model, [update for update, _ in submitted])
+        if not built.file:
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._validators, late)
-        chosen = tuple(
-            entry
-            for entry, status in zip(entries, statuses, strict=True)
-            if status is UpdateStatus.ADMITTED
-        )
-        refused = tuple(_refusals(entries, chosen))
-        body = model_candidate(candidate, state.model.tensors, scheme, chosen)
+        candidate = make_candidate(plan, built.file)
+        entries = [entry for _, entry in submitted]
+        kept = tuple(entry for entry in entries if entry.author in built.kept)
+        total = b"" if plan.norm is None else UNPROVEN
+        body = model_candidate(candidate, state.model.tensors, scheme, kept, total)
+        if plan.combination is not None:
+            body = list_submitted(body, entries, [each.update for each in entries], built.costs)
         self._proposed = candidate.file
+        refused = tuple(refusal_scores(body).items())
         return body, dict(self._judge(slot, candidate_digest(body), candidate, refused))
 
-    def _aggregate(
-        self, leader: NodeId, updates: Sequence[Update]
-    ) -> tuple[Candidate | None, Sequence[UpdateStatus]]:
-        plan = self._trainers[leader].data.plan
-        if plan.combination is not None:
-            return admit_updates(plan, self.model, updates, self.state)
-        return average_updates(plan, self.model, updates), [UpdateStatus.ADMITTED] * len(updates)
+    def _train(self, author: NodeId, slot: int) -> tuple[TrainedUpdate, UpdateEntry]:
+        """An author's update, clipped and rounded to a norm bound if there is one."""
+        trainer = self._trainers[author]
+        rules = RoundRules(self._plan.norm)
+        update = trainer.train(slot, self.model, rules, self._validators[author].threshold)
+        entry = Prover(trainer.data, rules).make_entry(update)
+        if rules.norm is not None:
+            # The proof of a clipped update always verifies, so it cannot change the model.
+            entry = replace(entry, proof=sha256(UNPROVEN))
+        self.recorder.updates.submitted(author, slot, entry, update.origin)
+        return update, entry
 
     def _judge(
         self, slot: int, name: Digest, candidate: Candidate, refused: tuple[tuple[str, int], ...]
@@ -294,11 +294,3 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         on_test=evaluate_on_test(scenario, coalition, run.model),
         privacy_loss=loss,
     )
-
-
-def _refusals(
-    entries: Sequence[UpdateEntry], chosen: Sequence[UpdateEntry]
-) -> Iterator[tuple[str, int]]:
-    """A score for each author whose update is refused."""
-    left_out = [entry for entry in entries if entry not in chosen]
-    return ((refusal_score_name(entry.author), 1) for entry in left_out[:REFUSALS_MAX])

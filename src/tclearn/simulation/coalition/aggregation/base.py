@@ -9,15 +9,16 @@ from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate
-from tclearn.fl.update import Update, delta_to_bytes
+from tclearn.fl.update import delta_to_bytes
 from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.norm import NormRule, ProofFile, check_committed
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.secure_aggregation.masking import UpdateContext
 
 from ...engine.payload import Cost, Effects, Work
 from ..learning.candidates import model_candidate
+from ..learning.plain_updates import PlainUpdate
 from ..learning.trainer import TrainedUpdate
 from ..learning.update_log import Origin
 from ..state.slot import Slot
@@ -28,7 +29,7 @@ from ..wire.messages import UpdateMessage
 class Contribution:
     """An update with its signature, proof and protection."""
 
-    update: Update | None
+    update: PlainUpdate | None
     """The update; None if it is hidden from this hospital."""
     entry: UpdateEntry
     """Its entry for the ledger."""
@@ -43,14 +44,20 @@ class Contribution:
     payload_signature: bytes = b""
     """The author's signature over an encrypted payload, for the key-share holders; else empty."""
 
+    @property
+    def file(self) -> bytes:
+        """The update as it is sent: the payload or, without proofs, the delta."""
+        if self.payload or self.update is None:
+            return self.payload
+        return delta_to_bytes(self.update.delta)
+
     def message(self, slot: Slot) -> UpdateMessage:
         """The message that carries it."""
-        delta = b"" if self.update is None or self.payload else delta_to_bytes(self.update.delta)
         return UpdateMessage(
             slot=slot.number,
             base=slot.state.model.tensors,
             entry=self.entry,
-            delta=delta,
+            delta=b"" if self.payload else self.file,
             signature=self.signature,
             proof=self.proof,
             payload=self.payload,
@@ -93,7 +100,7 @@ class Aggregation(ABC):
     @property
     def authors(self) -> Set[NodeId]:
         """The hospitals whose updates the leader waits for."""
-        return self._slot.state.members.nodes.keys() - self._slot.state.excluded
+        return self._slot.state.contributors
 
     @property
     def has_keys(self) -> bool:
@@ -165,22 +172,30 @@ class Aggregation(ABC):
             raise
         return file
 
+    def _record_of(
+        self, model: Candidate, parts: Sequence[Contribution], total: bytes
+    ) -> ModelCandidate:
+        """The ledger's record of a model that was built from these contributions."""
+        slot = self._slot
+        entries = tuple(part.entry for part in parts)
+        base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
+        return model_candidate(model, base, scheme, entries, total, slot.state.genesis.norm)
+
     def _propose_model(
         self,
-        model: Candidate,
+        record: ModelCandidate,
+        file: bytes,
         parts: Sequence[Contribution],
-        total: bytes = b"",
-        submitted: tuple[UpdateMessage, ...] = (),
+        total: bytes,
     ) -> Effects:
-        slot, entries = self._slot, tuple(part.entry for part in parts)
-        base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
-        return slot.propose(
-            model_candidate(model, base, scheme, entries, total, slot.state.genesis.norm),
-            model.file,
+        """Put a model to the vote, with the signature and proof of each update that it lists."""
+        return self._slot.propose(
+            record,
+            file,
             attestations_of(parts),
             proofs=tuple(part.proof for part in parts if part.proof),
             total=total,
-            submitted=submitted,
+            update_files=tuple(part.file for part in parts) if record.submitted else (),
         )
 
 

@@ -2,14 +2,13 @@
 
 from collections.abc import Sequence
 
-from tclearn.fl.admission import UpdateStatus
+from tclearn.crypto.digest import sha256
 from tclearn.fl.model import from_bytes
-from tclearn.fl.update import Update, apply, delta_from_bytes, update_digest
-from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.norm import check_total
+from tclearn.fl.update import apply
 
 from ...engine.payload import NO_COST, Cost, Effects, Work
-from ..learning.candidates import admit_updates, apply_total, average_updates, negate_weights
+from ..learning.building import build_model
+from ..learning.candidates import list_submitted, make_candidate
 from ..learning.norms import add_payloads
 from ..learning.trainer import TrainedUpdate
 from ..learning.triggers import responds_to_triggers
@@ -18,7 +17,7 @@ from .base import Aggregation, Contribution
 
 
 class ClearAggregation(Aggregation):
-    """Averages the updates, or filters them and applies the scenario's aggregation rule."""
+    """The leader reads the updates, and builds the model from them."""
 
     hides = False
 
@@ -35,34 +34,36 @@ class ClearAggregation(Aggregation):
 
     def check(self, message: UpdateMessage) -> Contribution:
         """Check that the update matches the signed digest or the proven commitment."""
-        norm, entry = self._slot.rules.norm, message.entry
-        if norm is None:
-            delta = delta_from_bytes(self._slot.plan.model, message.delta)
-        else:
-            file = self._check_proof(message, committed=True)
-            values = check_total(self._rule, [file.commitment], message.payload)
-            delta = norm.update_of(values)
-        update = Update(entry.author, delta, entry.sample_count)
-        if norm is None and (digest := update_digest(update)) != entry.update:
-            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", digest.hex())
-        return Contribution(update, entry, message.signature, message.proof, message.payload)
+        slot = self._slot
+        if slot.rules.norm is not None:
+            self._check_proof(message, committed=True)
+        file = message.delta if slot.rules.norm is None else message.payload
+        update = slot.read_update(message.entry, file, message.proof)
+        payload = b"" if slot.rules.norm is None else file
+        return Contribution(update, message.entry, message.signature, message.proof, payload)
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Propose the aggregate. A framing leader pairs a bad model with its victim's update."""
-        slot, plan, interposer = self._slot, self._slot.plan, self._slot.config.interposer
-        victim = None if interposer is None else interposer.victim(slot.number)
-        framed = [part for part in parts if part.entry.author == victim]
-        parts = framed or [part for part in parts if not self._plants_backdoor(part)]
-        if not parts:
+        """Propose the model that follows from the updates, if one does."""
+        slot = self._slot
+        parts = [part for part in parts if not self._plants_backdoor(part)]
+        updates = [part.update for part in parts if part.update is not None]
+        built = build_model(slot.plan, slot.state, slot.model, updates)
+        if not built.file:
             return ()
-        if plan.combination is not None and not framed:
-            return self._admit(parts)
-        if plan.norm is None:
-            total, model = b"", average_updates(plan, slot.model, _updates(parts))
-        else:
-            total = add_payloads(self._rule, [part.payload for part in parts])
-            model = apply_total(plan, slot.model, total, len(parts), slot.state)
-        return self._propose_model(negate_weights(plan, model) if framed else model, parts, total)
+        kept = [part for part in parts if part.entry.author in built.kept]
+        total = self._total_of(kept)
+        record = self._record_of(make_candidate(slot.plan, built.file), kept, total)
+        if slot.plan.combination is not None:
+            # Validators repeat the filter, the ranking and the rule, so they need every update.
+            files = [sha256(part.file) for part in parts]
+            record = list_submitted(record, [part.entry for part in parts], files, built.costs)
+        return self._propose_model(record, built.file, parts, total)
+
+    def _total_of(self, parts: Sequence[Contribution]) -> bytes:
+        """The file that opens the sum of their commitments; empty without proofs."""
+        if self._slot.plan.norm is None:
+            return b""
+        return add_payloads(self._rule, [part.payload for part in parts])
 
     def _plants_backdoor(self, part: Contribution) -> bool:
         """Whether an update alone would bring a recalled backdoor back. Attackers do not check."""
@@ -75,18 +76,3 @@ class ClearAggregation(Aggregation):
             reason = "the update brings a recalled backdoor back"
             slot.mine.note("refuse", **{"from": part.entry.author, "reason": reason})
         return has_backdoor
-
-    def _admit(self, parts: Sequence[Contribution]) -> Effects:
-        """Propose the aggregate of the admitted updates, if any, and attach all for checking."""
-        slot = self._slot
-        model, statuses = admit_updates(slot.plan, slot.model, _updates(parts), slot.state)
-        if model is None:
-            return ()
-        pairs = zip(parts, statuses, strict=True)
-        admitted = [part for part, status in pairs if status is UpdateStatus.ADMITTED]
-        shown = tuple(part.message(slot) for part in parts)
-        return self._propose_model(model, admitted, submitted=shown)
-
-
-def _updates(parts: Sequence[Contribution]) -> Sequence[Update]:
-    return [part.update for part in parts if part.update is not None]

@@ -10,7 +10,8 @@ from tclearn.ledger.errors import Violation
 from tclearn.ledger.storage.sign_state import ConflictError
 
 from ...engine.payload import NO_COST, Cost, Effects, Post, Refused, Wait, Work
-from ..learning.candidates import apply_total
+from ..learning.building import Total, build_model
+from ..learning.candidates import make_candidate
 from ..learning.trainer import TrainedUpdate
 from ..state.slot import Slot
 from ..wire.handlers import handles
@@ -189,8 +190,9 @@ class EncryptedAggregation(Aggregation):
         self._sum = None
         self._suspect(opening)
         slot = self._slot
-        candidate = apply_total(slot.plan, slot.model, total, len(opening.parts), slot.state)
-        return self._propose_model(candidate, opening.parts, total)
+        built = build_model(slot.plan, slot.state, slot.model, Total(total, len(opening.parts)))
+        record = self._record_of(make_candidate(slot.plan, built.file), opening.parts, total)
+        return self._propose_model(record, built.file, opening.parts, total)
 
     def _suspect(self, opening: SumOpening) -> None:
         """Ask suspected holders last from now on, and report them to the observer."""

@@ -15,7 +15,8 @@ from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.secure_aggregation.unmasking_state import CollectedSum
 
 from ...engine.payload import NO_COST, Cost, Effect, Effects, Post, Refused, Wait
-from ..learning.candidates import apply_total, model_candidate
+from ..learning.building import Total, build_model
+from ..learning.candidates import make_candidate, model_candidate
 from ..state.memory import UnmaskingProgress
 from ..state.slot import Slot
 from ..wire.handlers import handles
@@ -96,7 +97,8 @@ class Unmasking:
         if total is None:
             motion = slot.mine.evidence.next_motion(slot.state) if self._reported else None
             return () if motion is None else slot.propose(*motion)
-        model = apply_total(slot.plan, slot.model, total, len(updates), slot.state)
+        built = build_model(slot.plan, slot.state, slot.model, Total(total, len(updates)))
+        model = make_candidate(slot.plan, built.file)
         base, scheme = slot.state.model.tensors, slot.scenario.training.scheme
         candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
         candidate = replace(candidate, collection=self._collection.value)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from tclearn.consensus.statements import Proposal
 from tclearn.crypto.digest import sha256
-from tclearn.fl.update import update_digest_from_bytes
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.data_commitments import check_data_statement
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import check_exhibit
@@ -25,6 +25,7 @@ from tclearn.ledger.secure_aggregation.masking import check_masked_sum
 from tclearn.ledger.secure_aggregation.messages import CollectionFiles
 from tclearn.ledger.state import ChainState, epoch_of
 
+from ..learning.participation import sample_authors
 from ..state.slot import Slot
 from ..wire.block_builder import check_draft
 from ..wire.messages import (
@@ -40,7 +41,7 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
 
     Raises:
         SignatureError: Its author did not sign it.
-        Violation: It has another base, an excluded author or too many rows.
+        Violation: It has another base, too many rows, or an author who has no turn.
     """
     state, entry = slot.state, message.entry
     slot.verifier.check_update(state, message.base, entry, message.signature)
@@ -50,6 +51,7 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
     if entry.author in state.excluded:
         raise Violation("BAD_AUTHOR", "an author who is not excluded", entry.author)
     _check_row_count(slot, message)
+    _check_drawn(slot, entry.author)
 
 
 def _check_row_count(slot: Slot, message: UpdateMessage) -> None:
@@ -68,7 +70,7 @@ def _accuse_of_false_counts(slot: Slot, draft: Draft) -> None:
     """Find the author whose signed row count made a draft invalid."""
     candidate = draft.candidate
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
-        for entry, seal in zip(candidate.updates, draft.attestations, strict=False):
+        for entry, seal in zip(candidate.entries, draft.attestations, strict=False):
             slot.verifier.check_update(slot.state, candidate.base, entry, seal.signature)
             shown = UpdateMessage(slot.number, candidate.base, entry, b"", seal.signature)
             _check_row_count(slot, shown)
@@ -97,7 +99,6 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
     candidate = sound.candidate
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_attestations(slot, candidate, sound.attestations)
-        _check_submitted(slot, sound)
         files = (sound.total, *sound.proofs, *sound.pledges)
         collected = slot.mine.replica.collection_files()
         try:
@@ -105,6 +106,8 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
         except Violation:
             _accuse_of_false_proofs(slot, candidate, sound)
             raise
+        if isinstance(candidate, ModelCandidate):
+            _check_submitted(slot, candidate, sound)
     elif isinstance(candidate, EvidenceNotice):
         check_exhibit(sound.file, candidate, slot.mine.shared.coalition.genesis, state.memberships)
     elif isinstance(candidate, Notice):
@@ -112,23 +115,27 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
     return sound
 
 
-def _check_submitted(slot: Slot, draft: Draft) -> None:
-    """Check that the updates attached by a leader are signed by their authors, each once.
+def _check_submitted(slot: Slot, candidate: ModelCandidate, draft: Draft) -> None:
+    """Check that the updates which a leader attaches are those that their authors signed.
 
     Raises:
-        SignatureError: One was not signed.
-        Violation: One is another, or has an author who is excluded or stands there twice.
+        UpdateError: One is no update of this model.
+        Violation: One is another, or its author had no turn.
     """
-    state, authors = slot.state, [each.entry.author for each in draft.submitted]
-    if authors != sorted(set(authors) - state.excluded):
-        raise Violation("BAD_AUTHOR", "one update of each author, sorted", ", ".join(authors))
-    for shown in draft.submitted:
-        entry = shown.entry
-        slot.verifier.check_update(state, state.model.tensors, entry, shown.signature)
-        _check_row_count(slot, shown)
-        actual = update_digest_from_bytes(entry.author, entry.sample_count, shown.delta)
-        if actual != entry.update:
-            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", actual.hex())
+    named = tuple(each.file for each in candidate.submitted)
+    if named != tuple(map(sha256, draft.update_files)):
+        raise Violation("BAD_UPDATE", "the file of each submitted update", "other files")
+    for each in candidate.submitted:
+        _check_drawn(slot, each.author)
+    slot.read_submitted(candidate, draft)
+
+
+def _check_drawn(slot: Slot, author: NodeId) -> None:
+    """Refuse an author to whom `training.fraction` gives no turn in this slot."""
+    if not slot.scenario.training.is_sampled:
+        return
+    if author not in sample_authors(slot.scenario, slot.state.contributors, slot.number):
+        raise Violation("BAD_AUTHOR", "an author who was drawn", author)
 
 
 def _check_attestations(
@@ -136,9 +143,9 @@ def _check_attestations(
 ) -> None:
     if isinstance(candidate, ModelCandidate) and candidate.collection is not None:
         return  # they signed for the collection
-    if [seal.node for seal in seals] != [entry.author for entry in candidate.updates]:
+    if [seal.node for seal in seals] != [entry.author for entry in candidate.entries]:
         raise Violation("BAD_UPDATE", "a signature of each author", "others")
-    for entry, seal in zip(candidate.updates, seals, strict=True):
+    for entry, seal in zip(candidate.entries, seals, strict=True):
         slot.verifier.check_update(slot.state, candidate.base, entry, seal.signature)
 
 
@@ -151,7 +158,7 @@ def check_proofs(
 ) -> None:
     """Check the proofs of a candidate's updates, and that its total opens their commitments.
 
-    `files` are the total and the proof files, in the order of the updates. For a collection they
+    `files` are the total and the proof files, in the order of the entries. For a collection they
     are the masked sum, the proof files and the pledges. `collected` has the files of the collection
     in the block before.
 
@@ -170,16 +177,15 @@ def check_proofs(
         check_total(rule, collected.commitments, files[0])
         check_short_count(rule, candidate.short_count, files[0])
         return
-    if len(files) != 1 + len(candidate.updates) or sha256(files[0]) != candidate.total:
+    if len(files) != 1 + len(candidate.entries) or sha256(files[0]) != candidate.total:
         raise Violation("BAD_PROOF_FILE", "the total and a proof of each update", "other files")
     total, *proofs = files
-    proven = [
-        verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
-        for entry, proof in zip(candidate.updates, proofs, strict=True)
-    ]
-    for entry, file in zip(candidate.updates, proven, strict=True):
+    commitments = {}
+    for entry, proof in zip(candidate.entries, proofs, strict=True):
+        file = verifier.check_proof(rule, entry, core.slot, core.prev, candidate.base, proof)
         check_committed(rule, entry, file)
-    check_total(rule, [file.commitment for file in proven], total)
+        commitments[entry] = file.commitment
+    check_total(rule, [commitments[entry] for entry in candidate.updates], total)
     check_short_count(rule, candidate.short_count, total)
 
 
@@ -211,7 +217,7 @@ def _accuse_of_false_proofs(
     rule, base = slot.state.genesis.norm, candidate.base
     if rule is None:
         return
-    signed = zip(candidate.updates, draft.attestations, draft.proofs, strict=False)
+    signed = zip(candidate.entries, draft.attestations, draft.proofs, strict=False)
     for entry, seal, proof in signed:
         try:
             file = slot.verifier.check_proof(rule, entry, slot.number, slot.state.head, base, proof)

@@ -11,7 +11,6 @@ from tclearn.consensus.messages import Validated
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
-from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.poisoner_search import SearchStage
 
@@ -19,6 +18,7 @@ from ...engine.payload import Compute, Effects, Post, Wait
 from ..aggregation.base import Aggregation, Contribution
 from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
+from ..aggregation.framing import FramingAggregation
 from ..aggregation.masked import MaskedAggregation
 from ..learning.participation import sample_authors
 from ..state.memory import Training
@@ -36,7 +36,9 @@ def make_aggregation(slot: Slot) -> Aggregation:
     if slot.state.genesis.masks:
         return MaskedAggregation(slot)
     norm = slot.rules.norm
-    return EncryptedAggregation(slot) if norm and norm.encrypted else ClearAggregation(slot)
+    if norm is not None and norm.encrypted:
+        return EncryptedAggregation(slot)
+    return ClearAggregation(slot) if slot.config.interposer is None else FramingAggregation(slot)
 
 
 class TrainingRound:
@@ -64,7 +66,7 @@ class TrainingRound:
             return self._wait() if slot.leads else ()
         if not slot.leads and not self._averages:
             return ()
-        if self._is_left_out(slot.node, slot.number):
+        if self._has_no_turn(slot.node, slot.number):
             return (self._aggregate_if_complete() or self._wait()) if slot.leads else ()
         base, ahead = slot.state.model.tensors, self._memory.training
         if (
@@ -92,7 +94,7 @@ class TrainingRound:
         begun = training is not None and training.slot >= number
         ends = state.round_count + 1 >= slot.scenario.rounds
         has_turn = self._averages or state.leader_at(number) == slot.node
-        idle = slot.node in state.excluded or not has_turn or self._is_left_out(slot.node, number)
+        idle = slot.node in state.excluded or not has_turn or self._has_no_turn(slot.node, number)
         if begun or ends or idle or not isinstance(draft.candidate, ModelCandidate):
             return ()
         return self._train(number, tensor_digest(draft.file), draft.file)
@@ -112,7 +114,7 @@ class TrainingRound:
     def _authors(self, number: int) -> Set[NodeId]:
         return sample_authors(self._slot.scenario, self.aggregation.authors, number)
 
-    def _is_left_out(self, node: NodeId, number: int) -> bool:
+    def _has_no_turn(self, node: NodeId, number: int) -> bool:
         """Whether `training.fraction` gives a hospital no turn in a slot."""
         return self._slot.scenario.training.is_sampled and node not in self._authors(number)
 
@@ -152,8 +154,6 @@ class TrainingRound:
     @handles(UpdateMessage)
     def _receive(self, _: str, message: UpdateMessage) -> Effects:
         check_update(self._slot, message)
-        if self._is_left_out(message.entry.author, self._slot.number):
-            raise Violation("BAD_AUTHOR", "an author who was drawn", message.entry.author)
         contribution = self.aggregation.check(message)
         self._slot.mine.evidence.compare_updates(message, self._slot.state.head)
         return self._collect(contribution)

@@ -5,8 +5,6 @@ from collections.abc import Mapping
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, SCORE_COUNT_MAX
 from tclearn.crypto.digest import Digest
-from tclearn.fl.admission import UpdateStatus
-from tclearn.fl.update import Update, delta_from_bytes
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -20,15 +18,14 @@ from tclearn.ledger.state import ChainState
 
 from ..aggregation.epochs import matches_own_keys
 from ..governance.notices import NoticePool, notice_topic
-from ..learning.candidates import admit_updates, claim_of
+from ..learning.building import Flaw, Inputs, Total, find_flaw
+from ..learning.candidates import claim_of
 from ..learning.judge import stated_scores
 from ..learning.triggers import refuse_backdoor
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
 
-COMBINED_REASON = "not-combined"
-"""Reason of a verdict on a model that is not the aggregate of its round's updates."""
 DIRECTION_REASON = "direction"
 """Reason of a verdict on a collection whose direction is not that of the gradient on G."""
 END_REASON = "end"
@@ -41,8 +38,6 @@ PACKETS_REASON = "packets"
 """Reason of a verdict on a collection that this hospital could not help to unmask."""
 REFUSALS_MAX = SCORE_COUNT_MAX - 6
 """The limit on refused updates that a verdict names, in addition to its scores."""
-SUM_REASON = "sum"
-"""Reason of a verdict on a model that is not its base plus the mean of the proven updates."""
 
 
 def judge(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, Validated]:
@@ -78,16 +73,11 @@ def _judge_model(
     slot: Slot, name: Digest, candidate: ModelCandidate, draft: Draft
 ) -> tuple[int, Validated]:
     """Check that a model is the aggregate of its updates, then validate it on G and L."""
-    count, bound_step, retry = len(candidate.updates), slot.state.bound_step, not slot.state.is_new
-    expected = slot.plan.proven_sum(slot.model, draft.total, count, bound_step, retry=retry)
-    if expected not in (None, draft.file):
-        return 1, Validated(slot.number, name, accept=False, reason=SUM_REASON, scores=())
-    refused = _recheck_admission(slot, candidate, draft)
-    if refused is None:
-        return 1, Validated(slot.number, name, accept=False, reason=COMBINED_REASON, scores=())
+    if (flaw := _rebuild(slot, candidate, draft)) is not None:
+        return 1, Validated(slot.number, name, accept=False, reason=flaw.value, scores=())
     result = slot.mine.validator.validate(draft.file, claim_of(candidate))
     result = refuse_backdoor(result, slot.plan, draft.file, slot.state.triggers)
-    scores = tuple(sorted({**stated_scores(result), **refused}.items()))
+    scores = tuple(sorted({**stated_scores(result), **refusal_scores(candidate)}.items()))
     answer = Validated(slot.number, name, result.accept, result.reason.value, scores)
     return slot.costs.validate_us(slot.mine.data.validate_count), answer
 
@@ -100,37 +90,21 @@ def _is_pending(evidence: EvidencePool, state: ChainState) -> bool:
     return not state.members.nodes.keys() - state.excluded <= set(motion[0].culprits)
 
 
-def _recheck_admission(
-    slot: Slot, candidate: ModelCandidate, draft: Draft
-) -> Mapping[str, int] | None:
-    """Aggregate the updates of a round again, and name the authors of the refused ones.
+def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None:
+    """Build a model again from what travels with it; None if no flaw shows."""
+    inputs: Inputs
+    if slot.plan.combination is not None:
+        inputs = slot.read_submitted(candidate, draft)
+    elif slot.plan.norm is not None:
+        inputs = Total(draft.total, len(candidate.updates))
+    else:
+        return None  # only the leader has seen the updates
+    return find_flaw(slot.plan, slot.state, slot.model, candidate, draft.file, inputs)
 
-    The result has a score for each author whose update this hospital refuses too. It is None if the
-    candidate is not the aggregate.
-    """
-    if slot.plan.combination is None:
-        return {}
-    updates = [
-        Update(
-            each.entry.author,
-            delta_from_bytes(slot.plan.model, each.delta),
-            each.entry.sample_count,
-        )
-        for each in draft.submitted
-    ]
-    if not updates:
-        return None
-    aggregate, statuses = admit_updates(slot.plan, slot.model, updates, slot.state)
-    entries = [each.entry for each in draft.submitted]
-    admitted = [
-        entry
-        for entry, status in zip(entries, statuses, strict=True)
-        if status is UpdateStatus.ADMITTED
-    ]
-    if aggregate is None or aggregate.file != draft.file or tuple(admitted) != candidate.updates:
-        return None
-    left_out = [entry for entry in entries if entry not in admitted]
-    return {refusal_score_name(entry.author): 1 for entry in left_out[:REFUSALS_MAX]}
+
+def refusal_scores(candidate: ModelCandidate) -> Mapping[str, int]:
+    """The scores by which a verdict confirms that the filter refuses some updates."""
+    return {refusal_score_name(author): 1 for author in candidate.refused[:REFUSALS_MAX]}
 
 
 def judge_end(slot: int, name: Digest, candidate: EndCandidate, state: ChainState) -> Validated:

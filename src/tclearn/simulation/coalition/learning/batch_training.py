@@ -14,21 +14,17 @@ import torch
 from tclearn.config.rng import stream, stream_seed
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
-from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.dp import clip_and_noise, train_privately
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
-from tclearn.fl.round import make_acceptance_test
 from tclearn.fl.update import subtract_base
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
+from .colluders import ObservedRound, VoteLimits
 from .plan import TrainingPlan, first_weights
 from .poisoning import Poisoning
 from .round_numbers import RoundNumbers
-
-_Limits = tuple[int, int | None]
-"""The least score on G that is accepted, and the largest step, in millionths; None for any."""
 
 ROUNDS_MAX: Final = 4
 """The number of rounds that are cached: hospitals may be at different ones."""
@@ -67,7 +63,7 @@ class BatchTraining:
         self._together = together
         self._global_sets = dict.fromkeys(jobs, plan.global_set)
         self._rounds: dict[tuple[int, Digest, tuple[str, ...], bool], dict[str, Any]] = {}
-        self._joint: dict[tuple[int, Digest, Attack, _Limits], torch.Tensor] = {}
+        self._joint: dict[tuple[int, Digest, Attack, VoteLimits], torch.Tensor] = {}
 
     def restrict(self, instance: str, samples: Samples) -> None:
         """Restrict an instance to these samples from now on, after a withdrawal of consent."""
@@ -109,48 +105,27 @@ class BatchTraining:
             return trained[instance]
         attack = shared[0]
         rules = self._plan.thresholds
-        least = min_global_score(rules, bar) if "global" in self._plan.checks else 0
-        limits = least, longest_step(rules, bar)
+        score_min = min_global_score(rules, bar) if "global" in self._plan.checks else 0
+        limits = VoteLimits(score_min, longest_step(rules, bar))
         key = slot, sha256(base_file), attack, limits
         if key not in self._joint:
             _make_room(self._joint)
             allies = [each for each in everybody if attack in self._attacks(each, slot)]
             honest = [each for each in everybody if not self._attacks(each, slot)]
-            hands_in = _rows(trained, honest), _rows(trained, allies)
             counts = [len(self._jobs[each].samples) for each in (*honest, *allies)]
-            steps = torch.tensor([self._plan.steps_of(count) for count in counts])
-            global_set = self._global_sets[instance]
-            self._joint[key] = self._collude(
-                attack, *hands_in, base_file, limits, steps, global_set
+            base = flatten(from_bytes(self._plan.model, base_file))
+            observed = ObservedRound(
+                plan=self._plan,
+                base=base,
+                honest=_rows(trained, honest).reshape(-1, len(base)),
+                own=_rows(trained, allies),
+                own_set=self._jobs[allies[0]].samples,
+                global_set=self._global_sets[instance],
+                limits=limits,
+                steps=torch.tensor([self._plan.steps_of(count) for count in counts]),
             )
+            self._joint[key] = collude(attack, observed.knowledge())
         return self._joint[key]
-
-    def _collude(
-        self,
-        attack: Attack,
-        honest: torch.Tensor,
-        own: torch.Tensor,
-        base_file: bytes,
-        limits: _Limits,
-        steps: torch.Tensor,
-        global_set: Samples,
-    ) -> torch.Tensor:
-        plan = self._plan
-        base = flatten(from_bytes(plan.model, base_file))
-        least = plan.thresholds.score, limits[0]
-        honest = honest.reshape(-1, len(base))
-        passes = make_acceptance_test(
-            plan.model,
-            base,
-            honest,
-            len(own),
-            plan.combination,
-            global_set,
-            least,
-            limits[1],
-            steps,
-        )
-        return collude(attack, AttackerKnowledge(honest, own, passes))
 
     def _get_or_train(
         self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool

@@ -1,18 +1,15 @@
-"""Makes candidate models from updates, and converts them to the types of the ledger."""
+"""Converts models and their updates to the types of the ledger."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.admission import UpdateStatus
-from tclearn.fl.aggregation.mean import fedavg
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
 from tclearn.fl.model import read_with_moments, to_bytes
-from tclearn.fl.update import Update
-from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import NormRule, short_count_in
-from tclearn.ledger.state import ChainState
 
 from .plan import TrainingPlan
 
@@ -20,29 +17,6 @@ from .plan import TrainingPlan
 def make_candidate(plan: TrainingPlan, file: bytes) -> Candidate:
     """Return a model with the score that it has on G."""
     return Candidate(file, make_claim(file, plan.on_g(file).global_ppm))
-
-
-def average_updates(plan: TrainingPlan, base_file: bytes, updates: Sequence[Update]) -> Candidate:
-    """Return the base plus the mean of unproven updates, weighted by rows."""
-    return make_candidate(plan, plan.advance(base_file, fedavg(updates), retry=False))
-
-
-def apply_total(
-    plan: TrainingPlan, base_file: bytes, total: bytes, count: int, state: ChainState
-) -> Candidate:
-    """Return the candidate after `state`, from the file of the sum of `count` proven updates."""
-    file = plan.proven_sum(base_file, total, count, state.bound_step, retry=not state.is_new)
-    if file is None:
-        raise SimulationError("expected hidden updates to be proven")
-    return make_candidate(plan, file)
-
-
-def admit_updates(
-    plan: TrainingPlan, base_file: bytes, updates: Sequence[Update], state: ChainState
-) -> tuple[Candidate | None, tuple[UpdateStatus, ...]]:
-    """Return the aggregate of a round's admitted updates, if any, and the status of each."""
-    file, statuses = plan.step(base_file, updates, retry=not state.is_new)
-    return (make_candidate(plan, file) if file else None), statuses
 
 
 def negate_weights(plan: TrainingPlan, candidate: Candidate) -> Candidate:
@@ -73,6 +47,21 @@ def model_candidate(
     return ModelCandidate(
         model_file(candidate), base, scheme, score, updates, opens, short_count=short_count
     )
+
+
+def list_submitted(
+    candidate: ModelCandidate,
+    entries: Sequence[UpdateEntry],
+    files: Sequence[Digest],
+    costs: Mapping[NodeId, int],
+) -> ModelCandidate:
+    """Add to a candidate all updates of its round, each with the name of its file and its cost."""
+    left_out = tuple(entry for entry in entries if entry not in candidate.updates)
+    submitted = tuple(
+        Submission(entry.author, file, costs.get(entry.author))
+        for entry, file in zip(entries, files, strict=True)
+    )
+    return replace(candidate, left_out=left_out, submitted=submitted)
 
 
 def claim_of(candidate: ModelCandidate) -> ModelClaim:

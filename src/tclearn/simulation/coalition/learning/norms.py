@@ -118,7 +118,11 @@ class Norm:
         Raises:
             ProofError: The file has another size.
         """
-        values = self.integers_in(total)[: self.rule.length]
+        return self.mean_of(self.integers_in(total), count)
+
+    def mean_of(self, total: NDArray[np.int64], count: int) -> torch.Tensor:
+        """The mean of `count` updates from the sum of their integers, float32[n_params]."""
+        values = total[: self.rule.length]
         return torch.from_numpy((values / (self.quantizer.scale * count)).astype(np.float32))
 
     def integers_in(self, total: bytes) -> NDArray[np.int64]:

@@ -1,6 +1,6 @@
 """The training plan: the model, training, validation and aggregation that all hospitals use."""
 
-from collections.abc import Container, Sequence
+from collections.abc import Container
 from dataclasses import dataclass, field
 
 import torch
@@ -8,17 +8,16 @@ import torch
 from tclearn.config.rng import Secret, stream_seed
 from tclearn.config.semantics import SECOND_SEMANTICS, SEMANTICS
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
 from tclearn.fl.direction import cross_entropy_descent, steepest_descent
 from tclearn.fl.dp import Privacy
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.fedadam import FedAdam
-from tclearn.fl.model import ModelSpec, Weights, flatten, from_bytes, initial_weights, to_bytes
-from tclearn.fl.round import Combination, step
+from tclearn.fl.model import ModelSpec, Weights, from_bytes, initial_weights, to_bytes
+from tclearn.fl.round import Combination
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.update import Update, apply
+from tclearn.fl.update import apply
 from tclearn.fl.validate import (
     Check,
     ScoredCandidate,
@@ -28,6 +27,7 @@ from tclearn.fl.validate import (
     measure,
     score_on_global,
 )
+from tclearn.ledger.format.selection import SelectionRule
 from tclearn.ledger.poisoner_search import SearchStage
 
 from .norms import Norm
@@ -75,7 +75,8 @@ class TrainingPlan:
     norm: Norm | None = None
     """The quantisation and the norm rule; None without proofs."""
     combination: Combination | None = None
-    """The filtering and aggregation of updates; None for the mean weighted by rows."""
+    """The filter and the rule for single updates, which every hospital then receives; None for the
+    mean of all, weighted by rows unless norms are proven."""
     privacy: Privacy | None = None
     """The differential privacy of updates; None if they are not noised."""
     own_checks: tuple[OwnCheck, ...] = ()
@@ -86,6 +87,12 @@ class TrainingPlan:
     """The number of the rules by which the run's results are computed."""
     random_secret: bytes | None = field(default=None, kw_only=True, repr=False)
     """With `secrets: random`, the secret of the run."""
+    selection: SelectionRule | None = field(default=None, kw_only=True)
+    """The rule that leaves out the updates that G ranks last; None keeps them."""
+    last_costs: dict[tuple[Samples, bytes, tuple[bytes, ...]], list[int]] = field(
+        default_factory=dict, kw_only=True, repr=False, compare=False
+    )
+    """The last costs of selection, by G, base and updates. Copies of the plan share them."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -103,6 +110,11 @@ class TrainingPlan:
     def secret(self) -> Secret:
         """The source of keys, masks, proof randomness and privacy noise."""
         return self.seed if self.random_secret is None else self.random_secret
+
+    @property
+    def takes_mean(self) -> bool:
+        """Whether the updates that are kept are simply averaged."""
+        return self.combination is None or self.combination.rules == ("mean",)
 
     def round_rules(
         self,
@@ -126,26 +138,6 @@ class TrainingPlan:
         if self.server is not None:
             return to_bytes(self.server.advance(self.model, base_file, aggregate, retry=retry))
         return to_bytes(apply(self.model, from_bytes(self.model, base_file), aggregate))
-
-    def step(
-        self, base_file: bytes, updates: Sequence[Update], *, retry: bool
-    ) -> tuple[bytes, tuple[UpdateStatus, ...]]:
-        """Aggregate updates that are sorted by author: a model, and the status of each update.
-
-        The model is empty where no update is admitted, or nothing is left of single ones.
-
-        Raises:
-            WeightsError: The base holds no model of ours.
-        """
-        if self.combination is None:
-            return b"", ()
-        base = from_bytes(self.model, base_file)
-        deltas = [each.delta for each in updates]
-        steps = torch.tensor([self.steps_of(each.sample_count) for each in updates])
-        result = step(self.model, flatten(base), deltas, self.combination, self.global_set, steps)
-        if result.delta is None:
-            return b"", result.fates
-        return self.advance(base_file, result.delta, retry=retry), result.fates
 
     def steps_of(self, rows: int) -> int:
         """The training steps per epoch of a hospital with this many rows."""

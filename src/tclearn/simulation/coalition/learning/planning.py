@@ -1,6 +1,7 @@
 """Derives the training plan and the first model from a scenario and its data."""
 
 from dataclasses import replace
+from typing import Final
 
 from tclearn.config.errors import MisfitError
 from tclearn.config.learning_sections import CombinationSection, ValidationSection
@@ -26,6 +27,7 @@ from tclearn.fl.validate import (
     evaluate,
 )
 from tclearn.ledger.format.norm import NormRule
+from tclearn.ledger.format.selection import MILLION, SelectionRule
 
 from .architecture import build_architecture
 from .local_training import make_training_spec
@@ -34,6 +36,9 @@ from .plan import TrainingPlan, first_weights
 from .plugins import Check, load_check, load_rule
 from .privacy import calibrate_privacy
 from .scorable import check_public_sets
+
+COST_TOLERANCE: Final = 100
+"""The millionths by which machines may differ on a cost; another order of summation gives 1."""
 
 
 def make_training_plan(
@@ -69,6 +74,7 @@ def make_training_plan(
         _load_checks(validation),
         server=server,
         semantics=scenario.data.semantics,
+        selection=_selection_rule(scenario),
     )
 
 
@@ -108,7 +114,7 @@ def _thresholds(section: ValidationSection) -> Thresholds:
 def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combination | None:
     """The filtering and aggregation of updates, if the scenario specifies them."""
     admission, section = scenario.admission, scenario.combination
-    if admission is None and section is None:
+    if not scenario.shows_updates:
         return None
     combination = Combination(
         ("mean",) if section is None else _load_rules(section),
@@ -128,6 +134,21 @@ def _combination(scenario: Scenario, root: Samples, how: TrainingSpec) -> Combin
     except SpecError as error:
         raise MisfitError(("combination",), str(error)) from None
     return combination
+
+
+def _selection_rule(scenario: Scenario) -> SelectionRule | None:
+    """The ranking of updates on G, if the scenario asks for it."""
+    if scenario.selection is None:
+        return None
+    training = scenario.training
+    # AdamW decays the weights beside its gradient, so it descends no penalised loss.
+    decay = 0.0 if training.optimizer == "adamw" else training.weight_decay
+    return SelectionRule(
+        leave_out=scenario.selection.leave_out,
+        decay_ppm=round(decay * MILLION),
+        tolerance=COST_TOLERANCE,
+        fraction_ppm=training.fraction_ppm,
+    )
 
 
 def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:

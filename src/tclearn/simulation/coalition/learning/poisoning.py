@@ -13,6 +13,7 @@ from tclearn.config.faults import (
     Fault,
     Gaussian,
     InnerProduct,
+    JustKept,
     LabelFlip,
     Mimic,
     MinMax,
@@ -140,6 +141,8 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return load_attacks(name)
         case AdaptiveAttack():
             return (Attack("within"),)
+        case JustKept():
+            return (Attack("just-kept"),)
         case _:
             raise AssertionError(fault)
 

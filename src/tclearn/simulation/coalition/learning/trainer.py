@@ -5,9 +5,6 @@ A poisoning hospital differs here and nowhere else: its consensus side is the un
 
 from dataclasses import dataclass
 
-import numpy as np
-from numpy.typing import NDArray
-
 from tclearn.config.rng import stream
 from tclearn.fl.model import statistics_mask
 from tclearn.fl.quantize import is_clipped
@@ -17,21 +14,17 @@ from tclearn.ledger.storage.budget import BudgetBook
 
 from .batch_training import BatchTraining
 from .local_data import LocalData
+from .plain_updates import PlainUpdate
 from .plan import RoundRules
 from .poisoning import Poisoning
 from .update_log import Origin
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class TrainedUpdate(Update):
+class TrainedUpdate(PlainUpdate):
     """An update with what only its author and the observer know."""
 
     origin: Origin
-
-    @property
-    def integers(self) -> NDArray[np.int64] | None:
-        """The quantised update that is proven, int64[n_params]; None without proofs."""
-        return self.origin.integers
 
 
 class Trainer:
@@ -79,7 +72,7 @@ class Trainer:
             length, l2_norm(sent), over, bool(active), forges, integers, statistics, error
         )
         claims = max((each.claims for each in active), default=1)
-        return TrainedUpdate(data.node, sent, data.train_count * claims, origin)
+        return TrainedUpdate(data.node, sent, data.train_count * claims, origin, integers=integers)
 
     def charge(self, book: BudgetBook | None, slot: int, update: Update) -> bool:
         """Book an update against the privacy budget, if there is one; whether it may be sent."""

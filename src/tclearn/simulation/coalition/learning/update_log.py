@@ -44,8 +44,10 @@ class UpdateOutcome(StrEnum):
     """Part of a model that was accepted."""
     REJECTED = "rejected"
     """Part of a candidate that was rejected."""
+    OUTRANKED = "outranked"
+    """Listed by a candidate, and left out by selection. That is no misconduct."""
     LEFT_OUT = "left-out"
-    """In no recorded candidate: refused, late or lost."""
+    """Refused, late or lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +88,8 @@ class UpdateLog:
             outcome = UpdateOutcome.ACCEPTED if accepted else UpdateOutcome.REJECTED
             slot = block.core.slot if body.collection is None else self._collected
             self._outcomes.update(((slot, entry), outcome) for entry in body.updates)
+            outranked = (entry for entry in body.left_out if entry.author in body.outranked)
+            self._outcomes.update(((slot, entry), UpdateOutcome.OUTRANKED) for entry in outranked)
 
     def rows(self) -> tuple[UpdateRow, ...]:
         """One row per update, by round and name."""

@@ -160,11 +160,9 @@ def _updates_in(
         yield message.base, message.entry, message.signature
     elif message.draft is not None and isinstance(message.signed.statement, Proposal):
         candidate, seals = message.draft.candidate, message.draft.attestations
-        for shown in message.draft.submitted:
-            yield from _updates_in(shown)
         if isinstance(candidate, ModelCandidate | CollectionCandidate):
             # Of a model from hidden updates the authors signed for the collection.
-            for entry, seal in zip(candidate.updates, seals, strict=False):
+            for entry, seal in zip(candidate.entries, seals, strict=False):
                 yield candidate.base, entry, seal.signature
 
 

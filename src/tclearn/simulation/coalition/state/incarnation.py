@@ -150,7 +150,7 @@ class Incarnation:
         """
         if draft is None:
             return
-        for file in draft.files:
+        for file in (*draft.files, *draft.update_files):
             self.replica.blobs.put(file)
         self.signer.keep_proposal(signed.statement.slot, write_proposal(signed, draft))
 
@@ -178,7 +178,7 @@ class Incarnation:
     def _keep_record_list(self, block: Block, before: ChainState) -> None:
         """Store the opening of this hospital's commitment in a block, replacing the last one."""
         body, data = block.core.body, self.shared.coalition.data
-        entries = body.updates if isinstance(body, ModelCandidate) else ()
+        entries = body.admitted if isinstance(body, ModelCandidate) else ()
         if data is None or all(each.author != self.node for each in entries):
             return
         if (listed := data.record_list(self.node, before)) is not None:

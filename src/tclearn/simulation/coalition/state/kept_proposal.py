@@ -9,39 +9,19 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from tclearn.consensus.statements import Statement
-from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.keys.envelope import Signed
-from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.codec import codec
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.data_blocks import DataStatement
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
-from tclearn.ledger.format.scalars import Positive
 from tclearn.ledger.format.statement import SIGNED
 from tclearn.ledger.storage.stores import Blobs
 
-from ..wire.messages import Draft, UpdateMessage
-
-SHOWN_SIZE_MAX = 4 * 1024 * 1024
-"""The limit on the bytes of the updates stored with a proposal. Without them it cannot be validated
-again, but a hospital that has validated it can still record it."""
-
-
-@dataclass(frozen=True, slots=True)
-class _AttachedUpdate:
-    """An update that the leader attaches."""
-
-    author: NodeId
-    update: Digest
-    sample_count: Positive
-    signature: bytes
-    delta: Annotated[bytes, range(SHOWN_SIZE_MAX + 1)]
-    data: DataStatement | None = None
+from ..wire.messages import Draft
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +29,6 @@ class _Kept:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
     """The future block, with the authors' signatures only."""
-    handed_in: tuple[_AttachedUpdate, ...] = ()  # its name is a key in the stored bytes
 
 
 _KEPT = codec(_Kept)
@@ -57,21 +36,7 @@ _KEPT = codec(_Kept)
 
 def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
     """Encode a signed proposal for storage, without the files of its draft."""
-    shown = draft.submitted
-    if sum(len(each.delta) for each in shown) > SHOWN_SIZE_MAX:
-        shown = ()
-    updates = tuple(
-        _AttachedUpdate(
-            author=each.entry.author,
-            update=each.entry.update,
-            sample_count=each.entry.sample_count,
-            signature=each.signature,
-            delta=each.delta,
-            data=each.entry.data,
-        )
-        for each in shown
-    )
-    return encode(_KEPT.write(_Kept(signed, draft.payload, updates)))
+    return encode(_KEPT.write(_Kept(signed, draft.payload)))
 
 
 def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draft]:
@@ -102,9 +67,9 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
         candidate=candidate,
         file=blobs.get(candidate.model.file),
         attestations=seal.attestations,
-        proofs=() if candidate.collection else _files(candidate.updates, blobs),
+        proofs=() if candidate.collection else _files(candidate.entries, blobs),
         total=b"" if candidate.total is None else blobs.get(candidate.total),
-        submitted=tuple(_message(core.slot, candidate.base, each) for each in stored.handed_in),
+        update_files=tuple(blobs.get(each.file) for each in candidate.submitted),
     )
     return stored.signed, draft
 
@@ -112,8 +77,3 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
 def _files(updates: Sequence[UpdateEntry], blobs: Blobs) -> tuple[bytes, ...]:
     """The proof files of updates."""
     return tuple(blobs.get(each.proof) for each in updates if each.proof)
-
-
-def _message(slot: int, base: Digest, shown: _AttachedUpdate) -> UpdateMessage:
-    entry = UpdateEntry(shown.author, shown.update, shown.sample_count, data=shown.data)
-    return UpdateMessage(slot, base, entry, shown.delta, shown.signature)

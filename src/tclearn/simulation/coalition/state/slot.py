@@ -5,6 +5,7 @@ slot is built from it alone, and is dropped with it.
 """
 
 from collections.abc import Iterator
+from functools import partial
 
 from tclearn.consensus.messages import Propose
 from tclearn.consensus.statements import Proposal, Statement, replacement_key
@@ -13,11 +14,13 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.block import Block, Core, core_hash
 from tclearn.ledger.format.body import Candidate, candidate_digest
+from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.notice import MembershipNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.seal_verification import build_seal_context, find_seal_violation
 
 from ...engine.payload import Effects
+from ..learning.plain_updates import PlainUpdate, read_update
 from ..learning.prover import Prover
 from ..wire.block_builder import (
     absent_core,
@@ -93,16 +96,27 @@ class Slot:
         proofs: tuple[bytes, ...] = (),
         total: bytes = b"",
         pledges: tuple[bytes, ...] = (),
-        submitted: tuple[UpdateMessage, ...] = (),
+        update_files: tuple[bytes, ...] = (),
     ) -> Effects:
         """Put a candidate to the vote. The arguments are the fields of its `Draft`."""
         self.proposed = True
         core = accepted_core(self.state, candidate, self.now(), self.node)
         values = core_hash(core), core_hash(rejected_core(core))
         proposal = Propose(self.number, candidate_digest(candidate), *values)
-        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, submitted)
+        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, update_files)
         self.keep_draft(draft, proposal)
         return (proposal,)
+
+    def read_update(self, entry: UpdateEntry, file: bytes, proof: bytes) -> PlainUpdate:
+        """Read an update of this slot; see `plain_updates.read_update`."""
+        opener = partial(self.verifier.open_commitment, self.number)
+        return read_update(self.plan.model, self.rules.norm, entry, file, proof, opener)
+
+    def read_submitted(self, candidate: ModelCandidate, draft: Draft) -> list[PlainUpdate]:
+        """Read the updates that travel with a draft; raises as `read_update`."""
+        proofs = draft.proofs or [b""] * len(candidate.entries)
+        sent = zip(candidate.entries, draft.update_files, proofs, strict=False)
+        return [self.read_update(*each) for each in sent]
 
     def accuse_of_update(self, message: UpdateMessage) -> None:
         """Keep a signed update with a false row count or a false proof as evidence."""
@@ -157,7 +171,9 @@ class Slot:
             return None
         core, draft = self.outcomes[value]
         state, context = self.state, build_seal_context(self.state, self.node)
-        if isinstance(core.body, MembershipNotice) and refusal_of_change(state, core):
+        if isinstance(core.body, MembershipNotice | ModelCandidate) and refusal_of_change(
+            state, core
+        ):
             return None  # too many liars have decided what the chain forbids
         seal = build_seal(self.signed.values(), value, core, draft, context.members.digests)
         block = Block(core, seal)

@@ -99,7 +99,7 @@ def check_draft(
 
 
 def refusal_of_change(state: ChainState, core: Core) -> str:
-    """The reason why the next block must not change the members so; empty if it may.
+    """The reason why the next block must not take effect; empty if it may.
 
     Raises:
         Violation: The block breaks another rule of the chain.

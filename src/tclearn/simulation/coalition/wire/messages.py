@@ -77,15 +77,15 @@ class Draft:
     attestations: tuple[NodeSeal, ...]
     """The signatures of the candidate's authors."""
     proofs: tuple[bytes, ...] = ()
-    """The proof file of each update; empty where nothing is proven."""
+    """The proof file of each update that it lists; empty where nothing is proven."""
     total: bytes = b""
     """The file that opens the sum of the commitments; empty where nothing is proven. Of a
     collection the masked sum."""
     pledges: tuple[bytes, ...] = ()
     """The pledge of each author; empty where updates are not hidden."""
-    submitted: "tuple[UpdateMessage, ...]" = ()
-    """All updates of the round, aggregated or not, sorted by author. Only where single updates are
-    filtered: every hospital then aggregates them again."""
+    update_files: tuple[bytes, ...] = ()
+    """The file of each update that the candidate lists as submitted, so that every hospital can
+    build the model again. They are not among the block's `files`."""
 
     @cached_property
     def block(self) -> Block:
@@ -118,7 +118,7 @@ class Draft:
     def size_bytes(self) -> int:
         """Bytes on the wire."""
         seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
-        updates = sum(each.size_bytes for each in self.submitted)
+        updates = sum(map(len, self.update_files))
         return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates
 
 
@@ -185,7 +185,7 @@ class StatementMessage(WireMessage):
         statements, draft = 1 + len(self.supporting), self.draft
         if draft is None:
             return Checks(statements) if self.supporting else ONE_SIGNATURE
-        return Checks(statements + len(draft.submitted), len(draft.proofs))
+        return Checks(statements + len(draft.update_files), len(draft.proofs))
 
 
 @dataclass(frozen=True, slots=True)
@@ -327,7 +327,7 @@ def _checks_of_block(payload: bytes, height: int) -> Checks:
     match block.core.body:
         case ModelCandidate(collection=bytes()):
             return Checks(signature_count(block))
-        case ModelCandidate(updates=updates) | CollectionCandidate(updates=updates):
+        case ModelCandidate(entries=updates) | CollectionCandidate(entries=updates):
             return Checks(signature_count(block), sum(each.proof is not None for each in updates))
         case EvidenceNotice():
             return Checks(signature_count(block) + EXHIBIT_SIGNATURES)

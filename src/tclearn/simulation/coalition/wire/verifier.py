@@ -6,6 +6,9 @@ program verifies a broadcast once, and each hospital still pays for it in simula
 
 from collections.abc import Sequence
 
+import numpy as np
+from numpy.typing import NDArray
+
 from tclearn.consensus.statements import Statement, Verdict, signing_fields
 from tclearn.crypto.digest import Digest, label_bytes, sha256
 from tclearn.crypto.encoding import Value
@@ -16,7 +19,13 @@ from tclearn.crypto.keys.signature import PublicKey, verify
 from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
-from tclearn.ledger.format.norm import NormRule, ProofFile, check_update_proof, decode_proof_file
+from tclearn.ledger.format.norm import (
+    NormRule,
+    ProofFile,
+    check_total,
+    check_update_proof,
+    decode_proof_file,
+)
 from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.format.statement import check_reason, check_recordable
@@ -67,6 +76,8 @@ class Verifier:
         """
         self._verified: set[tuple[PublicKey, Digest]] = set()
         self._proven: set[tuple[UpdateEntry, int, Digest, Digest, Digest]] = set()
+        self._opened: dict[tuple[tuple[bytes, ...], bytes], NDArray[np.int64]] = {}
+        self._opened_slot = 0
 
     def forget(self) -> None:
         """Free the cache of verified signatures, when no message is under way."""
@@ -200,6 +211,18 @@ class Verifier:
             self._proven.clear()
         self._proven.add(key)
         return file
+
+    def open_commitment(
+        self, slot: int, rule: NormRule, commitments: tuple[bytes, ...], opening: bytes
+    ) -> NDArray[np.int64]:
+        """`check_total`, cached for one slot: every hospital may open the same updates."""
+        if slot != self._opened_slot:
+            self._opened.clear()
+            self._opened_slot = slot
+        key = commitments, opening
+        if key not in self._opened:
+            self._opened[key] = check_total(rule, commitments, opening)
+        return self._opened[key]
 
     def check_fields(
         self, key: PublicKey, label: str, fields: Sequence[Value], signature: bytes

@@ -1,0 +1,86 @@
+"""The attack `just-kept`: as much harm as an update can do while it is not left out.
+
+The colluders know G, the honest updates and the rules. They climb the loss on their own records
+along directions that G does not notice, and step back down G's loss whenever they would be left
+out. It is the strongest attack known against selection. Source: docs/selection.md.
+"""
+
+from typing import Final
+
+import torch
+
+from .collusion import AttackerKnowledge, Landscape, clip_rows
+from .data import Samples
+from .model import ModelSpec, in_batches, scores, statistics_mask, unflatten
+from .update import add_to_base
+
+_STEPS: Final = 20
+_FIRST_STEP: Final = 0.5
+"""The length of the first step, as a share of the longest update."""
+_STEP_DECAY: Final = 0.88
+_ROWS_MAX: Final = 256
+"""The colluders' own records that they measure their harm on."""
+_TIMES_HONEST: Final = 3.0
+"""Without a norm bound, the longest update as a multiple of the longest honest one."""
+
+
+def just_kept_attack(scene: AttackerKnowledge) -> torch.Tensor:
+    """Return the last update of a projected gradient ascent that passes; at worst an honest one."""
+    landscape = scene.landscape
+    best = scene.honest.mean(0)
+    if landscape is None:
+        return best
+    longest = landscape.bound or _TIMES_HONEST * float(scene.honest.norm(dim=1).max())
+    author_count = len(scene.honest) + len(scene.own)
+    update = best
+    for step in range(_STEPS):
+        mean = (scene.honest.sum(0) + len(scene.own) * update) / author_count
+        model = add_to_base(landscape.spec, landscape.base, mean)
+        way = _downhill_on_g(landscape, model)
+        if scene.passes(update[None])[0]:
+            best = update
+            way = _unnoticed_harm(landscape, model, way)
+        length = longest * _FIRST_STEP * _STEP_DECAY**step
+        update = clip_rows((update + length * way)[None], longest)[0]
+    return best
+
+
+def _downhill_on_g(landscape: Landscape, model: torch.Tensor) -> torch.Tensor:
+    """The unit vector along which the cost of a model falls fastest."""
+    spec = landscape.spec
+    penalty = landscape.decay * model * ~statistics_mask(spec)
+    return -_unit(_gradient(spec, model, landscape.global_set) + penalty)
+
+
+def _unnoticed_harm(
+    landscape: Landscape, model: torch.Tensor, downhill: torch.Tensor
+) -> torch.Tensor:
+    """The unit vector that harms the colluders' records most and leaves the cost unchanged."""
+    records = landscape.own_set
+    stride = -(-len(records) // _ROWS_MAX)
+    sample = records.take(torch.arange(0, len(records), stride).numpy())
+    harm = _gradient(landscape.spec, model, sample, scale_free=True)
+    return _unit(harm - (harm @ downhill) * downhill)
+
+
+def _gradient(
+    spec: ModelSpec, model: torch.Tensor, samples: Samples, *, scale_free: bool = False
+) -> torch.Tensor:
+    """The gradient of the task's mean loss, float32[n_params]; entries that overflow are zero.
+
+    A `scale_free` one ignores how confident the model is, as accuracy and the c-index do.
+    """
+    leaf = model.detach().clone().requires_grad_()
+    gradient = torch.zeros_like(model)
+    for features, truth in in_batches(spec, samples):
+        outputs = scores(spec, unflatten(spec, leaf), features)
+        if scale_free:
+            size = outputs.norm().clamp(min=1e-12)
+            outputs = outputs * (size.detach() / size)
+        share = len(truth) / len(samples)
+        gradient += share * torch.autograd.grad(spec.task.loss(outputs, truth), leaf)[0]
+    return gradient.nan_to_num(nan=0.0, posinf=0.0, neginf=0.0)
+
+
+def _unit(vector: torch.Tensor) -> torch.Tensor:
+    return torch.nn.functional.normalize(vector, dim=0, eps=1e-30)

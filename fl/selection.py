@@ -1,0 +1,65 @@
+"""The cost of each update of a round on G. `ledger.selection` leaves out the costliest.
+
+An update is judged inside the mean, because that of an unlike hospital looks bad alone, but
+balances the others. The rule is close to LFR (Fang et al., "Local model poisoning attacks to
+Byzantine-robust federated learning", 2020). Source: docs/selection.md.
+"""
+
+import math
+from typing import Final
+
+import torch
+
+from .data import Samples
+from .model import ModelSpec, statistics_mask, unflatten
+from .scoring import Score, evaluate, loss
+from .update import add_to_base, l2_norm
+
+COST_MAX: Final = 2**52
+"""A cost from here on says only that the loss has overflowed."""
+
+_MILLION: Final = 1_000_000
+
+
+def compute_costs(
+    spec: ModelSpec,
+    base: torch.Tensor,
+    updates: torch.Tensor,
+    global_set: Samples,
+    score: Score,
+    decay: float,
+) -> list[int]:
+    """For each update, the penalised loss of the mean that counts it twice, in millionths.
+
+    Args:
+        base: The current model, float32[n_params].
+        updates: Finite ones, float32[m, n_params].
+        decay: The weight decay of honest training.
+    """
+    total = updates.sum(0)
+    costs = []
+    for update in updates:
+        model = add_to_base(spec, base, (total + update) / (len(updates) + 1))
+        cost = _MILLION * _penalised_loss(spec, model, global_set, score, decay)
+        if abs(cost) < COST_MAX:
+            costs.append(math.floor(cost))
+        else:
+            # One huge update overflows every mean, so their order must come from elsewhere.
+            costs.append(COST_MAX + math.floor(_MILLION * math.log1p(l2_norm(update))))
+    return costs
+
+
+def _penalised_loss(
+    spec: ModelSpec, model: torch.Tensor, global_set: Samples, score: Score, decay: float
+) -> float:
+    """What honest training descends. Without the penalty, undoing the decay would look good."""
+    if not model.isfinite().all():
+        return math.inf
+    weights = unflatten(spec, model)
+    if score == "return":  # a policy has no loss
+        return -evaluate(spec, weights, global_set, score) / _MILLION
+    plain_loss = loss(spec, weights, global_set)
+    if not decay:
+        return plain_loss
+    parameters = model[~statistics_mask(spec)].double()
+    return plain_loss + decay / 2 * float(parameters.square().sum())

@@ -1,0 +1,62 @@
+"""Selection as integer arithmetic: how many updates a round needs, and which are left out.
+
+The costs come from `fl.selection`. Whether they are true is a question for validators and for
+audit level L4; everything else is checked here. Source: docs/selection.md.
+"""
+
+from collections.abc import Mapping, Set
+
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
+
+from .format.candidate import ModelCandidate
+from .format.selection import MILLION, SelectionRule
+from .membership import RefusedChange, names
+from .state import ChainState
+
+
+def find_outranked(costs: Mapping[NodeId, int], faulty_count: int) -> frozenset[NodeId]:
+    """The authors of the costliest updates. Of equal costs, the earlier author goes first."""
+    # A missing update never counts as left out, or an attacker would stay whenever somebody is
+    # absent. The updates that are kept always outnumber the others.
+    count = min(faulty_count, (len(costs) - 1) // 2)
+    costliest_first = sorted(costs, key=lambda author: (-costs[author], author))
+    return frozenset(costliest_first[:count])
+
+
+def has_enough_authors(state: ChainState, rule: SelectionRule, authors: Set[NodeId]) -> bool:
+    """Whether a leader has shown so many updates that it can have hidden only a few."""
+    contributor_count = len(state.contributors)
+    # So many hospitals may be down, which nobody can tell from being hidden by the leader.
+    absent_max = (contributor_count - 1) // 3
+    if rule.fraction_ppm < MILLION:
+        drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
+        return len(authors) >= drawn_count - absent_max
+    if len(authors) < min(contributor_count, 2 * rule.faulty_count(contributor_count) + 1):
+        return False
+    quorum_sets = state.members.quorum_sets
+    if len(set(quorum_sets.values())) == 1:
+        return len(authors) >= contributor_count - absent_max
+    # A count would let hospitals outside the core stop the training. Excluded members still vote,
+    # so they count towards the quorum.
+    return bool(greatest_quorum(frozenset(authors) | state.excluded, quorum_sets))
+
+
+def check_selection(state: ChainState, rule: SelectionRule, candidate: ModelCandidate) -> None:
+    """Check that a candidate lists enough updates, and leaves out the costliest by its own costs.
+
+    Raises:
+        RefusedChange: ``BAD_SELECTION``. The candidate can be put to the vote, and turned down.
+    """
+    authors = {each.author for each in candidate.submitted}
+    if not has_enough_authors(state, rule, authors):
+        raise RefusedChange("BAD_SELECTION", "the updates of enough hospitals", names(authors))
+    costs = candidate.costs
+    kept = {entry.author for entry in candidate.updates}
+    if unranked := kept - costs.keys():
+        found = f"none of {names(unranked)}"
+        raise RefusedChange("BAD_SELECTION", "a cost of every update that is kept", found)
+    outranked = find_outranked(costs, rule.faulty_count(len(state.contributors)))
+    if candidate.outranked != outranked:
+        expected = f"the costliest updates left out: those of {names(outranked)}"
+        raise RefusedChange("BAD_SELECTION", expected, f"those of {names(candidate.outranked)}")

@@ -1,0 +1,69 @@
+"""Level L4 for the building of a model: its filter, its costs, its choice and its aggregate."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.errors import UpdateError
+from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.coalition.learning.building import Flaw, Total, find_flaw, recompute_costs
+from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate, read_update
+from tclearn.simulation.coalition.learning.plan import TrainingPlan
+
+
+@dataclass(frozen=True, slots=True)
+class Rebuilt:
+    """What building a recorded candidate again shows."""
+
+    flaw: Flaw | None = None
+    """The flaw that a validator must have found; None if none shows."""
+    costs: Mapping[NodeId, int] | None = None
+    """The recomputed costs, if the candidate states any and its updates are there."""
+    is_complete: bool = True
+    """False if the single updates are needed and missing. A flaw may then be hidden."""
+
+
+def rebuild(
+    plan: TrainingPlan, blobs: BlobStore, before: ChainState, candidate: ModelCandidate
+) -> Rebuilt:
+    """Build a candidate again, as far as the run's files allow.
+
+    Raises:
+        BlobError: A model or the total cannot be read.
+        ProofError: The total has another size.
+        WeightsError: The base holds no model of ours.
+    """
+    if plan.combination is None and plan.norm is None:
+        return Rebuilt()  # only the leader has seen the updates; level L5 trains them again
+    base, file = blobs.get(before.model.file), blobs.get(candidate.model.file)
+    if plan.combination is not None and before.genesis.format.lists_submitted:
+        try:
+            updates = _read_submitted(plan, blobs, before, candidate)
+        except (UpdateError, Violation):
+            return Rebuilt(Flaw.NOT_COMBINED)  # the leader has named other files than were signed
+        except BlobError:
+            pass
+        else:
+            flaw = find_flaw(plan, before, base, candidate, file, updates)
+            costs = recompute_costs(plan, base, updates) if candidate.costs else None
+            return Rebuilt(flaw, costs)
+    is_complete = plan.combination is None
+    if candidate.total is None or not plan.takes_mean:
+        return Rebuilt(is_complete=is_complete)
+    # The total is public, so a mean can be checked without the single updates.
+    total = Total(blobs.get(candidate.total), len(candidate.updates))
+    return Rebuilt(find_flaw(plan, before, base, candidate, file, total), is_complete=is_complete)
+
+
+def _read_submitted(
+    plan: TrainingPlan, blobs: BlobStore, before: ChainState, candidate: ModelCandidate
+) -> list[PlainUpdate]:
+    norm = None if plan.norm is None else plan.norm.at(before.bound_step)
+    updates = []
+    for entry, submission in zip(candidate.entries, candidate.submitted, strict=False):
+        proof = b"" if entry.proof is None else blobs.get(entry.proof)
+        updates.append(read_update(plan.model, norm, entry, blobs.get(submission.file), proof))
+    return updates
