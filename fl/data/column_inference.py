@@ -23,7 +23,7 @@ from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
-from ..tasks import CLASSIFICATION, TASKS
+from ..tasks import TASKS
 from ..text import fold_text, format_names, split_words
 from .column_meanings import (
     NO,
@@ -55,6 +55,7 @@ from .target_inference import (
     SAMPLE_ROWS,
     has_few_values,
     offer_regression,
+    propose_for_frame,
     propose_targets,
 )
 from .targets import read_test_fold
@@ -128,7 +129,7 @@ def infer_columns(
     check_length(table.path, len(table))
     spec = replace(declared, missing=tuple(dict.fromkeys((*declared.missing, *_gaps_in(table)))))
     remarks: list[str] = []
-    proposal = propose_targets(table, spec, CLASSIFICATION.name if only_label else task)
+    proposal = propose_for_frame(table, spec) if only_label else propose_targets(table, spec, task)
     spec = proposal.spec
     remarks += proposal.remarks
     if not spec.targets and not proposal.obstacle:

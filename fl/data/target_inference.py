@@ -85,6 +85,16 @@ def propose_targets(table: Table, spec: TableSpec, task: str | None) -> Proposal
     raise DataError(f"{table.path}: name the columns of the task {task!r} with --set {key}")
 
 
+def propose_for_frame(table: Table, spec: TableSpec) -> Proposal:
+    """Propose classification, the only task of a frame, and say if it looks like survival."""
+    pairs = _rank_pairs(table, list(table.names), spec)
+    why = "a frame is only classified; save it as a .csv file, and check that"
+    remarks = (
+        f"{time!r} and {event!r} are not read as survival: {why}" for time, event in pairs[:1]
+    )
+    return Proposal(spec, remarks=tuple(remarks))
+
+
 def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterator[str]:
     """Remark on a number that may be the outcome: the label, or a last column beside a guess."""
     name = spec.label
@@ -142,7 +152,8 @@ def _reconsider_label(table: Table, spec: TableSpec, task: str | None = None) ->
     count = 0 if spec.positive else _count_numbers(table, name, spec)
     if count <= CLASSES_MAX:
         return Proposal(spec)
-    class_rows = np.unique(_read_numbers(table, name, spec), return_counts=True)[1]
+    numbers = _read_numbers(table, name, spec)
+    class_rows = np.unique(numbers[~np.isnan(numbers)], return_counts=True)[1]
     if task is None and class_rows.min() >= _CLASS_ROWS_MIN:
         return Proposal(spec)
     remark = (
@@ -214,7 +225,7 @@ def _complete_findings(table: Table, spec: TableSpec, remarks: list[str]) -> Tab
 
 def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal:
     """Find a time and an event, or say why columns that are named like them do not serve."""
-    names = [name for name in table.names if name not in spec.drop]
+    names = [name for name in table.names if name not in (*spec.drop, spec.censoring_time)]
     pairs = _rank_pairs(table, names, spec)
     if not pairs:
         if is_named:

@@ -1,19 +1,23 @@
 """Warnings about an event column that can be read, but may mean something else."""
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 import numpy as np
 
 from ..readers.missing_values import as_number
+from ..readers.names import Names
 from ..readers.table import Table
 from ..tasks import Targets, guess_task
 from ..text import format_names
 from .column_warnings import SENTINELS
 from .dataset import Labels
 from .endpoint_names import describes_event, meaning_of_one
-from .partition import SAMPLES_MIN
 from .spec import TableSpec
-from .targets import EventCounts, count_events
+from .targets import EventCounts, count_events, read_event_cells
+
+_EXPECTED_ROWS_MIN: Final = 10
+"""A site that should have so many rows with a value hardly lacks it by chance."""
 
 
 def warn_of_events(
@@ -36,7 +40,7 @@ def warn_of_events(
             "the column with their time under data.censoring_time"
         )
     elif places is not None:
-        remarks += _warn_of_sites(targets[:, 1], places, site_names)
+        remarks += _warn_of_sites(read_event_cells(tables, spec), places, site_names)
     yield from (f"{counts.column}: {remark}" for remark in remarks)
 
 
@@ -64,13 +68,18 @@ def _warn_of_values(counts: EventCounts, spec: TableSpec) -> Iterator[str]:
             yield f"{text!r} counts as censored: if it means unknown, add it to data.missing.where"
 
 
-def _warn_of_sites(events: Targets, places: Labels, site_names: Sequence[str]) -> Iterator[str]:
-    """Remark on a site whose rows are all alike, if that is hardly chance."""
-    rows = np.bincount(places, minlength=len(site_names))
-    event_counts = np.bincount(places, weights=events, minlength=len(site_names))
-    rate = float(events.mean())
-    for site, count, own in zip(site_names, rows, event_counts, strict=True):
-        if own == 0 and count * rate >= SAMPLES_MIN:
-            yield f"none of the {count} rows of {site} is an event: does it use other codes?"
-        elif own == count and count * (1 - rate) >= SAMPLES_MIN:
-            yield f"all {count} rows of {site} are events: does it use other codes?"
+def _warn_of_sites(cells: Names, places: Labels, site_names: Sequence[str]) -> Iterator[str]:
+    """Remark on the site that most clearly lacks a value which is common at the others."""
+    counts = np.zeros((len(site_names), len(cells.texts) + 1))
+    np.add.at(counts, (places, cells.codes), 1)  # empty cells have the code -1, the last column
+    rows = counts.sum(axis=1, keepdims=True)
+    expected = rows * counts.sum(axis=0) / np.maximum(rows.sum() - rows, 1)
+    surprise = np.where(counts == 0, expected, 0)
+    site, code = divmod(int(surprise.argmax()), surprise.shape[1])
+    if surprise[site, code] >= _EXPECTED_ROWS_MIN:
+        text = (*cells.texts, "")[code]
+        other = site_names[int(counts[:, code].argmax())]
+        yield (
+            f"{site_names[site]} never writes {text!r}, which is common at {other}: do they use "
+            "different codes?"
+        )

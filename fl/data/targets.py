@@ -10,7 +10,7 @@ from ..errors import DataError
 from ..readers.cells import read_names
 from ..readers.measurements import CODES_MAX, read_measurements
 from ..readers.missing_values import MissingValues, as_number, is_missing_marker
-from ..readers.names import concatenate_names
+from ..readers.names import Names, concatenate_names
 from ..readers.rules import DecimalSeparator
 from ..readers.table import BoolArray, Table
 from ..text import fold_text, format_names, quote_cell
@@ -62,7 +62,7 @@ def find_missing(table: Table, name: str, spec: TableSpec) -> BoolArray:
     if _has_declared_flags(name, spec):
         return np.isnan(read_flags(table, name, spec))
     missing = read_names(table.cells(name), spec.gaps(name)).codes < 0
-    if spec.censoring_time is not None and name in (spec.targets[0], spec.censoring_time):
+    if spec.censoring_time and spec.targets and name in (spec.targets[0], spec.censoring_time):
         missing &= read_flags(table, spec.targets[1], spec) == (name == spec.targets[0])
     return missing
 
@@ -73,6 +73,7 @@ def read_flags(table: Table, name: str, spec: TableSpec) -> Measurements:
     Raises:
         DataError: Nothing says what a value means.
     """
+    table.check(name, "target column")
     cells = read_names(table.cells(name), MissingValues(()))
     flags = []
     for code, text in enumerate(cells.texts):
@@ -91,10 +92,16 @@ def plain_flag(text: str) -> float | None:
     return float(number) if number in (0, 1) else FLAG_WORDS.get(fold_text(text))
 
 
+def read_event_cells(tables: Sequence[Table], spec: TableSpec) -> Names:
+    """Return the event column as it is written."""
+    columns = [table.cells(spec.targets[1]) for table in tables]
+    return concatenate_names([read_names(column, MissingValues(())) for column in columns])
+
+
 def count_events(tables: Sequence[Table], spec: TableSpec) -> EventCounts:
     """Count the values of the event column of complete rows, by what they mean."""
     name = spec.targets[1]
-    cells = concatenate_names([read_names(each.cells(name), MissingValues(())) for each in tables])
+    cells = read_event_cells(tables, spec)
     counts = {**cells.counts(), "": int((cells.codes < 0).sum())}
     found = sorted(text for text, count in counts.items() if count)
     events = {text: counts[text] for text in found if _flag_of(text, name, spec) == 1}
@@ -103,7 +110,7 @@ def count_events(tables: Sequence[Table], spec: TableSpec) -> EventCounts:
 
 def _has_declared_flags(name: str, spec: TableSpec) -> bool:
     if spec.event:
-        return name == spec.targets[1]
+        return name in spec.targets[1:]
     return name in spec.targets and bool(spec.present or spec.absent)
 
 

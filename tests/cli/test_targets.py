@@ -5,6 +5,7 @@ import json
 import numpy as np
 import pytest
 
+import tclearn
 from tclearn.config.data import read_data, scenario_warnings
 from tclearn.config.data_check import inspect_data_file
 from tclearn.config.errors import ScenarioError
@@ -137,7 +138,8 @@ def test_one_of_competing_events_is_not_guessed_but_named_with_one_setting(codes
         (by_cause(DEAD, "dead", "Deceased", "alive"), "DEAD", "'Deceased' counts as censored"),
         (by_cause(DEAD, 1, 9, 0), 1, "'9' counts as censored: if it means unknown"),
         (words("dead", "alive"), "alive", "'alive' counts as the event, but reads like censoring"),
-        (EVENT + (FEATURES.site != "west"), 2, "none of the 80 rows of west is an event"),
+        (EVENT + (FEATURES.site != "west"), 2, "west never writes '2'"),
+        (EVENT + (FEATURES.site == "west"), 1, "never writes '2', which is common at west"),
         (np.ones(ROWS, int), 1, "all rows are events"),
     ],
 )
@@ -248,6 +250,11 @@ def test_a_named_task_that_does_not_fit_is_refused_with_the_reason(settings, pro
         inspect_data_file("data.csv", settings)
 
 
+def test_a_frame_says_that_it_is_not_read_as_survival():
+    remarks = tclearn.check(FEATURES.assign(time=DAYS, event=EVENT)).remarks
+    assert "'time' and 'event' are not read as survival: a frame" in remarks[0]
+
+
 def test_arrays_keep_a_named_task():
     np.savez("rows.npz", features=FEATURES[["age"]], targets=np.column_stack((DAYS, EVENT)))
     assert "task: regression" in inspect_data_file("rows.npz", ["task=regression"]).first_scenario
@@ -281,7 +288,7 @@ def test_regression_is_offered_where_no_label_or_a_doubtful_one_is_found():
     assert "regression with --set data.targets=COLUMN" in inspect_data_file("data.csv").obstacle
     save(sex=EVERY % 2, stay=STAY)
     assert "different numbers: to predict it by regression" in propose()[2]
-    save(grade=EVERY % 12)
+    save(grade=np.where(EVERY, EVERY % 12, ""))
     scenario, _, remarks = propose("data.label=grade")
     assert scenario.task == "classification"
     assert "'grade' has 12 different numbers" in remarks

@@ -20,7 +20,7 @@ from .scenario import BY_SITE, Scenario
 from .task_checks import IMAGES_AT_ONCE
 from .yaml_loader import as_yaml
 
-_LINE_CHARACTERS: Final = 88
+_LINE_CHARACTERS: Final = 100
 _LINEAR_TRAINING: Final = {"steps": 10, "batch_size": 32, "learning_rate": 0.1, "weight_decay": 0.1}
 """Chosen on FLamby's heart disease and TCGA-BRCA tables."""
 _AMPLE_ROWS: Final = 500
