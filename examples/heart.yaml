@@ -25,4 +25,5 @@ data:
 model: {kind: logistic}
 training: {scheme: fedavg, steps: 10, batch_size: 20, learning_rate: 0.1, weight_decay: 0.5}
 validation: {epsilon_global: auto, epsilon_local: auto}
+selection: {}
 proof: {norm_bound: 0.3}   # near the norm of honest updates; a looser bound lets one poisoner outweigh the others

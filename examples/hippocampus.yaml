@@ -29,4 +29,5 @@ training:
   epochs: 3
   baselines: none
 
+selection: {}
 proof: {norm_bound: 16, rounding: unbiased}

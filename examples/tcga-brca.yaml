@@ -24,4 +24,5 @@ data:
 
 model: {kind: logistic}
 training: {scheme: fedavg, steps: 30, batch_size: 40, learning_rate: 0.3, weight_decay: 0.1}
+selection: {}
 proof: {norm_bound: 0.5}   # clips most updates, so that a poisoner's is no longer than an honest one

@@ -1,10 +1,11 @@
 """Real medical tasks through SCP, ML-DSA and norm proofs, each run audited at L5.
 
-    python -m benchmarks.real_tasks DATA [--tasks …] [--cases …] [--seeds …] [--set KEY=VALUE]
+    python -m benchmarks.real_tasks DATA [--tasks …] [--cases …] [--defences …] [--seeds …]
 
 DATA holds flamby/heart.csv, flamby/tcga-brca.csv and hippocampus/. The scenarios of these names in
 `examples/` say where to get them. A task runs honestly, and with one hospital that flips the sign
-of its updates, with and without votes. Choose settings by the score on G, never by that on T.
+of its updates. The tables then meet every built-in attack, with selection and with the mean. Choose
+settings by the score on G, never by that on T.
 """
 
 import argparse
@@ -17,8 +18,8 @@ from typing import Final
 from tclearn import Error
 
 from ..checkout import existing_folder
-from . import hippocampus, tabular
-from .cases import CASES, DEFAULT_CASES
+from . import attacks, hippocampus, tabular
+from .cases import CASES, DEFAULT_CASES, DEFENCES
 
 PLACES: Final[Mapping[str, Path]] = {
     **{task: Path("flamby", table.file) for task, table in tabular.TABLES.items()},
@@ -35,6 +36,7 @@ def main() -> None:
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=PLACES, default=[*PLACES])
     parser.add_argument("--cases", nargs="+", choices=CASES, default=DEFAULT_CASES)
+    parser.add_argument("--defences", nargs="+", choices=DEFENCES, help="of the tables")
     parser.add_argument("--seeds", nargs="+", type=int, help="by default 1 to 5; for images 1 to 3")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()
@@ -43,8 +45,10 @@ def main() -> None:
         parser.error(f"{paths[missing[0]]} is missing; see examples/{missing[0]}.yaml")
     tables, images = list[tabular.Result](), list[hippocampus.Result]()
     tasks = [task for task in paths if task in tabular.TABLES]
-    for seed, task, case in product(options.seeds or range(1, 6), tasks, options.cases):
-        tables.append(tabular.measure(paths[task].parent, task, case, seed, options.set))
+    seeds, defences = options.seeds or range(1, 6), options.defences or ("selection", "mean")
+    for seed, task, defence, case in product(seeds, tasks, defences, options.cases):
+        folder = paths[task].parent
+        tables.append(tabular.measure(folder, task, case, seed, options.set, defence=defence))
         print(tables[-1], flush=True)
     if "hippocampus" in paths:
         for seed, case in product(options.seeds or range(1, 4), ("plain", *options.cases)):
@@ -52,6 +56,9 @@ def main() -> None:
             print(images[-1], flush=True)
     if tables:
         print("", *tabular.format_results(tables), sep="\n")
+    if tables and not options.defences:
+        scores = attacks.measure_tables(options.data, tasks, seeds, options.set)
+        print("", *attacks.format_scores(scores), sep="\n")
     if images:
         print("", *hippocampus.format_results(images), sep="\n")
     if any(each.judgement != "VALID" for each in tables):

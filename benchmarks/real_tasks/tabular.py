@@ -1,6 +1,7 @@
 """FLamby's heart disease and TCGA-BRCA tables, on their given test folds."""
 
 import json
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,7 +15,7 @@ from tclearn.fl.tasks import MILLION
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 
 from ..checkout import ROOT
-from .cases import case_settings
+from .cases import DEFENCES, case_settings
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,6 +50,7 @@ class Result:
     """One case with one seed."""
 
     task: str
+    defence: str
     case: str
     seed: int
     global_score: float
@@ -58,8 +60,17 @@ class Result:
     """Rounds without an accepted model."""
     rounds: int
     quarantined_honest: int
+    cpu_s: float
+    """Of the run, without the audit."""
     judgement: str
     """Of the audit at L5."""
+
+
+def example_of(folder: Path, task: str) -> tuple[Path, list[str]]:
+    """The example of a task, with the settings that make it read FLamby's file in a folder."""
+    table = TABLES[task]
+    source = f"data.source={json.dumps(str(folder / table.file))}"
+    return ROOT / "examples" / f"{task}.yaml", [source, *table.settings, "training.baselines=none"]
 
 
 def measure(
@@ -69,18 +80,20 @@ def measure(
     seed: int,
     settings: Sequence[str] = (),
     *,
+    defence: str = "selection",
     audit: bool = True,
 ) -> Result:
     """Run one case, and audit it at L5."""
-    table = TABLES[task]
-    source = f"data.source={json.dumps(str(folder / table.file))}"
-    settings = [source, *table.settings, "training.baselines=none", *settings]
-    settings += case_settings(case, table.poisoner)
+    example, reading = example_of(folder, task)
+    settings = [*reading, *DEFENCES[defence], *settings]
+    settings += case_settings(case, TABLES[task].poisoner)
     with TemporaryDirectory() as parent:
-        example = ROOT / "examples" / f"{task}.yaml"
+        began = time.process_time()
         run = tclearn.run(example, Path(parent, "run"), settings=settings, seed=seed)
+        cpu_s = time.process_time() - began
         return Result(
             task=task,
+            defence=defence,
             case=case,
             seed=seed,
             global_score=run.summary["global_score"]["final"] / MILLION,
@@ -88,6 +101,7 @@ def measure(
             rejected=run.summary["rejected"],
             rounds=run.scenario.rounds,
             quarantined_honest=len(run.facts.quarantined_honest or ()),
+            cpu_s=cpu_s,
             judgement=_audit(run.path) if audit else "not audited",
         )
 
@@ -100,10 +114,10 @@ def _audit(run: Path) -> str:
 
 def format_results(results: Sequence[Result]) -> Iterator[str]:
     """Yield a Markdown table of the means over seeds, with the standard deviation on T."""
-    yield "| task | case | seeds | on G | on T | rounds lost | honest quarantined | L5 |"
-    yield "|---" * 8 + "|"
-    for key in dict.fromkeys((each.task, each.case) for each in results):
-        own = [each for each in results if (each.task, each.case) == key]
+    yield "|task|defence|case|seeds|on G|on T|rounds lost|honest quarantined|CPU s|L5|"
+    yield "|---" * 10 + "|"
+    for key in dict.fromkeys((each.task, each.defence, each.case) for each in results):
+        own = [each for each in results if (each.task, each.defence, each.case) == key]
         on_test = [each.test_score for each in own]
         cells = (
             *key,
@@ -112,6 +126,7 @@ def format_results(results: Sequence[Result]) -> Iterator[str]:
             f"{mean(on_test):.3f}" + (f" ± {stdev(on_test):.3f}" if len(own) > 1 else ""),
             f"{sum(each.rejected for each in own)} of {sum(each.rounds for each in own)}",
             sum(each.quarantined_honest for each in own),
+            f"{mean(each.cpu_s for each in own):.1f}",
             ", ".join(sorted({each.judgement for each in own})),
         )
         yield f"| {' | '.join(map(str, cells))} |"

@@ -175,8 +175,7 @@ def test_other_proofs_are_removed_only_on_request() -> None:
     assert loaded("training.scheme=fedavg", name="quickstart")[0].proof is not None
     assert loaded("proof=none", name="norm-proof")[0].proof is None
     for name, *asked in (["norm-proof"], ["quickstart", "proof.norm_bound=3"]):
-        with pytest.raises(ScenarioError, match="nan"):
-            loaded(NOT_A_NUMBER, *asked, name=name)
+        assert loaded(NOT_A_NUMBER, *asked, name=name)[0].proof is not None
 
 
 @pytest.mark.parametrize("section", ["admission", "combination", "selection"])
@@ -195,8 +194,7 @@ OPTIONAL = "scenario: x\ntraining: {scheme: fedavg}\nproof: {norm_bound: 1.0, op
 def test_any_scenario_can_make_its_proofs_optional() -> None:
     assert loaded(NOT_A_NUMBER, text=OPTIONAL)[0].proof is None
     assert loaded(NOT_A_NUMBER, "proof.optional=true", name="norm-proof")[0].proof is None
-    with pytest.raises(ScenarioError, match="nan"):
-        loaded(NOT_A_NUMBER, "proof.optional=false", text=OPTIONAL)
+    assert loaded(NOT_A_NUMBER, "proof.optional=false", text=OPTIONAL)[0].proof is not None
 
 
 def test_optional_proofs_that_were_kept_are_kept_when_a_stored_run_is_loaded() -> None:

@@ -73,7 +73,7 @@ def test_so_it_is_in_the_library(name: str) -> None:
     [
         ("framed-hospital", "faults.0: 'frame' is a fault of messages or proofs"),
         ("masked-round", "protection: key exchange and secure aggregation need a full run"),
-        ("norm-proof", "faults.0: 'poison' is a fault of messages or proofs"),
+        ("norm-proof-forged", "faults.0: 'poison' is a fault of messages or proofs"),
         ("contained", "notices: votes on them need a full run"),
         ("authority-lies", "protocol: these quorum sets need more than a count of verdicts"),
     ],
