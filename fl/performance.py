@@ -13,7 +13,8 @@ from .errors import DataError
 from .model import ModelSpec, Weights
 from .resampling import draw_resamples, percentile_interval
 from .scoring import Score, predict
-from .tasks import CLASSIFICATION, MILLION, TASKS, Tallies, Task
+from .tasks import CLASSIFICATION, MILLION, Tallies, Task
+from .tasks.segmentation import Segmentation
 
 PREDICTION_WIDTH_MAX: Final = 1000
 """Of larger predictions, and of masks, the table has each row's score instead."""
@@ -84,8 +85,12 @@ class Evaluation:
 
 def list_metrics(spec: ModelSpec, reported: Score, label_names: Sequence[str] = ()) -> list[Metric]:
     """The reported score, then those of the task. Of two classes, the second is positive."""
-    if spec.task == TASKS["segmentation"]:
-        labels, names = range(1, spec.class_count)[:MASK_LABELS_MAX], dict(enumerate(label_names))
+    if isinstance(spec.task, Segmentation):
+        names = dict(enumerate(label_names))
+        labels = range(1, spec.class_count)[:MASK_LABELS_MAX]
+        if regions := spec.task.regions:
+            names = dict(enumerate((each.name for each in regions), 1))
+            labels = range(1, len(regions) + 1)[:MASK_LABELS_MAX]
         by_label = (Metric(f"dice {names.get(each, each)}", f"dice {each}") for each in labels)
         return [Metric(reported, reported), *by_label]
     if spec.task is not CLASSIFICATION:

@@ -1,5 +1,6 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -73,8 +74,14 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
 def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
     if scaling.moments is None:
         return {"per": "image"}
-    mean, deviation = (each.ravel().tolist() for each in scaling.moments)
-    return {"per": "channel", "mean": mean, "deviation": deviation}
+    stated = dict(zip(("mean", "deviation"), scaling.moments, strict=True))
+    if scaling.bounds is not None:
+        stated.update(zip(("low", "high"), scaling.bounds, strict=True))
+    lists = {
+        key: [each if math.isfinite(each) else None for each in values.ravel().tolist()]
+        for key, values in stated.items()
+    }
+    return {"per": "channel", **lists}
 
 
 def _as_own_codes(categories: Sequence[str]) -> list[float] | None:
@@ -83,6 +90,15 @@ def _as_own_codes(categories: Sequence[str]) -> list[float] | None:
     with np.errstate(over="ignore"):
         rounded = np.array(numbers, np.float64).astype(np.float32)
     return numbers if len(set(rounded[np.isfinite(rounded)])) == len(categories) else None
+
+
+def _own_moments(values: torch.Tensor, present: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
+    """The mean and the deviation of each channel of each image, [n, channels, 1] each."""
+    count = present.double().sum(2, keepdim=True).clamp(min=1)
+    mean = torch.where(present, values, 0).sum(2, keepdim=True) / count
+    squares = torch.where(present, values - mean, 0).square().sum(2, keepdim=True)
+    deviation = (squares / count).sqrt()
+    return mean, torch.where(deviation > CONSTANT_BELOW * mean.abs(), deviation, 1)
 
 
 class PreprocessingModel(nn.Module):
@@ -160,16 +176,21 @@ class PreprocessingModel(nn.Module):
             torch.unflatten(images, 1, (channels, -1)).double() / self.preprocessing["divide_by"]
         )
         present = ~torch.isnan(values)
-        if scaling["per"] == "channel":
-            mean, deviation = (
-                values.new_tensor(scaling[k])[:, None] for k in ("mean", "deviation")
-            )
-        else:
-            count = present.double().sum(2, keepdim=True).clamp(min=1)
-            mean = torch.where(present, values, 0).sum(2, keepdim=True) / count
-            squares = torch.where(present, values - mean, 0).square().sum(2, keepdim=True)
-            deviation = (squares / count).sqrt()
-            deviation = torch.where(deviation > CONSTANT_BELOW * mean.abs(), deviation, 1)
+
+        def stated(key: str, instead: float) -> torch.Tensor:
+            numbers = scaling.get(key, [None] * channels)
+            column = [[instead if each is None else each] for each in numbers]
+            return torch.tensor(column, dtype=torch.float64, device=images.device)
+
+        if "low" in scaling:
+            values = torch.maximum(values, stated("low", -math.inf))
+            values = torch.minimum(values, stated("high", math.inf))
+        mean = stated("mean", _NAN)
+        deviation = stated("deviation", _NAN)
+        if None in scaling.get("mean", [None]):
+            own_mean, own_deviation = _own_moments(values, present)
+            mean = torch.where(mean.isnan(), own_mean, mean)
+            deviation = torch.where(deviation.isnan(), own_deviation, deviation)
         return torch.where(present, (values - mean) / deviation, 0).flatten(1).float()
 
     def _prepare_columns(self, measured: torch.Tensor) -> torch.Tensor:

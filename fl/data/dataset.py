@@ -27,8 +27,9 @@ Measurements = npt.NDArray[np.float64]
 Labels = npt.NDArray[np.int64]
 Rows = npt.NDArray[np.int64]
 """Numbers of rows, from 0."""
-Normalisation = Literal["image", "channel"]
-"""Whose mean and deviation a channel loses: its own in each image, or that of all fitted rows."""
+Normalisation = Literal["image", "channel", "ct"]
+"""Whose mean and deviation a channel loses: its own in each image, that of all fitted rows, or that
+of their labelled pixels."""
 
 EAGER_BYTES_MAX: Final = 2**26
 """The float32 features of all images of a data set are kept in memory up to this size."""
@@ -164,6 +165,12 @@ class Dataset:
     """How many rows of the files were left out because they lack a required value."""
     normalisation: Normalisation | None = None
     """How its images are standardised by default; None for each column or pixel by itself."""
+    channel_names: tuple[str, ...] = ()
+    """The name of each channel of an image, if the files give them; some say how it is scaled."""
+    image_names: Sequence[str] = ()
+    """The file of each row's image, if it has one."""
+    originals: Rows | None = None
+    """int64[n], the first row with the same image; None if the images were not compared."""
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -190,6 +197,8 @@ class Dataset:
                 f"{task.name} needs targets, and {self.name} has classes; give a table with "
                 "data.targets, or an .npz file with `targets`"
             )
+        if task.name == self.task.name:
+            task = self.task  # it has the constants that the files declare
         task.output_shape(self.targets)
         strata = task.strata(self.targets)
         names = task.stratum_names or tuple(f"stratum {each}" for each in range(strata.max() + 1))

@@ -1,21 +1,37 @@
 """Standardises images as a whole, so that neighbouring pixels keep their relation.
 
-`channel` suits photographs and calibrated scans, whose values mean the same in every image. `image`
-suits MRI, whose intensities have no unit. NaN is padding: it enters no statistic, and becomes 0.
+`channel` suits photographs, whose values mean the same in every image. `image` suits MRI, whose
+intensities have no unit. `ct` spends the range on the tissue that is labelled, instead of air and
+bone. NaN is padding: it enters no statistic, and becomes 0.
+
+Source: Isensee et al., "nnU-Net", 2021 (the scaling of CT, and the names of channels).
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Literal
 
 import numpy as np
 import numpy.typing as npt
 
-from .dataset import Dataset, Measurements, Rows
+from .dataset import Dataset, Measurements, Normalisation, Rows
 from .mapped import row_blocks
 
 CONSTANT_BELOW: Final = 1e-9
 """A channel is constant if its deviation is at most this part of its mean."""
+
+CT_PERCENTILES: Final = (0.5, 99.5)
+"""Of the labelled pixels; `ct` clips all values to them."""
+
+CT_SAMPLES_MAX: Final = 10_000
+"""Of the labelled pixels of one image; of more, evenly spaced ones are taken."""
+
+_AIR_HU: Final = -900
+"""Air has about -1000 Hounsfield units; the values of MRI are rarely negative."""
+
+Method = Normalisation | Literal["none"]
+
+_BY_CHANNEL_NAME: Final[Mapping[str, Method]] = {"ct": "ct", "nonorm": "none", "rgb_to_0_1": "none"}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -24,22 +40,102 @@ class ImageScaling:
 
     channels: int
     moments: tuple[Measurements, Measurements] | None
-    """float64[channels, 1] each; None where each image has its own."""
+    """float64[channels, 1] each; NaN in a channel, or None in all, where each image has its own."""
+    bounds: tuple[Measurements, Measurements] | None = None
+    """float64[channels, 1] each: the least and the greatest value, to which others are clipped."""
 
     def apply(self, images: Measurements) -> Measurements:
         """Standardise images float64[n, d]."""
         values = images.reshape(len(images), self.channels, -1)
         present = ~np.isnan(values)
+        if self.bounds is not None:
+            values = np.clip(values, *self.bounds)
         mean, deviation = self.moments or _own_moments(values, present)
+        if self.moments is not None and (is_own := np.isnan(mean)).any():
+            own_mean, own_deviation = _own_moments(values, present)
+            mean = np.where(is_own, own_mean, mean)
+            deviation = np.where(is_own, own_deviation, deviation)
         return np.where(present, (values - mean) / deviation, 0.0).reshape(images.shape)
 
 
-def no_scaling(channels: int) -> ImageScaling:
-    """Leave the values as they are."""
-    return ImageScaling(channels, (np.zeros((channels, 1)), np.ones((channels, 1))))
+def choose_methods(dataset: Dataset, asked: Normalisation | None, scale: bool) -> list[Method]:
+    """Return how each channel is scaled; nothing if the rows are scaled column by column."""
+    default = asked or dataset.normalisation
+    if default is None:
+        return []
+    channels = dataset.image_shape[0]
+    if not scale:
+        return ["none"] * channels
+    if asked or not dataset.channel_names:
+        return [default] * channels
+    return [_BY_CHANNEL_NAME.get(name.lower(), default) for name in dataset.channel_names]
 
 
-def fit_channels(dataset: Dataset, fit_rows: Sequence[Rows]) -> ImageScaling:
+def remark_on_scaling(dataset: Dataset, asked: Normalisation | None) -> Iterator[str]:
+    """Yield a remark if volumes look like CT, and nothing says how to scale them."""
+    if asked or dataset.channel_names or dataset.normalisation != "image":
+        return
+    sample = dataset.measurements[:: 1 + len(dataset) // 3]
+    if all(np.count_nonzero(image < _AIR_HU) > image.size // 100 for image in sample):
+        yield (
+            "the values look like the Hounsfield units of CT, which lose their meaning when each "
+            "image is scaled by itself; if they are, set data.prepare.normalise to ct"
+        )
+
+
+def fit_scaling(
+    dataset: Dataset, fit_rows: Sequence[Rows], methods: Sequence[Method], *, from_sums: bool
+) -> ImageScaling:
+    """Fit the method of each channel on some images.
+
+    Args:
+        from_sums: Whether only counts and sums may be used. They give no percentiles to clip to.
+    """
+    channels = len(methods)
+    if set(methods) == {"image"}:
+        return ImageScaling(channels, None)
+    if set(methods) == {"channel"}:
+        return ImageScaling(channels, _channel_moments(dataset, fit_rows))
+    mean = np.zeros((channels, 1))
+    deviation = np.ones((channels, 1))
+    low = np.full((channels, 1), -np.inf)
+    high = np.full((channels, 1), np.inf)
+    for channel, method in enumerate(methods):
+        if method == "image":
+            mean[channel] = deviation[channel] = np.nan
+        elif method == "ct" and len(values := _sample_foreground(dataset, fit_rows, channel)):
+            mean[channel] = values.mean()
+            deviation[channel] = _deviation(values.var(keepdims=True), np.ones(1), mean[channel])
+            least, most = np.percentile(values, CT_PERCENTILES)
+            if least < most and not from_sums:
+                low[channel] = least
+                high[channel] = most
+    return ImageScaling(
+        channels, (mean, deviation), (low, high) if np.isfinite(low).any() else None
+    )
+
+
+def _sample_foreground(dataset: Dataset, fit_rows: Sequence[Rows], channel: int) -> Measurements:
+    """Return values of the labelled pixels of some images; of all pixels, if none is labelled."""
+    labelled, anywhere = [], []
+    for row in np.concatenate(fit_rows).tolist():
+        values = dataset.measured(slice(row, row + 1)).reshape(dataset.image_shape[0], -1)[channel]
+        present = ~np.isnan(values)
+        anywhere.append(_thin_out(values[present]))
+        if dataset.targets is not None and dataset.has_masks:
+            mask = dataset.targets[row].ravel()
+            is_label = (mask > 0) & (mask < len(dataset.target_names))
+            labelled.append(_thin_out(values[present & is_label]))
+    return np.concatenate(labelled if any(map(len, labelled)) else anywhere)
+
+
+def _thin_out(values: Measurements) -> Measurements:
+    return values[:: 1 + len(values) // CT_SAMPLES_MAX].copy()
+
+
+def _channel_moments(
+    dataset: Dataset, fit_rows: Sequence[Rows]
+) -> tuple[Measurements, Measurements]:
     """Take the moments of each channel from counts, sums and sums of squares of some images."""
     channels, rows = dataset.image_shape[0], np.concatenate(fit_rows)
     blocks = list(row_blocks(len(rows), 8 * dataset.measurements.shape[1]))
@@ -54,7 +150,7 @@ def fit_channels(dataset: Dataset, fit_rows: Sequence[Rows]) -> ImageScaling:
     mean = total / np.maximum(1, count)
     for values in map(read, blocks):
         squares += np.nansum((values - mean) ** 2, axis=(0, 2))[:, None]
-    return ImageScaling(channels, (mean, _deviation(squares, count, mean)))
+    return mean, _deviation(squares, count, mean)
 
 
 def _own_moments(

@@ -15,7 +15,7 @@ from ..errors import DataError, SpecError
 from .dataset import Dataset, Features, Measurements, Normalisation, Rows
 from .lazy_features import AnyFeatures, LazyFeatures
 from .mapped import row_blocks
-from .normalisation import ImageScaling, fit_channels, no_scaling
+from .normalisation import ImageScaling, choose_methods, fit_scaling
 
 DEVIATIONS_MAX: Final = 10.0
 """Values are clipped at this distance from the mean, so that no row makes a model overflow."""
@@ -135,15 +135,11 @@ def fit_preprocessing(
     Raises:
         DataError: A column has no value in any of them, or a table is to be scaled as images.
     """
-    if normalisation := how.normalise or dataset.normalisation:
-        if not dataset.image_shape:
-            raise DataError(f"data.prepare.normalise: {dataset.name} has no images; remove it")
-        channels = dataset.image_shape[0]
-        if not how.scale:
-            return FittedPreprocessing(dataset, None, images=no_scaling(channels))
-        if normalisation == "image":
-            return FittedPreprocessing(dataset, None, images=ImageScaling(channels, None))
-        return FittedPreprocessing(dataset, None, images=fit_channels(dataset, fit_rows))
+    if how.normalise and not dataset.image_shape:
+        raise DataError(f"data.prepare.normalise: {dataset.name} has no images; remove it")
+    if methods := choose_methods(dataset, how.normalise, how.scale):
+        scaling = fit_scaling(dataset, fit_rows, methods, from_sums=how.fit == "federated")
+        return FittedPreprocessing(dataset, None, images=scaling)
     complete = not dataset.gaps(slice(None)).any()
     columns = None if complete and not dataset.categories else _fit_columns(dataset, fit_rows, how)
     unscaled = FittedPreprocessing(dataset, columns)

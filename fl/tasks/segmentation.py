@@ -1,11 +1,11 @@
 """A label for each pixel or voxel, learned with the cross-entropy plus the soft Dice loss.
 
-Source: Isensee et al., "nnU-Net", 2021 (the loss).
+Source: Isensee et al., "nnU-Net", 2021 (the loss, and the scoring of regions).
 """
 
 import math
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,14 +20,25 @@ if TYPE_CHECKING:
 LABEL_MAX: Final = 255
 
 
+class Region(NamedTuple):
+    """Labels that are scored as one structure, such as the parts of a tumour."""
+
+    name: str
+    labels: tuple[int, ...]
+
+
 @dataclass(frozen=True)
 class Segmentation(Task):
     """The targets are masks of integers [n, *spatial], in two or three dimensions; 0 is background.
 
     Hospitals vote on the likelihood, because Dice stays at 0 while a young network predicts only
     background. Dice is the mean over images and the labels that each truly has; `dice 2` is
-    that of label 2 alone.
+    that of label 2 alone. If there are regions, they take the place of the labels in Dice.
     """
+
+    ignored: int | None = None
+    """The value of pixels that nobody annotated; they are neither learned nor scored."""
+    regions: tuple[Region, ...] = ()
 
     name = "segmentation"
     scores = ("likelihood", "dice")
@@ -41,7 +52,10 @@ class Segmentation(Task):
                 f"segmentation needs a mask of integers for each image, in 2 or 3 dimensions, "
                 f"found targets {targets.dtype}{list(targets.shape)}"
             )
-        low, high = int(targets.min()), int(targets.max())
+        low = int(targets.min())
+        high = int(targets.max())
+        if high == self.ignored:
+            high = max(int(self._without_ignored(mask).max()) for mask in targets)
         if low < 0 or not 1 <= high <= LABEL_MAX:
             raise DataError(
                 f"segmentation needs masks with 0 for the background and labels from 1 to "
@@ -50,15 +64,26 @@ class Segmentation(Task):
         return (high + 1, *targets.shape[1:])
 
     def strata(self, targets: Targets) -> NDArray[np.int64]:
-        return np.array([mask.any() for mask in targets], np.int64)
+        return np.array([self._without_ignored(mask).any() for mask in targets], np.int64)
+
+    def _without_ignored(self, mask: Targets) -> Targets:
+        return mask if self.ignored is None else np.where(mask == self.ignored, 0, mask)
 
     def loss(self, outputs: "Tensor", targets: "Tensor") -> "Tensor":
         logs = outputs.flatten(2).log_softmax(dim=1)
-        truth = logs.new_zeros(logs.shape).scatter_(1, targets.long().flatten(1)[:, None], 1.0)
+        labels = targets.long().flatten(1)[:, None]
         probabilities = logs.exp()
+        pixel_count: int | Tensor = targets.numel()
+        if self.ignored is None:
+            truth = logs.new_zeros(logs.shape).scatter_(1, labels, 1.0)
+        else:
+            annotated = labels != self.ignored
+            truth = logs.new_zeros(logs.shape).scatter_(1, labels * annotated, 1.0) * annotated
+            probabilities = probabilities * annotated
+            pixel_count = annotated.sum().clamp(min=1)
         sizes = probabilities.sum((0, 2)) + truth.sum((0, 2))
         dice = 2 * (probabilities * truth).sum((0, 2)) / (sizes + 1e-6)
-        return 1 - dice[1:].mean() - (logs * truth).sum() / targets.numel()
+        return 1 - dice[1:].mean() - (logs * truth).sum() / pixel_count
 
     def predict(self, outputs: "Tensor") -> "Tensor":
         return outputs.max(dim=1).indices
@@ -68,16 +93,28 @@ class Segmentation(Task):
         kind, _, only = name.partition(" ")
         if kind != "dice":
             return super().tally(name, outputs, targets)
-        count, tallies = outputs.shape[1], []
+        count = outputs.shape[1]
+        members = self._members(count)
+        if only:
+            members = members[int(only) - 1 : int(only)]
+        tallies = []
         for output, predicted, mask in zip(outputs, self.predict(outputs), targets, strict=True):
-            cells = (count * mask.long() + predicted).flatten().bincount(minlength=count * count)
-            confusion = cells.view(count, count).numpy()
-            labels = np.flatnonzero(confusion[1:].any(axis=1)) + 1
-            labels = labels[labels == int(only)] if only else labels
-            sizes = confusion.sum(axis=0) + confusion.sum(axis=1)
-            total = math.fsum(2 * confusion[labels, labels] / sizes[labels])
-            tallies.append((total if output.isfinite().all() else math.nan, len(labels)))
+            cells = count * mask.long() + predicted
+            cells = cells.flatten() if self.ignored is None else cells[mask != self.ignored]
+            confusion = cells.bincount(minlength=count * count).view(count, count).numpy()
+            present = members[members @ confusion.sum(axis=1) > 0]
+            overlaps = (present @ confusion * present).sum(axis=1)
+            sizes = present @ (confusion.sum(axis=0) + confusion.sum(axis=1))
+            total = math.fsum(2 * overlaps / sizes)
+            tallies.append((total if output.isfinite().all() else math.nan, len(present)))
         return np.array(tallies, np.float64)
+
+    def _members(self, label_count: int) -> NDArray[np.int64]:
+        """For each structure that has a Dice, 1 at its labels: int64[structures, labels]."""
+        if not self.regions:
+            return np.eye(label_count, dtype=np.int64)[1:]
+        labels = np.arange(label_count)
+        return np.array([np.isin(labels, each.labels) for each in self.regions], np.int64)
 
     def score(self, name: str, tallies: Tallies) -> int | None:
         if not name.startswith("dice"):
@@ -101,6 +138,6 @@ class Segmentation(Task):
         rng: np.random.Generator,
     ) -> Targets:
         """Give every pixel the next label, and those of the last label the background."""
-        return np.roll(np.arange(output_shape[0], dtype=np.uint8), -1)[
-            targets[rows].astype(np.uint8)
-        ]
+        next_labels = np.arange(LABEL_MAX + 1, dtype=np.uint8)  # ignored pixels stay ignored
+        next_labels[: output_shape[0]] = np.roll(next_labels[: output_shape[0]], -1)
+        return next_labels[targets[rows].astype(np.uint8)]

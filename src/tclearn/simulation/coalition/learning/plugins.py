@@ -75,8 +75,11 @@ class _DataPlugin:
         return Samples(rows.numpy(), classes.numpy().astype(np.int64))
 
     def _with_targets(self, rows: torch.Tensor, targets: torch.Tensor, spec: ModelSpec) -> Samples:
-        is_mask = isinstance(spec.task, Segmentation)
-        if not len(rows) or (is_mask and int(targets.max()) >= spec.class_count):
+        has_unknown_label = False
+        if isinstance(spec.task, Segmentation):
+            labels = set(np.unique(targets.numpy()).tolist()) - {spec.task.ignored}
+            has_unknown_label = any(each >= spec.class_count for each in labels)
+        if not len(rows) or has_unknown_label:
             self.function.refuse(f"rows with targets of {spec.task.name}", _describe(targets))
         return Samples(rows.numpy(), np.zeros(len(rows), np.int64), targets=targets.numpy())
 
