@@ -1,6 +1,7 @@
 """Groups rows by patient, the unit of every split.
 
-Without patient ids each row is a patient, and byte-identical rows count as one.
+Without patient ids each row is a patient, and byte-identical rows count as one. Copies of an
+image always stay together, and so do the patients who share one.
 """
 
 from typing import NamedTuple
@@ -32,6 +33,8 @@ class PatientGroups(NamedTuple):
 def group_patients(dataset: Dataset) -> PatientGroups:
     """Find the patients, numbered in the order in which they first appear."""
     whose = find_repeated_rows(dataset) if dataset.patients is None else dataset.patients
+    if dataset.patients is not None and dataset.originals is not None:
+        whose = _join_patients(dataset.patients, dataset.originals)
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
     order = np.argsort(np.argsort(first))
     of_rows = order[of_rows].astype(np.int64)
@@ -44,11 +47,23 @@ def group_patients(dataset: Dataset) -> PatientGroups:
     return PatientGroups(of_rows, labels, sites, reserved)
 
 
+def _join_patients(patients: Labels, originals: Rows) -> Labels:
+    """Give one number to all patients who are connected by copies of images."""
+    joined = patients.copy()
+    for row in np.flatnonzero(patients != patients[originals]).tolist():
+        if joined[row] != joined[originals[row]]:
+            joined[joined == joined[row]] = joined[originals[row]]
+    return joined
+
+
 def find_repeated_rows(dataset: Dataset) -> Rows:
     """Return for each row the number of the first that is equal to it at its site.
 
     Its own where equal rows are common: then they are other patients of whom little was measured.
+    Images that were compared are equal at any site, and however many there are.
     """
+    if dataset.originals is not None:
+        return dataset.originals
     count = len(dataset)
     first_equal = np.arange(count, dtype=np.int64)
     # Equal rows have equal sums. Only those whose sum another row has are compared in full.
@@ -84,7 +99,7 @@ def _hash_rows(dataset: Dataset) -> npt.NDArray[np.uint64]:
 
 def repeat_count(dataset: Dataset) -> int:
     """Return how many rows repeat another and stay with it."""
-    if dataset.patients is not None:
+    if dataset.patients is not None and dataset.originals is None:
         return 0
     return len(dataset) - len(np.unique(find_repeated_rows(dataset)))
 

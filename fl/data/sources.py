@@ -11,7 +11,7 @@ from ..readers.suffixes import ARRAYS_SUFFIX, HEART_SUFFIX, WORKBOOK_SUFFIXES, s
 from .arrays import read_npz
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
-from .images.sources import read_folders, with_listed_images
+from .images.sources import read_folders, with_comparisons, with_listed_images
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -24,7 +24,11 @@ def read_files(files: Mapping[str, Path], spec: TableSpec | None) -> Dataset:
 
 
 def read_described(
-    files: Mapping[str, Path], spec: TableSpec | None, image_size: tuple[int, ...] | None = None
+    files: Mapping[str, Path],
+    spec: TableSpec | None,
+    image_size: tuple[int, ...] | None = None,
+    *,
+    legacy_images: bool = False,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     """Read a data set with the tables that it is made of, and what is known of their columns.
 
@@ -32,16 +36,27 @@ def read_described(
         files: Files or folders by site; of a single one the key says nothing.
         spec: The roles of the columns; None for arrays and known data sets.
         image_size: The size that image files are brought to; by default it follows from them.
+        legacy_images: Whether images and masks are read as in release 0.3.0, and not compared.
 
     Raises:
         DataError: One sentence with the file, the line and the column of the first problem.
     """
+    dataset, tables, spec = _read_by_suffix(files, spec, image_size, legacy_images)
+    return dataset if legacy_images else with_comparisons(dataset), tables, spec
+
+
+def _read_by_suffix(
+    files: Mapping[str, Path],
+    spec: TableSpec | None,
+    image_size: tuple[int, ...] | None,
+    legacy: bool,
+) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     paths = list(files.values())
     name = paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
     suffixes = set(map(suffix_of, paths))
     merge = {} if spec is None else spec.merge
     if all(map(os.path.isdir, paths)) and not (spec and spec.label):
-        return read_folders(files, name, merge, image_size), (), None
+        return read_folders(files, name, merge, image_size, legacy=legacy), (), None
     if ARRAYS_SUFFIX in suffixes:
         return read_npz(files, name, merge), (), None
     if suffixes == {HEART_SUFFIX}:
@@ -52,7 +67,7 @@ def read_described(
 
     tables = {site: read_table(path, spec) for site, path in files.items()}
     dataset = build_dataset(name, tables, spec)
-    dataset = with_listed_images(dataset, list(tables.values()), spec, image_size)
+    dataset = with_listed_images(dataset, list(tables.values()), spec, image_size, legacy=legacy)
     return dataset, list(tables.values()), spec
 
 

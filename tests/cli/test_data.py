@@ -27,7 +27,7 @@ def test_the_hospitals_of_heart_disease_take_four_lines_of_yaml(tmp_path: Path) 
     status, out, _ = called("data", "split", path)
     assert status == 0
     assert "cleveland, trains on" in out
-    assert "No row and no patient is in two sets." in out
+    assert "No row is in two sets. The data name no patients" in out
 
 
 def test_a_table_of_centres_with_gaps_runs(tmp_path: Path) -> None:

@@ -1,6 +1,5 @@
 """Folders and tables of PNG, JPEG and NIfTI files."""
 
-import re
 import shutil
 import sys
 
@@ -15,19 +14,16 @@ from tclearn.fl.data.preprocessing import fit_preprocessing
 from tclearn.fl.data.sources import read_described
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
-from tests.support.image_files import class_folders, decathlon, save_picture, save_volume, scan
-
-
-def read(path, spec=None, size=None):
-    return read_described({"": path}, spec, size)[0]
-
-
-def image(dataset, row):
-    return dataset.measurements[row].reshape(dataset.image_shape)
-
-
-def refused(problem):
-    return pytest.raises(DataError, match=re.escape(problem))
+from tests.support.image_files import (
+    class_folders,
+    decathlon,
+    image,
+    read,
+    refused,
+    save_picture,
+    save_volume,
+    scan,
+)
 
 
 def masked_pictures(root, paint=lambda mask: mask * 255):
@@ -160,7 +156,7 @@ def test_the_decathlon_is_read_without_losing_a_voxel(tmp_path):
 def test_cropping_says_what_it_cuts_off(tmp_path):
     dataset = read(decathlon(tmp_path), size=(4, 4, 4))
     lost = 24 * 64 - int(dataset.targets.sum())
-    assert f"cuts off {lost} of 1,536 labelled voxels" in dataset.remarks[-1]
+    assert f"cuts off {lost} of 1,536 labelled voxels" in " ".join(dataset.remarks)
     with refused("data.image_size: expected 3 numbers"):
         read(tmp_path, size=(4, 4))
 
@@ -171,12 +167,9 @@ def test_a_volume_reads_the_same_in_any_orientation(tmp_path):
     for folder in ("imagesTr", "labelsTr"):
         path = tmp_path / folder / "case_02.nii.gz"
         nibabel.save(nibabel.load(path).as_reoriented(turn), path)
-        if folder == "imagesTr":
-            with refused("expected the size and orientation of its image"):
-                read(tmp_path)
-    after = read(tmp_path)
-    assert np.array_equal(after.measurements, before.measurements, equal_nan=True)
-    assert (after.targets == before.targets).all()
+        after = read(tmp_path)
+        assert np.array_equal(after.measurements, before.measurements, equal_nan=True)
+        assert (after.targets == before.targets).all()
 
 
 def test_the_fourth_axis_of_a_volume_holds_its_channels(tmp_path):
@@ -184,7 +177,9 @@ def test_the_fourth_axis_of_a_volume_holds_its_channels(tmp_path):
         voxels = np.ones((4, 5, 6, 2), np.int16) * np.int16([number, -7])
         affine = np.diag([1, 1, 1 + number, 1])
         save_volume(tmp_path / "images" / f"{number:02}_0000.nii", voxels, affine)
-        save_volume(tmp_path / "labels" / f"{number:02}.nii.gz", np.ones((4, 5, 6)), affine)
+        save_volume(
+            tmp_path / "labels" / f"{number:02}.nii.gz", np.eye(20, 6).reshape(4, 5, 6), affine
+        )
     dataset = read(tmp_path)
     assert image(dataset, 3)[:, 0, 0, 0].tolist() == [3, -7]
     assert dataset.remarks == ("the voxels measure 1 x 1 x 1 to 1 x 1 x 20, and are not resampled",)
@@ -194,7 +189,7 @@ def test_the_fourth_axis_of_a_volume_holds_its_channels(tmp_path):
     ("name", "content", "problem"),
     [
         ("labelsTr/case_00.nii.gz", np.full((8, 8, 9), 0.5), "one label (0, 1, 2 …) for each"),
-        ("labelsTr/case_00.nii.gz", np.ones((8, 8, 8)), "8 x 8 x 9 RAS, found 8 x 8 x 8 RAS"),
+        ("labelsTr/case_00.nii.gz", np.ones((8, 8, 8)), "its image, 8 x 8 x 9, found 8 x 8 x 8"),
         ("labelsTr/case_00.nii.gz", np.arange(576.0).reshape(8, 8, 9), "more than 128 different"),
         ("labelsTr/case_00.nii", np.ones((8, 8, 9)), "are two files for one case"),
         ("imagesTr/case_01.nii.gz", np.ones((9, 8, 8, 2)), "expected 1 channels"),

@@ -1,15 +1,33 @@
 """Writes pictures and volumes as people store them."""
 
 import json
+import re
 
 import nibabel
 import numpy as np
+import pytest
 from PIL import Image
+
+from tclearn.fl.data.sources import read_described
+from tclearn.fl.errors import DataError
+
+
+def read(path, spec=None, size=None, *, legacy=False):
+    return read_described({"": path}, spec, size, legacy_images=legacy)[0]
+
+
+def image(dataset, row):
+    return dataset.measurements[row].reshape(dataset.image_shape)
+
+
+def refused(problem):
+    return pytest.raises(DataError, match=re.escape(problem))
 
 
 def save_picture(path, pixels, **options):
     path.parent.mkdir(parents=True, exist_ok=True)
-    Image.fromarray(np.asarray(pixels)).save(path, **options)
+    is_picture = isinstance(pixels, Image.Image)
+    (pixels if is_picture else Image.fromarray(np.asarray(pixels))).save(path, **options)
     return path
 
 
@@ -41,6 +59,26 @@ def scan(rng, size):
     mask = np.zeros(size, np.uint8)
     mask[tuple(slice(start, start + 4) for start in rng.integers(1, 4, len(size)))] = 1
     return (rng.integers(0, 60, size) + 150 * mask).astype(np.uint8), mask
+
+
+def scans(count=20, size=(8, 10)):
+    """Some images and their masks, as two arrays."""
+    rng = np.random.default_rng(0)
+    return tuple(map(np.array, zip(*(scan(rng, size) for _ in range(count)), strict=True)))
+
+
+def save_pairs(root, image_name, mask_name, images, masks):
+    """Write images and masks under names in which `{}` stands for their number."""
+    for name, arrays in ((image_name, images), (mask_name, masks)):
+        save = save_volume if ".nii" in name else save_picture
+        for number, each in enumerate(arrays):
+            save(root / name.replace("{}", f"{number:02}"), each)
+    return root
+
+
+def describe(root, **keys):
+    (root / "dataset.json").write_text(json.dumps(keys))
+    return root
 
 
 def decathlon(root, count=24):

@@ -1,57 +1,57 @@
 """Finds the images in folders, and what the names of the folders say about them.
 
-    [site/][train|val|test/]class/*.png                  classes; site and set in either order
-    [site/][train|val|test/]images/*, labels/* or masks/*   images and masks of equal names
-    [site/]imagesTr/*, labelsTr/*, dataset.json          the Medical Segmentation Decathlon
+    [site/][train|val|test/]class/*.png      classes; site and set in either order
+    [site/][train|val|test/]…                images and masks, as `pairing` finds them
 
 Nothing is decoded here. Hidden files are skipped in silence, other stray files with a remark.
 """
 
-import json
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from ...errors import DataError
-from ...readers.files import read_bytes
-from ...readers.suffixes import IMAGE_SUFFIXES, image_stem
+from ...readers.suffixes import IMAGE_SUFFIXES
 from ...text import fold_text, format_names, normalise_text
 from ..dataset import FOR_G, FOR_T, FREE
+from .description import DESCRIPTION
+from .pairing import Found, Pair, expects_masks, pair_by_folders, pair_by_names, pair_neighbours
 
 ENTRY_COUNT_MAX: Final = 1_000_000
 """Of the files and folders below a source."""
 DEPTH_MAX: Final = 4
 """Of the folders below a source."""
 
-DESCRIPTION: Final = "dataset.json"
-"""The Decathlon's file with the names of the labels."""
+PAIRED_SHARE_MIN: Final = 0.1
+"""If fewer images have a mask by the names of the files alone, those masks are strays."""
 
-_DESCRIPTION_BYTES_MAX: Final = 2**24
-_IMAGES: Final = ("images", "imagestr")
-_MASKS: Final = ("labels", "labelstr", "masks")
 _SETS: Final = {
     **dict.fromkeys(("train", "training"), FREE),
     **dict.fromkeys(("val", "valid", "validation"), FOR_G),
     **dict.fromkeys(("test", "testing"), FOR_T),
 }
 _SYSTEM_FILES: Final = ("__macosx", "thumbs.db", "desktop.ini")
-_FIRST_CHANNEL: Final = "_0000"
-"""nnU-Net appends it to the name of an image, but not to that of its mask."""
 
 
 class ImageFile(NamedTuple):
     """An image with either its class or its mask."""
 
-    path: Path
+    channels: tuple[Path, ...]
+    """Its file, or one for each channel."""
     mask: Path | None
     label: str
     site: str
     """Empty if no folder names it."""
     reserved: int
     """The set for which its folder reserves it."""
+
+    @property
+    def path(self) -> Path:
+        """Its first file."""
+        return self.channels[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,28 +61,18 @@ class Listing:
     images: tuple[ImageFile, ...]
     remarks: tuple[str, ...]
     descriptions: tuple[Path, ...] = ()
-    """The files that name the labels of masks."""
-    label_names: Mapping[int, str] = field(default_factory=dict)
+    """The files that name labels and channels."""
 
     @property
     def files(self) -> tuple[Path, ...]:
         """Every file that the data depend on."""
         masks = (each.mask for each in self.images if each.mask is not None)
-        return (*(each.path for each in self.images), *masks, *self.descriptions)
+        channels = (path for each in self.images for path in each.channels)
+        return (*channels, *masks, *self.descriptions)
 
 
-class _Found(NamedTuple):
-    folders: tuple[str, ...]
-    """The names of the folders between the source and the file."""
-    path: Path
-
-    @property
-    def parent(self) -> str:
-        return fold_text(self.folders[-1]) if self.folders else ""
-
-
-def list_folder(root: Path) -> Listing:
-    """Recognise the layout of a folder.
+def list_folder(root: Path, *, legacy: bool = False) -> Listing:
+    """Recognise the layout of a folder; with `legacy`, only those that release 0.3.0 knew.
 
     Raises:
         DataError: It cannot be read, or has none of the known layouts.
@@ -97,12 +87,10 @@ def list_folder(root: Path) -> Listing:
             f"{root}: found no file that ends in {', '.join(IMAGE_SUFFIXES)}; name a folder of "
             "images, or a data file"
         )
+    listed = _list_images(root, images, legacy)
     descriptions: tuple[Path, ...] = ()
-    if any(each.parent in _MASKS for each in images):
-        listed = _pair_with_masks(root, images)
+    if listed[0].mask is not None:
         descriptions = tuple(each.path for each in files if each.path.name == DESCRIPTION)
-    else:
-        listed = _label_by_folder(root, images)
     used = {*Listing(listed, (), descriptions).files}
     why = "without a mask or an image of the same name" if listed[0].mask else "outside the classes"
     unused_images = [each.path for each in images if each.path not in used]
@@ -113,10 +101,10 @@ def list_folder(root: Path) -> Listing:
         for reason, paths in skipped.items()
         if paths
     )
-    return Listing(listed, remarks, descriptions, _read_label_names(descriptions))
+    return Listing(listed, remarks, descriptions)
 
 
-def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[_Found | None]:
+def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[Found | None]:
     """Yield each visible file, and None for each folder, so that a caller can count both."""
     if len(above) > DEPTH_MAX:
         raise DataError(f"{folder}: more than {DEPTH_MAX} levels of folders; name one further down")
@@ -133,7 +121,7 @@ def _walk(folder: Path, above: tuple[str, ...]) -> Iterator[_Found | None]:
             yield None
             yield from _walk(folder / name, (*above, normalise_text(_printable(name))))
         elif is_file or not name.lower().endswith(IMAGE_SUFFIXES):
-            yield _Found(above, folder / name)
+            yield Found(above, folder / name)
         else:
             raise DataError(f"{folder / name}: a broken link, or no file; replace or remove it")
 
@@ -143,7 +131,7 @@ def _printable(name: str) -> str:
     return os.fsencode(name).decode(errors="backslashreplace")
 
 
-def _label_by_folder(root: Path, images: Sequence[_Found]) -> tuple[ImageFile, ...]:
+def _label_by_folder(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ...]:
     """Take the folder of each image for its class; images above all classes are strays."""
     depths = [len(each.folders) for each in images]
     depth = max(sorted(set(depths), reverse=True), key=depths.count)
@@ -164,46 +152,43 @@ def _label_by_folder(root: Path, images: Sequence[_Found]) -> tuple[ImageFile, .
     chosen = [each for each in images if len(each.folders) == depth]
     places = _read_places(root, [each.folders[:-1] for each in chosen])
     return tuple(
-        ImageFile(each.path, None, each.folders[-1], *place)
+        ImageFile((each.path,), None, each.folders[-1], *place)
         for each, place in zip(chosen, places, strict=True)
     )
 
 
-def _pair_with_masks(root: Path, files: Sequence[_Found]) -> tuple[ImageFile, ...]:
-    """Pair the files of equal names in neighbouring folders of images and masks."""
-    images, masks = (_by_case(root, files, names) for names in (_IMAGES, _MASKS))
-    pairs = []
-    for (above, stem), path in images.items():
-        mask = masks.get((above, stem)) or masks.get((above, stem.removesuffix(_FIRST_CHANNEL)))
-        if mask is None:
-            continue
-        if (above, stem) not in masks and (above, f"{stem[:-1]}1") in images:
-            raise DataError(f"{path}: the channels are in separate files; save one 4-D file")
-        pairs.append((above, path, mask))
-    if not pairs:
+def _list_images(root: Path, files: Sequence[Found], legacy: bool) -> tuple[ImageFile, ...]:
+    """Give each image its mask if there are masks, and otherwise its class."""
+    if legacy:
+        pairs = pair_neighbours(files)
+        return _place_pairs(root, pairs) if pairs else _label_by_folder(root, files)
+    if pairs := pair_by_folders(files):
+        return _place_pairs(root, _without_case_folders(pairs))
+    pairs = pair_by_names(files)
+    if len(pairs) >= PAIRED_SHARE_MIN * (len(files) - len(pairs)):
+        return _place_pairs(root, _without_case_folders(pairs))
+    if expects_masks(files):
         raise DataError(
-            f"{root}: no image in images/ has a mask in labels/ or masks/; give each mask the "
-            "name of its image, or list both in a table"
+            f"{root}: there is a folder of masks, but no image has a mask in it; give each mask "
+            "the name of its image, or list both in a table"
         )
-    places = _read_places(root, [above for above, _, _ in pairs])
+    strays = {each.mask for each in pairs}
+    return _label_by_folder(root, [each for each in files if each.path not in strays])
+
+
+def _without_case_folders(pairs: Sequence[Pair]) -> Sequence[Pair]:
+    """If each pair has a folder to itself, these folders are no sites."""
+    if len({each.folders for each in pairs}) < len(pairs):
+        return pairs
+    return [each._replace(folders=each.folders[:-1]) for each in pairs]
+
+
+def _place_pairs(root: Path, pairs: Sequence[Pair]) -> tuple[ImageFile, ...]:
+    places = _read_places(root, [each.folders for each in pairs])
     return tuple(
-        ImageFile(path, mask, "", *place)
-        for (_, path, mask), place in zip(pairs, places, strict=True)
+        ImageFile(each.channels, each.mask, "", *place)
+        for each, place in zip(pairs, places, strict=True)
     )
-
-
-def _by_case(
-    root: Path, files: Sequence[_Found], parents: Sequence[str]
-) -> dict[tuple[tuple[str, ...], str], Path]:
-    """The files in folders of these names, by the folders above and their name without suffix."""
-    cases: dict[tuple[tuple[str, ...], str], Path] = {}
-    for each in files:
-        if each.parent in parents:
-            key = each.folders[:-1], normalise_text(image_stem(each.path))
-            if (first := cases.setdefault(key, each.path)) != each.path:
-                both = _format_paths(root, [first, each.path])
-                raise DataError(f"{root}: {both} are two files for one case; remove one")
-    return cases
 
 
 def _read_places(root: Path, chains: Sequence[tuple[str, ...]]) -> list[tuple[str, int]]:
@@ -221,37 +206,6 @@ def _read_places(root: Path, chains: Sequence[tuple[str, ...]]) -> list[tuple[st
     if len({bool(site) for site, _ in places.values()}) > 1:
         raise DataError(f"{root}: only some images are in the folder of a site; move the others")
     return [places[chain] for chain in chains]
-
-
-def _read_label_names(descriptions: Sequence[Path]) -> dict[int, str]:
-    """Read `labels` as the Decathlon writes it (`"1": "liver"`), or nnU-Net (`"liver": 1`)."""
-    names: dict[int, str] = {}
-    for path in descriptions:
-        try:
-            labels = json.loads(read_bytes(path, _DESCRIPTION_BYTES_MAX)).get("labels", {})
-            pairs = [(v, k) if isinstance(v, int) else (int(k), v) for k, v in labels.items()]
-            named = {number: normalise_text(name) for number, name in pairs}
-        except (ValueError, AttributeError, RecursionError):
-            raise DataError(
-                f'{path}: expected JSON with "labels": {{"0": "background", "1": …}}; correct or '
-                "remove it"
-            ) from None
-        merge_label_names(names, named, path)
-    return names
-
-
-def merge_label_names(names: dict[int, str], more: Mapping[int, str], source: Path) -> None:
-    """Add names of labels.
-
-    Raises:
-        DataError: A label has another meaning already.
-    """
-    for number, name in more.items():
-        if fold_text(names.setdefault(number, name)) != fold_text(name):
-            raise DataError(
-                f"{source}: label {number} is {name!r} here and {names[number]!r} at another "
-                "site; number the labels alike"
-            )
 
 
 def relative_name(root: Path, path: Path) -> str:

@@ -6,12 +6,12 @@ Headers are read first, so that an oversized file is refused before it is unpack
 import logging
 import math
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -30,15 +30,25 @@ VALUE_COUNT_MAX: Final = 2**28
 COLOUR: Final = 2**24
 """Added to the RGB code of a colour in a mask, to tell it from a grey level."""
 
+TRANSPARENT: Final = -1
+"""The value of a pixel of a mask through which a viewer shows what lies behind."""
+
+LOSES_DEPTH: Final = (
+    "are colour pictures of 16 bits, of which only the upper 8 are read; save them in grey or with "
+    "8 bits"
+)
+
 _GREY_MODES: Final = ("1", "L", "LA")
 _DEEP_MODES: Final = ("I", "I;16", "I;16B")
 """Pillow's modes of 16-bit grey."""
+_PNG_DEPTH_OFFSET: Final = 24
+"""Of the bit depth in a PNG file (ISO/IEC 15948, 11.2.2). Pillow does not tell it."""
 _EXIF_ORIENTATION: Final = 0x0112
 _QUARTER_TURNS: Final = (5, 6, 7, 8)
 """The EXIF orientations that exchange height and width."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Header:
     """What a file says about its image, after it is turned upright."""
 
@@ -49,8 +59,21 @@ class Header:
     """uint8 or uint16 for a picture, float32 for a volume."""
     spacing: tuple[float, ...] = ()
     """The edges of a voxel."""
-    axes: str = ""
-    """The directions of a volume's axes in its file, such as `LPS`."""
+    affine: npt.NDArray[np.float64] | None = None
+    """Of a volume, float64[4, 4]: from the index of a voxel, along R, A and S, to its place."""
+    loses_depth: bool = False
+    """Whether it is a colour picture of 16 bits, of which Pillow reads the upper 8."""
+
+
+class Mask(NamedTuple):
+    """A mask as it is stored, and as a viewer shows it."""
+
+    codes: npt.NDArray[Any]
+    """The stored number of each pixel."""
+    palette: Sequence[int] | None = None
+    """The value that each code shows, if it is an index; otherwise the codes are the values."""
+    is_translucent: bool = False
+    """Whether its visible pixels differ in their opacity."""
 
 
 def read_header(path: Path) -> Header:
@@ -104,33 +127,81 @@ def read_volume(path: Path) -> npt.NDArray[np.float32]:
     return np.moveaxis(np.where(np.isfinite(voxels), voxels, np.float32("nan")), -1, 0)
 
 
-def read_mask(path: Path) -> npt.NDArray[np.int64]:
-    """Return the label of each pixel: its number, or `COLOUR` plus its RGB code.
+def read_mask(path: Path, *, with_transparency: bool) -> Mask:
+    """Decode a mask. Its values are numbers, `COLOUR` plus an RGB code, or `TRANSPARENT`.
 
     Raises:
         DataError: The file cannot be read, or holds something else than labels.
     """
     if is_volume(path):
-        voxels = read_volume(path)
-        labels = voxels.round()
-        is_label = (np.abs(voxels - labels) < 0.01) & (labels >= 0) & (labels < COLOUR)
-        if len(voxels) > 1 or not is_label.all():
-            found = f"{len(voxels)} channels" if len(voxels) > 1 else f"{voxels[~is_label][0]:g}"
-            raise DataError(
-                f"{path}: expected one label (0, 1, 2 …) for each voxel, found {found}; "
-                "save the mask as whole numbers"
-            )
-        whole: npt.NDArray[np.int64] = labels[0].astype(np.int64)
-        return whole
+        return Mask(_read_volume_mask(path))
     with _decoding(path), _open_picture(path) as file:
         if file.format != "PNG":
             raise DataError(f"{path}: JPEG blurs the labels of a mask; save it as PNG")
         picture = _upright(file)
-        if picture.mode in ("P", *_DEEP_MODES):
-            return np.asarray(picture).astype(np.int64)
-        red, green, blue = np.moveaxis(np.asarray(picture.convert("RGB")).astype(np.int64), -1, 0)
+        if picture.mode == "P":
+            codes = np.asarray(picture)
+            every_index = picture.crop((0, 0, 256, 1))  # keeps the palette and its transparency
+            every_index.putdata(range(256))
+            return Mask(codes, _read_palette(np.asarray(every_index.convert("RGBA"))[0], codes))
+        has_alpha = with_transparency and picture.has_transparency_data
+        if picture.mode in _DEEP_MODES or (picture.mode == "L" and not has_alpha):
+            return Mask(np.asarray(picture))
+        pixels = np.asarray(picture.convert("RGBA"))
+    values = _colour_values(pixels)
+    if not has_alpha:
+        return Mask(values)
+    alpha = pixels[..., 3]
+    is_translucent = bool(((alpha > 0) & (alpha < alpha.max())).any())
+    return Mask(
+        np.where(_is_visible(alpha, alpha.max()), values, TRANSPARENT), None, is_translucent
+    )
+
+
+def count_colours(path: Path, most: int) -> int | None:
+    """Return how many different values an image has; None if it has more than `most`."""
+    if is_volume(path):
+        count = len(np.unique(read_volume(path)))
+        return count if count <= most else None
+    with _decoding(path), _open_picture(path) as file:
+        colours = (file.convert("I") if file.mode in _DEEP_MODES else file).getcolors(most)
+    return None if colours is None else len(colours)
+
+
+def _read_volume_mask(path: Path) -> npt.NDArray[np.int32]:
+    voxels = read_volume(path)
+    labels = voxels.round()
+    is_label = (np.abs(voxels - labels) < 0.01) & (labels >= 0) & (labels < COLOUR)
+    if len(voxels) > 1 or not is_label.all():
+        found = f"{len(voxels)} channels" if len(voxels) > 1 else f"{voxels[~is_label][0]:g}"
+        raise DataError(
+            f"{path}: expected one label (0, 1, 2 …) for each voxel, found {found}; "
+            "save the mask as whole numbers"
+        )
+    whole: npt.NDArray[np.int32] = labels[0].astype(np.int32)
+    return whole
+
+
+def _read_palette(entries: npt.NDArray[np.uint8], codes: npt.NDArray[np.uint8]) -> list[int]:
+    """Return the value of each of the RGBA entries of a palette."""
+    alpha = entries[:, 3]
+    is_used = np.bincount(codes.ravel(), minlength=len(entries)) > 0
+    values = np.where(
+        _is_visible(alpha, alpha[is_used].max()), _colour_values(entries), TRANSPARENT
+    )
+    return [int(each) for each in values]
+
+
+def _is_visible(alpha: npt.NDArray[np.uint8], most: int) -> npt.NDArray[np.bool_]:
+    """An overlay may be translucent all over, and a smoothed edge belongs to the nearer side."""
+    return alpha > most // 2
+
+
+def _colour_values(pixels: npt.NDArray[np.uint8]) -> npt.NDArray[np.int32]:
+    """Return the grey level of each of the pixels [..., 4], or `COLOUR` plus its RGB code."""
+    red, green, blue = np.moveaxis(pixels[..., :3].astype(np.int32), -1, 0)
     code = COLOUR + (red << 16 | green << 8 | blue)
-    return np.asarray(np.where((red == green) & (red == blue), red, code), np.int64)
+    return np.asarray(np.where((red == green) & (red == blue), red, code), np.int32)
 
 
 def _picture_header(path: Path) -> Header:
@@ -140,7 +211,13 @@ def _picture_header(path: Path) -> Header:
             channels=1 if picture.mode in (*_GREY_MODES, *_DEEP_MODES) else 3,
             size=picture.size if turned else picture.size[::-1],
             dtype=np.uint16 if picture.mode in _DEEP_MODES else np.uint8,
+            loses_depth=picture.format == "PNG" and "RGB" in picture.mode and _depth(path) == 16,
         )
+
+
+def _depth(png: Path) -> int:
+    with png.open("rb") as file:
+        return file.read(_PNG_DEPTH_OFFSET + 1)[-1]
 
 
 def _open_picture(path: Path) -> "Image":
@@ -162,19 +239,22 @@ def _upright(picture: "Image") -> "Image":
 
 def _volume_header(path: Path) -> Header:
     from nibabel.affines import voxel_sizes
-    from nibabel.orientations import aff2axcodes, io_orientation
+    from nibabel.orientations import inv_ornt_aff, io_orientation
 
     volume = _open_volume(path)
     if volume.get_data_dtype().kind not in "iuf":
         raise DataError(f"{path}: the voxels are not real numbers; save one number per channel")
-    order = np.argsort(io_orientation(volume.affine)[:, 0])  # type: ignore[no-untyped-call]  # nibabel
+    orientation = io_orientation(volume.affine)  # type: ignore[no-untyped-call]  # nibabel
+    if np.isnan(orientation).any():
+        raise DataError(f"{path}: its affine gives the voxels no extent; save it with a valid one")
+    order = np.argsort(orientation[:, 0])
     spacing = voxel_sizes(volume.affine)  # type: ignore[no-untyped-call]  # nibabel
     return Header(
         channels=math.prod(volume.shape[3:]),
         size=tuple(_sides(volume)[axis] for axis in order),
         dtype=np.float32,
         spacing=tuple(spacing[order].tolist()),
-        axes="".join(aff2axcodes(volume.affine)),  # type: ignore[no-untyped-call]  # nibabel
+        affine=volume.affine @ inv_ornt_aff(orientation, _sides(volume)),  # type: ignore[no-untyped-call]  # nibabel
     )
 
 

@@ -3,7 +3,7 @@
 import os
 import re
 import unicodedata
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -17,19 +17,34 @@ from ...text import format_names, group_spellings, quote_cell
 from ..arrays import CLASS_COUNT_MAX, ROW_COUNT_MIN
 from ..dataset import FREE, Dataset, Labels
 from ..spec import TableSpec
-from .folders import ImageFile, list_folder, merge_label_names
-from .pixels import Size, with_images, with_masks
+from .copies import find_originals, remark_on_copies
+from .description import DESCRIPTION, Description, read_descriptions, read_label_names
+from .folders import ImageFile, list_folder
+from .formats import count_colours
+from .grids import Size
+from .label_shares import remark_on_labels
+from .masks import with_masks
+from .pixels import read_headers, with_images
 
 if TYPE_CHECKING:
     from ...readers.table import Table
 
+_MASK_COLOURS_MAX: Final = 16
+"""An image with so few values looks like a mask."""
+_FILES_INSPECTED: Final = 3
+"""To tell whether a folder holds masks."""
 _ROWS_INSPECTED: Final = 100
 """To tell whether a column holds paths."""
 _MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
 
 
 def read_folders(
-    folders: Mapping[str, Path], name: str, merge: Mapping[str, Sequence[str]], size: Size | None
+    folders: Mapping[str, Path],
+    name: str,
+    merge: Mapping[str, Sequence[str]],
+    size: Size | None,
+    *,
+    legacy: bool = False,
 ) -> Dataset:
     """Read a folder of images, or one folder of each site.
 
@@ -38,24 +53,26 @@ def read_folders(
         name: The name of the data set.
         merge: Sites that are one, by the name that they get.
         size: The size that all images get; see `with_images`.
+        legacy: Whether to read as release 0.3.0 did.
 
     Raises:
         DataError: One sentence with the file and the remedy.
     """
     images: list[ImageFile] = []
     remarks: list[str] = []
-    label_names: dict[int, str] = {}
+    descriptions: list[Path] = []
     for site, folder in folders.items():
-        listing, several = list_folder(folder), len(folders) > 1
+        listing, several = list_folder(folder, legacy=legacy), len(folders) > 1
         images += [each._replace(site=site) if several else each for each in listing.images]
         remarks += [f"{site}: {each}" if several else each for each in listing.remarks]
-        merge_label_names(label_names, listing.label_names, folder)
+        descriptions += listing.descriptions
+    description = (read_label_names if legacy else read_descriptions)(descriptions)
     where = ", ".join(map(str, folders.values()))
-    pairs = [(each.path, each.mask) for each in images if each.mask is not None]
-    if 0 < len(pairs) < len(images):
+    masks = [each.mask for each in images if each.mask is not None]
+    if 0 < len(masks) < len(images):
         raise DataError(f"{where}: expected classes or masks at all sites, found both")
     labels, class_names = _number([each.label for each in images], f"{where}, classes")
-    if not pairs:
+    if not masks:
         _check_classes(where, class_names)
     if len(images) < ROW_COUNT_MIN:
         raise DataError(
@@ -76,12 +93,70 @@ def read_folders(
         reserved=reserved if reserved.any() else None,
         remarks=tuple(remarks),
     )
-    dataset = with_images(unread, [each.path for each in images], size)
-    return with_masks(dataset, pairs, label_names) if pairs else dataset
+    files = [each.channels for each in images]
+    headers = read_headers(files)
+    dataset = with_images(unread, files, headers, size, legacy=legacy)
+    if not masks:
+        return replace(dataset, remarks=(*dataset.remarks, *_remark_on_masks_as_images(images)))
+    dataset = _with_channel_names(dataset, description)
+    return with_masks(dataset, masks, headers, description, legacy=legacy)
+
+
+def with_comparisons(dataset: Dataset) -> Dataset:
+    """Compare the images of a data set, and remark on copies and on doubtful labels."""
+    if not dataset.image_shape:
+        return dataset
+    dataset = replace(dataset, originals=find_originals(dataset.measurements))
+    remarks = (*remark_on_labels(dataset), *remark_on_copies(dataset))
+    return replace(dataset, remarks=(*dataset.remarks, *remarks))
+
+
+def _with_channel_names(dataset: Dataset, description: Description) -> Dataset:
+    """Name the channels. As in nnU-Net, most names mean that each image is scaled by itself."""
+    names = description.channels
+    count = dataset.image_shape[0]
+    if len(names) == 1 and len(dataset.image_shape) == 3:
+        names *= count  # one name may stand for all colours of a picture
+    if len(names) == count:
+        return replace(dataset, channel_names=names, normalisation="image")
+    if not names:
+        return dataset
+    remark = (
+        f"{DESCRIPTION} names the channels {format_names(names)}, but the images have {count}; "
+        "the names are not used"
+    )
+    return replace(dataset, remarks=(*dataset.remarks, remark))
+
+
+def _remark_on_masks_as_images(images: Sequence[ImageFile]) -> Iterator[str]:
+    """Yield a remark if the files of some classes or sites look like masks, and others do not."""
+    for what, names in (
+        ("class", [each.label for each in images]),
+        ("site", [each.site for each in images]),
+    ):
+        groups: dict[str, list[Path]] = {}
+        for name, image in zip(names, images, strict=True):
+            groups.setdefault(name, []).append(image.path)
+        flat = [name for name, paths in groups.items() if len(groups) > 1 and _are_flat(paths)]
+        if 0 < len(flat) < len(groups):
+            yield (
+                f"the {what} {format_names(flat)} seems to hold masks, because its images have few "
+                "values; for segmentation, name the folders images/ and masks/"
+            )
+
+
+def _are_flat(paths: Sequence[Path]) -> bool:
+    sample = paths[:: 1 + len(paths) // _FILES_INSPECTED]
+    return all(count_colours(path, _MASK_COLOURS_MAX) for path in sample)
 
 
 def with_listed_images(
-    dataset: Dataset, tables: "Sequence[Table]", spec: TableSpec, size: Size | None
+    dataset: Dataset,
+    tables: "Sequence[Table]",
+    spec: TableSpec,
+    size: Size | None,
+    *,
+    legacy: bool = False,
 ) -> Dataset:
     """Add to the rows of tables the images and masks that they name, if they name any.
 
@@ -90,12 +165,13 @@ def with_listed_images(
     """
     if spec.image is None:
         return dataset
-    paths = [path for table in tables for path in read_paths(table, spec.image, spec)]
-    dataset = with_images(dataset, paths, size)
+    files = [(path,) for table in tables for path in read_paths(table, spec.image, spec)]
+    headers = read_headers(files)
+    dataset = with_images(dataset, files, headers, size, legacy=legacy)
     if spec.mask is None:
         return dataset
     masks = [path for table in tables for path in read_paths(table, spec.mask, spec)]
-    return with_masks(dataset, list(zip(paths, masks, strict=True)), {})
+    return with_masks(dataset, masks, headers, Description(), legacy=legacy)
 
 
 def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:

@@ -188,7 +188,9 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
     if data.signer is not None and not data.digests:  # a stated digest makes the seal unnecessary
         for file in data.files.values():
             check_signed(file, data.signer)
-    return files_described(data.files, optional_table_spec(data), data.image_size)
+    return files_described(
+        data.files, optional_table_spec(data), data.image_size, legacy_images=data.legacy_images
+    )
 
 
 def make_caching_reader() -> Read:
@@ -238,7 +240,7 @@ def split_cohort(scenario: Scenario) -> Cohort:
         return load_timeline(scenario, seed).cohort_at(scenario.rounds)
     dataset = load_dataset(scenario, seed)
     cohort = build_cohort(
-        dataset, divide_dataset(scenario, dataset, seed), _preparation(scenario.data)
+        dataset, divide_dataset(scenario, dataset, seed), preparation_of(scenario.data)
     )
     if not scenario.data.expert_fraction_ppm:
         return cohort
@@ -259,7 +261,7 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
         ids = ids_in_tables(by_site, build_table_spec(data), data.patient, dataset.site_names)
     dataset = apply_task(dataset, scenario.task)
     division = divide_dataset(scenario, dataset, seed)
-    return build_timeline(scenario, dataset, division, ids, _preparation(data), seed)
+    return build_timeline(scenario, dataset, division, ids, preparation_of(data), seed)
 
 
 def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
@@ -270,10 +272,11 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
     first = first_block(division, assign_blocks(scenario, dataset, division, seed))
     if dataset.targets is not None:
         dataset = replace(dataset, task=dataset.task.fit(dataset.targets[first.global_rows]))
-    return fit_on_division(dataset, first, _preparation(scenario.data))
+    return fit_on_division(dataset, first, preparation_of(scenario.data))
 
 
-def _preparation(data: DataSection) -> Preparation:
+def preparation_of(data: DataSection) -> Preparation:
+    """Return how the features of a scenario are made ready."""
     prepare = data.prepare
     return Preparation(
         prepare.fit, prepare.impute, prepare.indicators, prepare.scale, prepare.normalise

@@ -32,7 +32,7 @@ from .fields import (
     refusal,
     yaml_default,
 )
-from .semantics import FIRST_SEMANTICS, SEMANTICS
+from .semantics import FIRST_SEMANTICS, SECOND_SEMANTICS, SEMANTICS
 
 DATA_SETS: Final = (
     "ageing",
@@ -171,9 +171,10 @@ class PrepareSection(Section):
     scale: bool = True
     """Whether to standardise every feature to mean 0 and standard deviation 1."""
 
-    normalise: Literal["image", "channel"] | None = None
+    normalise: Literal["image", "channel", "ct"] | None = None
     """Standardise each channel of an image by its own mean and deviation (the default for NIfTI),
-    or by those of all images (the default for PNG and JPEG)."""
+    by those of all images (the default for PNG and JPEG), or as nnU-Net does for CT. The channel
+    names in a `dataset.json` replace the default."""
 
 
 class DriftSection(Section):
@@ -379,6 +380,11 @@ class DataSection(Section):
     def codes_as_numbers(self) -> bool:
         """Whether ids and codes that are the same number are one, as up to release 0.2.0."""
         return self.semantics == FIRST_SEMANTICS
+
+    @property
+    def legacy_images(self) -> bool:
+        """Whether images and masks are read as up to release 0.3.0."""
+        return self.semantics <= SECOND_SEMANTICS
 
     @property
     def has_image_files(self) -> bool:

@@ -5,6 +5,7 @@ from dataclasses import asdict
 from tclearn.config.data import cohort_seed, divide_dataset, load_dataset
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Dataset
+from tclearn.fl.data.normalisation import choose_methods
 from tclearn.fl.data.summary import summarise_set
 from tclearn.formatting.parts import Output
 
@@ -31,6 +32,17 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
     )
 
 
+def _describe_separation(dataset: Dataset) -> str:
+    """Say what the split keeps apart, and no more than the data let it check."""
+    copies = "" if dataset.originals is None else " Exact copies of an image are in one set."
+    if dataset.patients is not None:
+        return f"No row and no patient is in two sets.{copies}"
+    return (
+        f"No row is in two sets.{copies} The data name no patients, so a patient with several "
+        "rows may be in several sets."
+    )
+
+
 def _remarks(scenario: Scenario, dataset: Dataset) -> str:
     """The guarantees of the split, and remarks on it."""
     fitted = {"global": "G alone", "federated": "sums over the hospitals' training sets"}
@@ -39,9 +51,12 @@ def _remarks(scenario: Scenario, dataset: Dataset) -> str:
     )
     prepare = scenario.data.prepare
     scaling = f"{gaps} are scaled by {fitted[prepare.fit]}."
-    if (prepare.normalise or dataset.normalisation) == "image":
+    methods = set(choose_methods(dataset, prepare.normalise, scale=True))
+    if methods == {"image"}:
         scaling = "Each image is scaled by its own mean and deviation."
-    remark = f"No row and no patient is in two sets. {scaling if prepare.scale else ''}".strip()
+    elif methods & {"image", "none"}:
+        scaling = "Each channel is scaled as `tclearn data check` shows."
+    remark = f"{_describe_separation(dataset)} {scaling if prepare.scale else ''}".strip()
     if not scenario.data.test_fraction_ppm and dataset.reserved is None:
         remark += " There is no test set T; set data.test_fraction to hold one out."
     return remark

@@ -1,0 +1,96 @@
+"""Compares the grids of image files, chooses one size for all, and brings arrays to it."""
+
+import math
+from collections.abc import Sequence
+from itertools import product
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ...errors import DataError
+from .formats import Header, format_size
+
+Size = tuple[int, ...]
+
+OFFSET_VOXELS_MAX: Final = 0.1
+"""Between two grids that are the same. Programs round the numbers of an affine differently."""
+
+PADDING_FACTORS_MAX: Final = {0.9: 3, 0.5: 16}
+"""For a share of the volumes, how many times their voxels the size that holds all may have."""
+
+
+def check_same_grid(
+    path: Path, header: Header, expected: Header, whose: str, *, only_size: bool = False
+) -> None:
+    """Check that a file covers another pixel by pixel, in whatever order it stores its axes.
+
+    Args:
+        whose: Names the other file in a message.
+
+    Raises:
+        DataError: It has another size, or its voxels lie at other places.
+    """
+    if header.size != expected.size:
+        raise DataError(
+            f"{path}: expected the size of {whose}, {format_size(expected.size)}, found "
+            f"{format_size(header.size)}; save both on one grid"
+        )
+    if only_size or header.affine is None or expected.affine is None:
+        return
+    # An affine moves no voxel further than it moves a corner.
+    corners = np.array([*product(*((0, side - 1) for side in header.size), [1])]).T
+    moved = np.linalg.solve(expected.affine, header.affine @ corners)
+    if not (offset := np.abs(moved - corners).max()) <= OFFSET_VOXELS_MAX:
+        is_shift = np.ptp(moved - corners, axis=1).max() <= OFFSET_VOXELS_MAX
+        cause = "another origin" if is_shift else "another voxel size or direction"
+        raise DataError(
+            f"{path}: by its affine it lies up to {offset:.3g} voxels off the grid of {whose}, "
+            f"with {cause}; resample it to that grid, or copy that affine if only its own is wrong"
+        )
+
+
+def check_padding(paths: Sequence[Path], sizes: Sequence[Size]) -> None:
+    """Check that no few volumes make all others mostly padding.
+
+    Raises:
+        DataError: Some do; it names the largest, and a size that holds the usual ones.
+    """
+    sides = np.array(sizes, np.float64)
+    for share, factor_max in PADDING_FACTORS_MAX.items():
+        usual = np.quantile(sides, share, axis=0, method="lower")
+        factor = math.prod(sides.max(axis=0) / usual)
+        if factor <= factor_max:
+            continue
+        growth = np.maximum(sides / usual, 1).prod(axis=1)
+        worst = int(growth.argmax())
+        is_odd = growth >= min(2, growth[worst])
+        others = f" and {is_odd.sum() - 1} more are" if is_odd.sum() > 1 else " is"
+        enough = [int(side) for side in np.vstack([usual, sides[~is_odd]]).max(axis=0)]
+        raise DataError(
+            f"{paths[worst]} ({format_size(sizes[worst])}){others} far larger than the other "
+            f"volumes, and padding would make those {factor:,.0f} times as large; crop or remove "
+            f"such files, or crop all around their centre with data.image_size: {enough}"
+        )
+
+
+def centre(values: npt.NDArray[Any], size: Size, padding: float) -> npt.NDArray[Any]:
+    """Pad or crop the last axes to a size, around their centre."""
+    result = np.full((*values.shape[: -len(size)], *size), padding, values.dtype)
+    source = [slice(None)] * (values.ndim - len(size))
+    target = source.copy()
+    for have, want in zip(values.shape[-len(size) :], size, strict=True):
+        before, kept = (want - have) // 2, min(have, want)
+        source.append(slice(max(0, -before), max(0, -before) + kept))
+        target.append(slice(max(0, before), max(0, before) + kept))
+    result[tuple(target)] = values[tuple(source)]
+    return result
+
+
+def resize_nearest(mask: npt.NDArray[Any], size: Size) -> npt.NDArray[Any]:
+    """Resize by the nearest pixel, because a mean of labels is no label."""
+    if mask.shape == size:
+        return mask
+    sides = zip(mask.shape, size, strict=True)
+    return mask[np.ix_(*((2 * np.arange(want) + 1) * have // (2 * want) for have, want in sides))]

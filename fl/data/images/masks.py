@@ -1,0 +1,295 @@
+"""Turns mask files into targets: labels that are numbered from 0, on the grid of the images.
+
+A mask means what a viewer shows. Black and transparent pixels are background, unless `dataset.json`
+declares another.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from ...errors import DataError
+from ...readers.suffixes import is_volume
+from ...tasks.segmentation import LABEL_MAX, Region, Segmentation
+from ...text import fold_text, format_names
+from ..dataset import Dataset
+from ..mapped import gather
+from .description import DESCRIPTION, Description
+from .formats import COLOUR, LOSES_DEPTH, TRANSPARENT, Header, read_header, read_mask
+from .grids import Size, centre, check_same_grid, resize_nearest
+
+LABEL_COUNT_MAX: Final = 128
+"""Of all masks together; more values are those of a blurred mask, or of an image."""
+
+IGNORED: Final = LABEL_MAX
+"""The target of the pixels that `dataset.json` says to ignore."""
+
+_BLACK: Final = 0
+_BACKGROUND: Final = "background"
+_IGNORE: Final = "ignore"
+
+_Values = Mapping[int, int]
+"""For each code in a mask, in rising order, the value that it stands for."""
+
+
+class _Survey(NamedTuple):
+    """What one mask contains."""
+
+    path: Path
+    shown: _Values
+    """The value that a viewer shows for each code."""
+    counts: npt.NDArray[np.intp]
+    """The pixels of each code."""
+    is_indexed: bool
+    is_translucent: bool
+
+
+@dataclass(frozen=True, slots=True)
+class _Labels:
+    """The labels of all masks."""
+
+    names: tuple[str, ...]
+    """By label; 0 is the background."""
+    of_values: Mapping[int, int]
+    """The label of each value that occurs, or `IGNORED`."""
+
+
+def with_masks(
+    dataset: Dataset,
+    paths: Sequence[Path],
+    grids: Sequence[Header],
+    description: Description,
+    *,
+    legacy: bool,
+) -> Dataset:
+    """Return a data set of images with their masks as targets.
+
+    Args:
+        paths: The mask of each row.
+        grids: The header of each row's image.
+        legacy: Whether to read as release 0.3.0 did: an index is a label, all pixels are opaque,
+            affines are not compared, and the names of labels mean nothing.
+
+    Raises:
+        DataError: A mask cannot be read, does not fit its image, or contradicts another.
+    """
+    headers = [read_header(path) for path in paths]
+    for path, header, grid in zip(paths, headers, grids, strict=True):
+        check_same_grid(path, header, grid, "its image", only_size=legacy)
+    surveys = [_survey(path, legacy=legacy) for path in paths]
+    by_index = legacy or _are_indices_labels(surveys, description)
+    values = _read_as_stored(surveys) if by_index else _read_as_shown(surveys)
+    _check_values(paths, values, description)
+    occurring = sorted({value for own in values for value in own.values()})
+    labels = (_number_in_order if legacy else _number_by_name)(occurring, description)
+    if len(labels.names) == 1:
+        advice = f"they {LOSES_DEPTH}" if headers[0].loses_depth else "check them"
+        raise DataError(f"{paths[0].parent}: every mask is empty; {advice}")
+    tables = [np.array([labels.of_values[v] for v in own.values()], np.uint8) for own in values]
+    size = dataset.image_shape[1:]
+    masks = (_read_labels(*each, size, legacy) for each in zip(surveys, tables, strict=True))
+    targets = gather(masks, (len(paths), *size), np.uint8)
+    remarks = [
+        *_remark_on_files(surveys, headers, by_index),
+        *(() if legacy else _remark_on_names(labels, description)),
+        *_remark_on_cropping(surveys, tables, targets),
+    ]
+    return replace(
+        dataset,
+        targets=targets,
+        target_names=labels.names,
+        task=_declare_task(labels, description),
+        remarks=(*dataset.remarks, *remarks),
+    )
+
+
+def _survey(path: Path, *, legacy: bool) -> _Survey:
+    mask = read_mask(path, with_transparency=not legacy)
+    codes, counts = np.unique(mask.codes, return_counts=True)
+    if len(codes) > 2 * LABEL_COUNT_MAX:  # more than any palette has
+        raise _too_many_values(path)
+    shown = {code: mask.palette[code] if mask.palette else code for code in codes.tolist()}
+    return _Survey(path, shown, counts, mask.palette is not None, mask.is_translucent)
+
+
+def _read_labels(
+    survey: _Survey, table: npt.NDArray[np.uint8], size: Size, legacy: bool
+) -> npt.NDArray[np.uint8]:
+    """Read a mask again, and give its codes the labels in a table."""
+    codes = read_mask(survey.path, with_transparency=not legacy).codes
+    if is_volume(survey.path):
+        return centre(table[np.searchsorted(list(survey.shown), codes)], size, 0)
+    return table[np.searchsorted(list(survey.shown), resize_nearest(codes, size))]
+
+
+def _are_indices_labels(surveys: Sequence[_Survey], description: Description) -> bool:
+    """Whether the masks share one palette that only colours their labels, as in Pascal VOC.
+
+    Their indices then divide the pixels as a viewer does, and are the numbers that people know.
+    """
+    names_colours = any(value >= COLOUR for value in description.labels)
+    if names_colours or not all(each.is_indexed for each in surveys):
+        return False
+    entries = {entry for each in surveys for entry in each.shown.items()}
+    palette = dict(entries)
+    if not len(entries) == len(palette) == len(set(palette.values())):
+        return False
+    background = TRANSPARENT if TRANSPARENT in palette.values() else _BLACK
+    return all(code == 0 for code, value in entries if value == background)
+
+
+def _read_as_stored(surveys: Sequence[_Survey]) -> list[_Values]:
+    return [{code: code for code in each.shown} for each in surveys]
+
+
+def _read_as_shown(surveys: Sequence[_Survey]) -> list[_Values]:
+    """Return the values of each mask, with 0 for its background.
+
+    Raises:
+        DataError: Black is the background of one mask, and drawn on that of another, or a
+            number is a label in one and the index of a colour in another.
+    """
+    _check_numbers_against_palettes(surveys)
+    with_black = [each for each in surveys if _BLACK in each.shown.values()]
+    drawn = [each for each in with_black if TRANSPARENT in each.shown.values()]
+    opaque = [each for each in with_black if TRANSPARENT not in each.shown.values()]
+    if drawn and opaque:
+        raise DataError(
+            f"{drawn[0].path} has black on a transparent background, and {opaque[0].path} has a "
+            "black background; save all masks alike"
+        )
+    meanings = {TRANSPARENT: 0, _BLACK: COLOUR if drawn else 0}
+    return [
+        {code: meanings.get(value, value) for code, value in each.shown.items()} for each in surveys
+    ]
+
+
+def _check_numbers_against_palettes(surveys: Sequence[_Survey]) -> None:
+    """Check that no mask has a colour for the label that another has as a plain number."""
+    plain = {code: each.path for each in surveys if not each.is_indexed for code in each.shown}
+    indexed = [each for each in surveys if each.is_indexed]
+    shown = {value for each in indexed for value in each.shown.values()}
+    for survey in indexed:
+        for code, value in survey.shown.items():
+            if code and code in plain and code not in shown and value not in {*plain, TRANSPARENT}:
+                raise DataError(
+                    f"{plain[code]} marks with {code}, which the palette of {survey.path} shows as "
+                    f"{_name_value(value)}; save all masks with one palette, or all without"
+                )
+
+
+def _check_values(
+    paths: Sequence[Path], values: Sequence[_Values], description: Description
+) -> None:
+    """Check that the values can be labels, and that the masks agree on them."""
+    by_mask = {path: set(own.values()) for path, own in zip(paths, values, strict=True)}
+    occurring = {0}
+    for path, own in by_mask.items():
+        occurring |= own
+        if len(occurring) > LABEL_COUNT_MAX:
+            raise _too_many_values(path)
+    if occurring != {0, 1, 255} or {1, 255} <= description.labels.keys():
+        return
+    if not any({1, 255} <= own for own in by_mask.values()):
+        one, other = (next(p for p, own in by_mask.items() if v in own) for v in (1, 255))
+        raise DataError(f"{one} marks with 1, and {other} with 255; use one value for one label")
+
+
+def _too_many_values(path: Path) -> DataError:
+    return DataError(
+        f"{path}: the masks have more than {LABEL_COUNT_MAX} different values; give each pixel "
+        "one label, without smoothing"
+    )
+
+
+def _number_in_order(values: Sequence[int], description: Description) -> _Labels:
+    """Make each value a label, after 0 for the background."""
+    values = sorted({0, *values})
+    declared = {0: _BACKGROUND} | {
+        value: name for value, name in description.labels.items() if name
+    }
+    names = tuple(declared.get(each) or _name_value(each) for each in values)
+    return _Labels(names, {value: label for label, value in enumerate(values)})
+
+
+def _number_by_name(values: Sequence[int], description: Description) -> _Labels:
+    """Make the values of one name one label; `background` and `ignore` mean what they say."""
+    declared = description.labels
+    background = next((name for name in declared.values() if fold_text(name) == _BACKGROUND), None)
+    if background is None:  # then it is 0, under any name
+        background = declared.get(0) or _BACKGROUND
+        declared = {**declared, 0: background}
+    names = [background]
+    labels = {_IGNORE: IGNORED, fold_text(background): 0}
+    of_values = {}
+    for value in values:
+        name = declared.get(value) or _name_value(value)
+        if fold_text(name) not in labels:
+            labels[fold_text(name)] = len(names)
+            names.append(name)
+        of_values[value] = labels[fold_text(name)]
+    return _Labels(tuple(names), of_values)
+
+
+def _name_value(value: int) -> str:
+    return f"#{value - COLOUR:06x}" if value >= COLOUR else str(value)
+
+
+def _declare_task(labels: _Labels, description: Description) -> Segmentation:
+    """Return the task with the ignored label, and the regions of which some label occurs."""
+    regions = []
+    for name, values in description.regions.items():
+        members = {labels.of_values.get(value, 0) for value in values} - {0, IGNORED}
+        if members:
+            regions.append(Region(name, tuple(sorted(members))))
+    return Segmentation(IGNORED if IGNORED in labels.of_values.values() else None, tuple(regions))
+
+
+def _remark_on_files(
+    surveys: Sequence[_Survey], headers: Sequence[Header], by_index: bool
+) -> Iterator[str]:
+    """Yield remarks on masks that could be read in another way."""
+    if not by_index and any(each.is_indexed for each in surveys):
+        yield "masks with a palette are read by the colours that a viewer shows, not by index"
+    if translucent := [each.path.name for each in surveys if each.is_translucent]:
+        yield (
+            f"{len(translucent)} masks, such as {translucent[0]!r}, are partly transparent: pixels "
+            "of at most half their greatest opacity are background"
+        )
+    deep = [s.path.name for s, header in zip(surveys, headers, strict=True) if header.loses_depth]
+    if deep:
+        yield f"{len(deep)} masks, such as {deep[0]!r}, {LOSES_DEPTH}"
+
+
+def _remark_on_names(labels: _Labels, description: Description) -> Iterator[str]:
+    """Yield remarks on values that `dataset.json` omits or unites."""
+    declared = {*description.labels, *(v for each in description.regions.values() for v in each)}
+    unnamed = [_name_value(value) for value in labels.of_values if value and value not in declared]
+    if declared and unnamed:
+        yield f"the masks contain {format_names(unnamed)}, which {DESCRIPTION} does not name"
+    for label, name in enumerate(labels.names):
+        values = [value for value, own in labels.of_values.items() if own == label]
+        if len(values) > 1:
+            listing = ", ".join(map(_name_value, values))
+            yield f"the values {listing} are one label, {name!r}, as {DESCRIPTION} has it"
+
+
+def _remark_on_cropping(
+    surveys: Sequence[_Survey],
+    tables: Sequence[npt.NDArray[np.uint8]],
+    targets: npt.NDArray[np.uint8],
+) -> Iterator[str]:
+    if not is_volume(surveys[0].path):
+        return
+    labelled = sum(
+        int(survey.counts[(table > 0) & (table != IGNORED)].sum())
+        for survey, table in zip(surveys, tables, strict=True)
+    )
+    kept = sum(np.count_nonzero(mask) - np.count_nonzero(mask == IGNORED) for mask in targets)
+    if lost := labelled - kept:
+        share = f"{lost:,} of {labelled:,} labelled voxels"
+        yield f"data.image_size cuts off {share}, which are neither learned nor scored"

@@ -1,0 +1,199 @@
+"""Tells masks from images by the names of folders and files, and finds the image of each mask.
+
+    images/a.png, masks/a.png            a folder says it; also image/, img/, label/, gt/ …
+    images/train/a.png, masks/train/a.png   at any level
+    train/a.png, train_masks/a.png       or a part of its name
+    a.png, a_mask.png                    the file's name says it; also volume-1, segmentation-1
+    imagesTr/a_0000.nii, a_0001.nii, labelsTr/a.nii   nnU-Net's channels
+
+Without these words, an image and its mask have the same path.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from functools import lru_cache
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from ...errors import DataError
+from ...readers.suffixes import image_stem
+from ...text import fold_text, normalise_text
+
+Folders = tuple[str, ...]
+
+_USUAL_IMAGES: Final = ("images", "imagestr")
+_USUAL_MASKS: Final = ("labels", "labelstr", "masks")
+"""The folders that release 0.3.0 knew. They are preferred to others with the same files."""
+
+
+def _any_word(words: str) -> re.Pattern[str]:
+    """Match one of the words with its separator, and the set that nnU-Net appends to it."""
+    word = rf"(?:{words})(?P<set>tr|ts|va|val)?(?![^\W\d_])"
+    return re.compile(rf"(?:^|[ _.-]+|(?<=\d)|(?-i:(?<=[a-z])(?=[A-Z]))){word}", re.IGNORECASE)
+
+
+_IMAGES: Final = "(?:jpeg)?images?|imgs?|imaging|scans?|volumes?|frames?"
+_IMAGE_FOLDER: Final = _any_word(_IMAGES)
+_IMAGE_WORD: Final = _any_word(f"{_IMAGES}|ct|mri")
+"""A modality may stand for `images`, but also lie below `masks`."""
+_MASK_WORD: Final = _any_word(
+    "masks?|labels?|annotations?|segs?|segmentations?(?:class)?|gts?|ground[ _-]?truths?"
+)
+_APPENDED_SETS: Final = {"tr": "", "ts": "test", "va": "val", "val": "val"}
+_CHANNEL: Final = re.compile(r"(.+)_([0-9]{4})")
+
+
+class Found(NamedTuple):
+    """A file below the source."""
+
+    folders: Folders
+    """The names of the folders between the source and the file."""
+    path: Path
+
+    @property
+    def parent(self) -> str:
+        """The name of its folder, for comparisons."""
+        return fold_text(self.folders[-1]) if self.folders else ""
+
+    @property
+    def stem(self) -> str:
+        """Its name without the suffix."""
+        return normalise_text(image_stem(self.path))
+
+
+class Pair(NamedTuple):
+    """An image with its mask."""
+
+    folders: Folders
+    """The folders that both have in common, which name the site and the set."""
+    channels: tuple[Path, ...]
+    """The file of the image, or one for each channel."""
+    mask: Path
+
+
+_Case = tuple[Folders, str]
+
+
+def pair_by_folders(files: Sequence[Found]) -> list[Pair]:
+    """Pair the files in folders of masks with those outside, in the order of the images.
+
+    Raises:
+        DataError: Two files claim one case, or a case lacks a channel.
+    """
+    masks = [(place, each) for each in files if (place := _mask_place(each.folders)) is not None]
+    images = [each for each in files if _mask_place(each.folders) is None]
+    return _pair(images, masks, _image_places)
+
+
+def pair_by_names(files: Sequence[Found]) -> list[Pair]:
+    """Pair files that are named as masks with others in their folder; see `pair_by_folders`."""
+    is_mask = [_MASK_WORD.search(each.stem) is not None for each in files]
+    masks = [(each.folders, each) for each, says in zip(files, is_mask, strict=True) if says]
+    images = [each for each, says in zip(files, is_mask, strict=True) if not says]
+    return _pair(images, masks, lambda folders: [folders])
+
+
+def pair_neighbours(files: Sequence[Found]) -> list[Pair]:
+    """Pair as release 0.3.0 did: equal names in `images/` and in `labels/` or `masks/`."""
+    masks = {(f.folders[:-1], f.stem): f.path for f in files if f.parent in _USUAL_MASKS}
+    pairs = []
+    for each in files:
+        above = each.folders[:-1]
+        mask = masks.get((above, each.stem)) or masks.get((above, each.stem.removesuffix("_0000")))
+        if mask is not None and each.parent in _USUAL_IMAGES:
+            pairs.append(Pair(above, (each.path,), mask))
+    return pairs
+
+
+def expects_masks(files: Sequence[Found]) -> bool:
+    """Whether the folders are named for images and masks, so that they cannot be classes."""
+    chains = {each.folders: each.parent for each in files}
+    of_masks = {_mask_place(chain) for chain in chains}
+    of_images = {
+        place
+        for chain in chains
+        if _mask_place(chain) is None
+        for place in _image_places(chain)
+        if place != chain
+    }
+    return any(name in _USUAL_MASKS for name in chains.values()) or bool(of_masks & of_images)
+
+
+def _pair(
+    images: Sequence[Found],
+    masks: Sequence[tuple[Folders, Found]],
+    places_of: Callable[[Folders], Sequence[Folders]],
+) -> list[Pair]:
+    """Pair images with masks, given the place of each mask, and those that an image may have."""
+    if not masks:
+        return []
+    exact: dict[_Case, list[Found]] = defaultdict(list)
+    bare: dict[_Case, list[Found]] = defaultdict(list)
+    for place, mask in masks:
+        exact[place, mask.stem].append(mask)
+        bare[place, _without(_MASK_WORD, mask.stem)].append(mask)
+    claims: dict[tuple[Folders, Path], dict[int, list[Found]]] = {}
+    for image in images:
+        for case, channel in _cases_of(image, places_of(image.folders)):
+            if candidates := exact.get(case) or bare.get(case):
+                mask_path = _choose(candidates, _USUAL_MASKS)
+                claims.setdefault((case[0], mask_path), defaultdict(list))[channel].append(image)
+                break
+    return [Pair(place, _order_channels(mask, own), mask) for (place, mask), own in claims.items()]
+
+
+def _cases_of(image: Found, places: Sequence[Folders]) -> Iterator[tuple[_Case, int]]:
+    """Yield the cases that an image may belong to, each with its channel, the likeliest first."""
+    stem = image.stem
+    for place in places:
+        yield (place, stem), 0
+        if numbered := _CHANNEL.fullmatch(stem):
+            yield (place, numbered[1]), int(numbered[2])
+        yield (place, _without(_IMAGE_WORD, stem)), 0
+
+
+def _order_channels(mask: Path, by_channel: dict[int, list[Found]]) -> tuple[Path, ...]:
+    for channel in range(len(by_channel)):
+        if channel not in by_channel:
+            raise DataError(f"{mask}: its image lacks the channel _{channel:04}; add that file")
+    return tuple(_choose(by_channel[each], _USUAL_IMAGES) for each in range(len(by_channel)))
+
+
+def _choose(candidates: Sequence[Found], usual_folders: Sequence[str]) -> Path:
+    first, *others = [each for each in candidates if each.parent in usual_folders] or candidates
+    if others:
+        raise DataError(f"{first.path} and {others[0].path} are two files for one case; remove one")
+    return first.path
+
+
+@lru_cache(maxsize=1024)
+def _mask_place(folders: Folders) -> Folders | None:
+    """Return the folders without the word for masks; None if they hold none.
+
+    The lowest folder with a telling name decides: `lung_segmentation/images` holds images.
+    """
+    for level in reversed(range(len(folders))):
+        if _MASK_WORD.search(folders[level]):
+            return _drop_words(folders, level)
+        if _IMAGE_FOLDER.search(folders[level]):
+            return None
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _image_places(folders: Folders) -> Sequence[Folders]:
+    """Return the folders without each word for images in turn, and then as they are."""
+    levels = [level for level, name in enumerate(folders) if _IMAGE_WORD.search(name)]
+    return (*(_drop_words(folders, level) for level in reversed(levels)), folders)
+
+
+def _drop_words(folders: Folders, level: int) -> Folders:
+    rest = _without(_IMAGE_WORD, _without(_MASK_WORD, folders[level]))
+    return (*folders[:level], *filter(None, [rest]), *folders[level + 1 :])
+
+
+def _without(word: re.Pattern[str], name: str) -> str:
+    """Remove a word from a name: `train_masks` gives `train`, and `labelsTs` gives `test`."""
+    rest = word.sub(lambda found: _APPENDED_SETS.get((found["set"] or "").lower(), ""), name)
+    return rest.strip(" _.-")
