@@ -55,11 +55,9 @@ def test_channels_that_do_not_fit_are_refused(tmp_path, spoil, problem):
 
 def test_what_the_description_does_not_cover_gets_a_remark(tmp_path):
     nnunet(tmp_path, channel_names={"0": "CT", "1": "PET"}, labels={"background": 0, "liver": 2})
-    assert read(tmp_path).remarks == (
-        "dataset.json names the channels 'CT', 'PET', but the images have 1; "
-        "the names are not used",
-        "the masks contain '1', which dataset.json does not name",
-    )
+    channels, labels = read(tmp_path).remarks
+    assert "names the channels 'CT', 'PET', but the images have 1" in channels
+    assert labels == "the masks contain '1', which dataset.json does not name"
 
 
 def standardised(images):

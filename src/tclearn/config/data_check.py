@@ -6,11 +6,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from tclearn.fl.data import Dataset, Fractions, hospital_count
+from tclearn.fl.data import Dataset, Fractions, Preparation, hospital_count
 from tclearn.fl.data.dictionary import ColumnDictionary, build_dictionary
 from tclearn.fl.data.images.folders import list_folder
 from tclearn.fl.data.images.pixels import propose_size
 from tclearn.fl.data.images.sources import find_path_columns, read_paths
+from tclearn.fl.data.normalisation import remark_on_scaling
+from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import DataError
@@ -24,7 +26,14 @@ from tclearn.fl.readers.suffixes import (
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.tasks import CLASSIFICATION, TASKS, guess_task
 
-from .data import account_for_rows, apply_task, build_table_spec, fractions_of, read_described
+from .data import (
+    account_for_rows,
+    apply_task,
+    build_table_spec,
+    fractions_of,
+    preparation_of,
+    read_described,
+)
 from .data_section import DATA_SETS, DataSection, describe_unsupported_file
 from .document import Document, is_folder
 from .errors import ScenarioError
@@ -61,6 +70,8 @@ class DataCheck:
     """Why that scenario is empty, if it is."""
     rows: RowCounts | None = None
     """What becomes of the rows in a run; None without a scenario."""
+    preparation: Preparation = DEFAULT_PREPARATION
+    """How images are scaled before the model gets them."""
 
 
 def is_data_file(name: str) -> bool:
@@ -94,7 +105,7 @@ def inspect_scenario_data(scenario: Scenario) -> DataCheck:
     rows, remarks = account_for_rows(scenario, dataset)
     described = build_dictionary(dataset, tables, spec)
     described = replace(described, remarks=(*described.remarks, *remarks))
-    return DataCheck(dataset, described, names, rows=rows)
+    return _with_preparation(DataCheck(dataset, described, names, rows=rows), data)
 
 
 def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
@@ -166,6 +177,11 @@ def _with_remarks(check: DataCheck, remarks: Sequence[str]) -> DataCheck:
     return replace(check, dictionary=described)
 
 
+def _with_preparation(check: DataCheck, data: DataSection) -> DataCheck:
+    remarks = [*remark_on_scaling(check.dataset, data.prepare.normalise)]
+    return replace(_with_remarks(check, remarks), preparation=preparation_of(data))
+
+
 def _inspect_image_table(
     data: DataSection, table: "Table", declared: TableSpec, source: str, task: str | None
 ) -> DataCheck:
@@ -191,9 +207,12 @@ def _inspect_source(
     """Describe a source whose columns need no guess, with a scenario that has these data keys."""
     if size := data.image_size or (propose_size(images) if images else None):
         data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
+    if prepare := data.prepare.model_dump(exclude_unset=True):
+        keys = {**keys, "prepare": prepare}
     dataset, tables, spec = read_described(data)
     dataset = dataset.with_task(guess_task(dataset.targets) if task is None else TASKS[task])
     check = DataCheck(dataset, build_dictionary(dataset, tables, spec), {})
+    check = _with_preparation(check, data)
     fractions = fractions_of(data)
     return _with_starter(check, hospital_count(dataset, fractions), keys, fractions)
 

@@ -8,7 +8,7 @@ from typing import Final
 from .humanize import printable
 from .parts import Facts, Part, Span, Table, Text, Verbatim, spans, strip_styles
 
-_VOID: Final = frozenset({"input", "meta", "br", "hr", "col"})
+_VOID: Final = frozenset({"input", "meta", "br", "hr", "col", "img"})
 
 
 WORDY_MIN: Final = 48

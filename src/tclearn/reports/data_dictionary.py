@@ -28,6 +28,8 @@ from tclearn.formatting.humanize import plural
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
+from .image_tables import image_figures, image_grids
+
 if TYPE_CHECKING:
     from pandas import DataFrame
 
@@ -176,6 +178,7 @@ def as_json(check: DataCheck) -> dict[str, Any]:
         **figures(dataset),
         "row_counts": asdict(_row_counts(check)),
         "sites": sites,
+        **image_figures(dataset, check.preparation),
         "hospitals": dict(check.hospitals),
         "columns": [asdict(entry) for entry in check.dictionary.entries],
         "remarks": list(check.dictionary.remarks),
@@ -254,6 +257,7 @@ def _grids(check: DataCheck) -> Iterator[Grid]:
         rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]
         grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
     yield grid
+    yield from (Grid(*each) for each in image_grids(dataset, check.preparation))
     entries = check.dictionary.entries[:COLUMNS_MAX]
     rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
     if more := len(check.dictionary.entries) - len(entries):

@@ -19,6 +19,7 @@ from .chain_picture import draw_chain
 from .chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
 from .drawing import svg
 from .explorer import draw_explorer
+from .gallery import Gallery, draw_gallery
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
 from .sequence.diagram import Diagrams
 from .sequence.viewer import draw_diagrams
@@ -46,7 +47,7 @@ def render(page: Page) -> str:
     scripts = [_file(each) for each in (SCRIPT, *more)]
     head = (
         tag("meta", charset="utf-8"),
-        tag("meta", http_equiv="Content-Security-Policy", content=_policy(scripts)),
+        tag("meta", http_equiv="Content-Security-Policy", content=_policy(page, scripts)),
         tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
         tag("meta", name="color-scheme", content="light dark"),
         tag("meta", name="referrer", content="no-referrer"),
@@ -65,12 +66,14 @@ def render(page: Page) -> str:
     return f"{PAGE_BEGINNING}{join(*head)}</head>{tag('body', *body)}</html>\n"
 
 
-def _policy(scripts: list[str]) -> str:
+def _policy(page: Page, scripts: list[str]) -> str:
     """The Content-Security-Policy, which allows only the content of this file."""
     digests = (b64encode(sha256(each.encode()).digest()).decode("ascii") for each in scripts)
     allowed = " ".join(f"'sha256-{each}'" for each in digests)
+    parts = (part for section in page.sections for part in section.parts)
+    images = "img-src data:; " if any(isinstance(part, Gallery) for part in parts) else ""
     return (
-        f"default-src 'none'; script-src {allowed}; style-src 'unsafe-inline'; "
+        f"default-src 'none'; {images}script-src {allowed}; style-src 'unsafe-inline'; "
         "base-uri 'none'; form-action 'none'"
     )
 
@@ -169,6 +172,8 @@ def _part(part: Part) -> Markup:
             return draw_diagrams(part)
         case ChainTree():
             return draw_explorer(part)
+        case Gallery():
+            return draw_gallery(part)
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
         case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart():

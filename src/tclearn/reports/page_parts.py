@@ -7,6 +7,7 @@ from tclearn.formatting.parts import Table
 
 from .branches import ChainTree
 from .chart import Chart
+from .gallery import Gallery
 from .sequence.diagram import Diagram, Diagrams
 from .trust_player import TrustPart
 
@@ -45,7 +46,7 @@ class Choice:
     """Each combination of values, with its chart."""
 
 
-Part: TypeAlias = Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree
+Part: TypeAlias = Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree | Gallery
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,7 @@
 """``tclearn data``: inspect data, and watermark or sign files that leave a hospital."""
 
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Annotated
 
@@ -34,8 +35,23 @@ SignerOption = Annotated[
 ]
 
 
-@command(commands, "data check clinics.csv", "data check mine.yaml --json")
-def check(data: DataArgument, overrides: SetOption = None) -> Output:
+@command(
+    commands,
+    "data check clinics.csv",
+    "data check mine.yaml --json",
+    "data check scans --html sheet.html",
+)
+def check(
+    data: DataArgument,
+    overrides: SetOption = None,
+    html: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="OUT",
+            help="Write a page with some images of each site and class; it shows patients.",
+        ),
+    ] = None,
+) -> Output:
     """Summarise each column, by site, and flag suspicious values.
 
     For data without a scenario, also print a starter scenario that trains on them.
@@ -46,8 +62,11 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
     from tclearn.config.data_check import inspect_data_file, inspect_scenario_data, is_data_file
     from tclearn.config.load import scenario_from
     from tclearn.config.source import open_document
+    from tclearn.osutil.files import check_page, write_page
     from tclearn.reports.data_dictionary import as_json, check_parts
 
+    if html is not None:
+        check_page(html, "--html")
     with progress_bar() as bar:
         bar.step("reading the data")
         if is_data_file(data):
@@ -58,7 +77,14 @@ def check(data: DataArgument, overrides: SetOption = None) -> Output:
             with document.locating():
                 result = inspect_scenario_data(loaded)
                 check_data(loaded, lambda _: result.dataset)
-    return Output(check_parts(result), partial(as_json, result))
+        parts = check_parts(result)
+        if html is not None:
+            from tclearn.reports.contact_sheet import render_contact_sheet
+
+            bar.step("drawing the images")
+            write_page(html, render_contact_sheet(result), "--html")
+            parts = chain([f"The contact sheet is in {html}. It shows patients.", ""], parts)
+    return Output(parts, partial(as_json, result))
 
 
 @command(commands, "data split mine.yaml --set seed=7")

@@ -1,0 +1,78 @@
+"""What `tclearn data check` shows of images alone: the labels of masks, and the channels."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from tclearn.fl.data import Dataset, Preparation
+from tclearn.fl.data.images.label_shares import LabelCounts, count_labels
+from tclearn.fl.data.normalisation import Method, choose_methods
+from tclearn.fl.tasks.segmentation import Segmentation
+
+SITES_MAX: Final = 8
+"""The most sites that are printed side by side."""
+
+_ALL: Final = "all"
+_METHODS: Final[Mapping[Method, str]] = {
+    "image": "by its mean and deviation in each image",
+    "channel": "by its mean and deviation in all images",
+    "ct": "as CT, by the values of the labelled pixels",
+    "none": "not at all",
+}
+
+_Grid = tuple[Sequence[str], Sequence[Sequence[str]]]
+
+
+def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
+    """Yield the head and the rows of each table that applies to the data."""
+    if (counts := count_labels(dataset)) is not None:
+        shares = _shares_by_site(dataset, counts)
+        if len(shares) > SITES_MAX + 1:
+            shares = {_ALL: shares[_ALL]}
+        rows = [
+            (name, *(_format_share(own[name]) for own in shares.values())) for name in counts.names
+        ]
+        yield ("share of the pixels", *shares), rows
+    if regions := _regions(dataset):
+        yield ("region", "its labels"), [(name, ", ".join(own)) for name, own in regions.items()]
+    if channels := _channels(dataset, preparation):
+        yield ("channel", "scaled"), [(name, _METHODS[method]) for name, method in channels]
+
+
+def image_figures(dataset: Dataset, preparation: Preparation) -> dict[str, Any]:
+    """Return the same as JSON keys."""
+    figures: dict[str, Any] = {}
+    if (counts := count_labels(dataset)) is not None:
+        figures["label_shares"] = _shares_by_site(dataset, counts)
+    if regions := _regions(dataset):
+        figures["regions"] = regions
+    if channels := _channels(dataset, preparation):
+        figures["channels"] = [{"name": name, "scaled": method} for name, method in channels]
+    return figures
+
+
+def _shares_by_site(dataset: Dataset, counts: LabelCounts) -> dict[str, dict[str, float]]:
+    pixels = dict(zip(dataset.site_names, counts.by_site, strict=False))
+    pixels[_ALL] = counts.by_site.sum(axis=0)
+    return {
+        site: dict(zip(counts.names, (own / max(1, own.sum())).tolist(), strict=True))
+        for site, own in pixels.items()
+    }
+
+
+def _format_share(share: float) -> str:
+    """A tiny structure must not look like an absent one."""
+    if share == 0:
+        return "-"
+    return "< 0.01 %" if share < 0.0001 else f"{100 * share:.2f} %"
+
+
+def _regions(dataset: Dataset) -> dict[str, list[str]]:
+    regions = dataset.task.regions if isinstance(dataset.task, Segmentation) else ()
+    return {name: [dataset.target_names[each] for each in labels] for name, labels in regions}
+
+
+def _channels(dataset: Dataset, preparation: Preparation) -> list[tuple[str, Method]]:
+    if not dataset.channel_names:
+        return []
+    methods = choose_methods(dataset, preparation.normalise, preparation.scale)
+    return list(zip(dataset.channel_names, methods, strict=True))
