@@ -53,6 +53,7 @@ from .splits import Fractions, check_rows, hospital_count
 from .target_inference import (
     CLASSES_MAX,
     SAMPLE_ROWS,
+    Proposal,
     has_few_values,
     offer_regression,
     propose_for_frame,
@@ -192,19 +193,47 @@ def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> s
     return "There are too few patients for G, T and one hospital; add rows"
 
 
-def infer_image_roles(table: Table, declared: TableSpec) -> tuple[TableSpec, tuple[str, ...]]:
-    """Propose outcome, site and patient for a table whose columns of images are declared."""
+def infer_image_roles(table: Table, declared: TableSpec, task: str | None = None) -> Proposal:
+    """Propose outcome, site, patient and test fold for a table whose images are declared.
+
+    Raises:
+        DataError: The table does not fit the task that the user named.
+    """
     for column, what in declared.named():
         table.check(column, what)
     paths = tuple(name for name in (declared.image, declared.mask) if name)
-    spec = replace(declared, drop=(*declared.drop, *paths))
-    remarks: list[str] = []
+    missing = tuple(dict.fromkeys((*declared.missing, *_gaps_in(table))))
+    spec = replace(declared, drop=(*declared.drop, *paths), missing=missing)
     for name in paths:
         table.check(name, "column of paths")
         spec = drop_if_incomplete(table, spec, name)
     if spec.mask is None:
+        proposal = propose_targets(table, spec, task)
+    else:
+        proposal = Proposal(spec, task or "segmentation")
+    spec = proposal.spec
+    remarks = list(proposal.remarks)
+    if spec.mask is None and not spec.targets and not proposal.obstacle:
         spec = _infer_label(table, spec, remarks)
-    return replace(_infer_site_and_patient(table, spec, remarks), drop=()), tuple(remarks)
+        remarks += offer_regression(table, spec, is_guess=not declared.label)
+    spec = _infer_site_and_patient(table, spec, remarks)
+    spec = spec if spec.test else _infer_test_fold(table, spec, remarks)
+    remarks += _remark_on_unused_folds(table, spec)
+    return replace(proposal, spec=replace(spec, drop=()), remarks=tuple(remarks))
+
+
+def _remark_on_unused_folds(table: Table, spec: TableSpec) -> Iterator[str]:
+    """Say which part of a table's own split is not followed."""
+    for name in table.names:
+        if not has_few_values(table, name, spec):
+            continue
+        texts = read_names(table.cells(name), spec.gaps(name)).texts
+        others = [text for text in texts if text not in spec.test.get(name, ())]
+        if len(others) > 1 and is_fold_column(name, texts):
+            yield (
+                f"the rows {format_names(sorted(others))} of {name!r} are split anew: only the "
+                "values in data.test keep their set"
+            )
 
 
 def _gaps_in(table: Table) -> Iterator[str]:

@@ -185,7 +185,7 @@ def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:
 
     columns = [name for name in table.names if name not in declared.drop and has_paths(name)]
     masks = (name for name in columns if _MASK_COLUMN.search(name) and name != declared.image)
-    mask = declared.mask or (None if declared.label or len(columns) < 2 else next(masks, None))
+    mask = declared.mask or (None if declared.outcomes or len(columns) < 2 else next(masks, None))
     image = declared.image or next((name for name in columns if name != mask), None)
     return replace(declared, image=image, mask=mask)
 

@@ -188,17 +188,21 @@ def _inspect_image_table(
     """Describe a table with the paths of images, and guess the roles of its other columns."""
     from tclearn.fl.data.column_inference import infer_image_roles  # Arrow loads here
 
-    spec, remarks = infer_image_roles(table, declared)
-    if spec.image is None or not (spec.label or spec.mask):
+    proposal = infer_image_roles(table, declared, task)
+    spec = proposal.spec
+    if proposal.obstacle:
+        raise DataError(f"{source}: {proposal.obstacle}")
+    if spec.image is None or not (spec.outcomes or spec.mask):
         raise DataError(
-            f"{source}: found no labels; name their column with --set data.label=COLUMN"
+            f"{source}: found no labels; name their column with --set data.label=COLUMN, or "
+            "several with data.targets"
         )
     keys = {"source": source, "image": spec.image, "mask": spec.mask, **as_scenario_keys(spec)}
     keys = compact(keys)
     stated = DataSection.model_validate({**keys, "source": data.source})
     data = data.model_copy(update={key: getattr(stated, key) for key in ("label", *keys)})
-    check = _inspect_source(data, keys, task, read_paths(table, spec.image, spec))
-    return _with_remarks(check, remarks)
+    check = _inspect_source(data, keys, proposal.task, read_paths(table, spec.image, spec))
+    return _with_remarks(check, proposal.remarks)
 
 
 def _inspect_source(

@@ -1,0 +1,68 @@
+"""A table of paths keeps its targets and its split."""
+
+import json
+
+import numpy as np
+import pytest
+
+from tclearn.config.data import load_dataset, split_cohort
+from tclearn.config.load import load
+from tests.support.image_files import save_pairs, scans
+from tests.support.program import called
+
+ROWS = np.arange(120)
+NODULE, EFFUSION, AGE = ROWS % 2, (ROWS % 3 == 0) * 1, 20 + ROWS * 7 % 53 + 0.5
+MASK_PATHS = [f"m/{row:02}.png" for row in ROWS]
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return save_pairs(tmp_path_factory.mktemp("scans"), "x/{}.png", "m/{}.png", *scans(len(ROWS)))
+
+
+def propose(folder, columns, *settings):
+    """Return the starter for a table of the images with these further columns, and the remarks."""
+    rows = zip((f"x/{row:02}.png" for row in ROWS), *columns.values(), strict=True)
+    lines = [",".join(map(str, each)) for each in (("path", *columns), *rows)]
+    (folder / "cases.csv").write_text("\n".join(lines))
+    words = [word for each in settings for word in ("--set", each)]
+    status, out, err = called("data", "check", folder / "cases.csv", "--json", *words)
+    assert (status, err) == (0, "")
+    (folder / "mine.yaml").write_text(json.loads(out)["scenario"])
+    return load(str(folder / "mine.yaml")), json.loads(out)["remarks"]
+
+
+@pytest.mark.parametrize(
+    ("columns", "settings", "task", "expected"),
+    [
+        (
+            {"nodule": NODULE, "effusion": EFFUSION, "mask": MASK_PATHS},
+            ["data.targets=[nodule,effusion]"],
+            "multi-label",
+            [NODULE, EFFUSION],
+        ),
+        ({"age": AGE, "sex": NODULE}, ["data.targets=age"], "regression", [AGE]),
+        ({"a": NODULE}, ["data.targets=a", "task=regression"], "regression", [NODULE]),
+        ({"time": AGE, "event": NODULE}, [], "survival", [AGE, NODULE]),
+        ({"time": AGE, "status": 1 + NODULE}, ["data.event=2"], "survival", [AGE, NODULE]),
+    ],
+)
+def test_the_starter_learns_the_targets_from_the_images(folder, columns, settings, task, expected):
+    scenario, _ = propose(folder, columns, *settings)
+    dataset = load_dataset(scenario, 0)
+    assert (scenario.task, dataset.image_shape) == (task, (1, 8, 10))
+    assert np.array_equal(dataset.targets, np.transpose(expected))
+
+
+def test_a_row_without_its_target_is_left_out_with_its_image(folder):
+    scenario, _ = propose(folder, {"age": ["NA", *AGE[1:]]}, "data.targets=age")
+    dataset = load_dataset(scenario, 0)
+    assert (dataset.image_names[0], dataset.targets[0, 0]) == ("01.png", AGE[1])
+
+
+@pytest.mark.parametrize("outcome", [{"label": NODULE}, {"mask": MASK_PATHS}])
+def test_the_test_rows_of_the_table_are_t(folder, outcome):
+    split = ["test"] * 30 + ["val"] * 10 + ["train"] * 80
+    scenario, remarks = propose(folder, {**outcome, "split": split})
+    assert split_cohort(scenario).test_set.source_rows.tolist() == list(range(30))
+    assert remarks[-1].startswith("the rows 'train', 'val' of 'split' are split anew")
