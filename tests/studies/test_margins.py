@@ -5,6 +5,7 @@ from statistics import fmean
 import pytest
 
 from tclearn.config.errors import ScenarioError
+from tclearn.studies.cell import build_scenario
 from tclearn.studies.results import StudyResults
 from tests.support.studies import Here, planned, run
 
@@ -52,3 +53,11 @@ def test_the_first_attack_to_break_the_margin_ends_the_search(tmp_path):
 def test_a_margin_that_cannot_be_measured_is_refused(setting, message):
     with pytest.raises(ScenarioError, match=message):
         planned(MARGIN, setting)
+
+
+def test_named_hospitals_are_faulty_first_and_must_exist():
+    family = planned(MARGIN, "faulty.placement=[hospital-4, hospital-2]").families[0]
+    faults = build_scenario(family.cell(3).task, 1).faults
+    assert [each.hospital for each in faults] == ["hospital-4", "hospital-2", "hospital-1"]
+    with pytest.raises(ScenarioError, match=r"placement\.0: unknown hospital 'hospital-9'"):
+        planned(MARGIN, "faulty.placement=[hospital-9]")

@@ -10,7 +10,7 @@ from pydantic import ValidationError
 
 from tclearn.analysis.exploration.system import HOSPITALS_MAX
 from tclearn.config.checks import Path as YamlPath
-from tclearn.config.checks import Problem, suggest_known
+from tclearn.config.checks import Problem, suggest_known, unknown_hospital
 from tclearn.config.document import Document, anchor_paths, put, report
 from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
@@ -358,7 +358,11 @@ def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
 
 
 def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Problem]:
-    """Yield what is wrong with groups, corruption and incentives."""
+    """Yield what is wrong with named hospitals, groups, corruption and incentives."""
+    if isinstance(task.placement, tuple):
+        hospitals = frozenset(task.scenario.hospitals)
+        for index, name in enumerate(task.placement):
+            yield from unknown_hospital(("faulty", "placement", index), name, hospitals)
     tags = task.scenario.tags
     if task.by is not None and task.by not in tags:
         advice = suggest_known(task.by, tags) if tags else "there are no 'tags'"

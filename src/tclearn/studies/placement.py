@@ -31,8 +31,9 @@ from tclearn.simulation.consensus_only.wire import CHAIN_ID
 from .errors import StudyError
 from .random_faults import group_hospitals
 
-Placement = Literal["last", "first", "random", "targeted", "leaders"]
-"""From the end or the beginning of their list, at random, most harmful first, or leaders first."""
+Placement = Literal["last", "first", "random", "targeted", "leaders"] | tuple[NodeId, ...]
+"""From the end or the beginning of their list, at random, most harmful first, leaders first, or
+the named hospitals first."""
 
 Purpose = Literal["stop", "lie", "convince"]
 """The aim of faulty hospitals: to block the others, to fork them, or to decide without them."""
@@ -68,7 +69,8 @@ def place(
 
     ``last`` and ``first`` follow the given order, and ``random`` the seed. ``targeted`` takes a
     smallest set that achieves the `purpose`, then others. ``leaders`` takes the successive leaders
-    of the first slot. Each result begins with the results for all smaller counts.
+    of the first slot. Names are taken in their order, then others. Each result begins with the
+    results for all smaller counts.
 
     Raises:
         StudyError: There are not so many hospitals, or a smallest set is not found in time.
@@ -106,6 +108,8 @@ def _order(
 ) -> tuple[NodeId, ...]:
     names = tuple(sets)
     match how:
+        case tuple():
+            return tuple(dict.fromkeys((*how, *names)))
         case "first":
             return names
         case "last":

@@ -33,6 +33,7 @@ from tclearn.config.fields import (
 )
 from tclearn.config.plugin_refs import or_plugin
 from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
+from tclearn.crypto.keys.identity import NodeId
 
 from .axes import POINTS_MAX, breaks_in_sweep
 from .claims import Expectation, Where, breaks_in_expectations
@@ -104,6 +105,19 @@ Counts: TypeAlias = Annotated[
 ]
 
 
+def _form_of_placement(value: object) -> str:
+    return "(list)" if isinstance(value, (list, tuple)) else "(word)"
+
+
+Placements: TypeAlias = Annotated[
+    Annotated[Literal["last", "first", "random", "targeted", "leaders"], Tag("(word)")]
+    | Annotated[
+        tuple[NodeId, ...], Listed, Field(min_length=1, max_length=HOSPITALS_MAX), Tag("(list)")
+    ],
+    Discriminator(_form_of_placement),
+]
+
+
 class FaultySection(Section):
     """The number and behaviour of faulty hospitals."""
 
@@ -115,10 +129,10 @@ class FaultySection(Section):
     """The fault of each faulty hospital, as in a scenario but without `hospital`, `hospitals` or
     `faulty`. Required unless the question names `adversaries`."""
 
-    placement: Literal["last", "first", "random", "targeted", "leaders"] = "last"
+    placement: Placements = "last"
     """The choice of faulty hospitals: the `last` or `first` of `hospitals`, `random` in each
     replication, `targeted` for the greatest harm, or the successive `leaders` of the first round. A
-    `split` chooses its own."""
+    list names the hospitals that are taken first. A `split` chooses its own."""
 
     chance_ppm: OpenFractionPpm | None = Field(default=None, alias="chance")
     """Instead of `count`: the probability that a hospital is faulty, drawn in each replication."""
