@@ -187,7 +187,7 @@ def threshold(
     out: str | Path | None = None,
     *,
     margin: float = 3,
-    seeds: int = 3,
+    seeds: int | None = None,
     settings: "Settings" = (),
     seed: int | None = None,
     workers: int | None = None,
@@ -200,7 +200,7 @@ def threshold(
         out: The directory to write; by default ``studies/NAME-threshold``. If it exists, the next
             free number is used.
         margin: The tolerated drop of the score on T, in points.
-        seeds: The training runs behind each mean score.
+        seeds: The training runs behind each mean score; by default 5 to 20, as needed.
         settings: See `run`.
         seed: Replaces the scenario's seed.
         workers: Local processes; by default one per CPU.

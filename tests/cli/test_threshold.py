@@ -1,12 +1,12 @@
 """`tclearn threshold`: five thresholds of a scenario, beside theory."""
 
+import json
+import re
+
 import pytest
 
 import tclearn as api
-from tclearn.config.load import parse
-from tclearn.reports.tolerance import advise
-from tclearn.studies import running
-from tclearn.studies.tolerance.designs import design_model_study
+from tclearn.studies.tolerance import measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
 
@@ -34,7 +34,7 @@ protocol:
 
 @pytest.fixture(autouse=True)
 def in_this_process(monkeypatch, tmp_path):
-    monkeypatch.setattr(running, "choose", lambda *_: Here())
+    monkeypatch.setattr(measuring, "choose", lambda *_: Here())
     monkeypatch.chdir(tmp_path)
     (tmp_path / "small.yaml").write_text(SMALL)
 
@@ -47,23 +47,28 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     pairs = {name: (each["tolerated"], each["breaks"]) for name, each in thresholds.items()}
     assert pairs == {
         "model": (0, 1),
-        "halt": (1, 2),
+        "halt": (0, 1),
         "reject": (1, 2),
         "accept": (2, 3),
         "fork": (1, 2),
     }
-    assert all(
-        each["theory"] == each["breaks"] for name, each in thresholds.items() if name != "model"
-    )
+    assert all(thresholds[name]["agrees"] for name in ("reject", "accept", "fork"))
+    # One lying leader halts this protocol, although it survives one silent hospital.
+    halt = thresholds["halt"]
+    assert halt["note"].endswith("of silent hospitals it tolerates 1")
+    replayed = tclearn("explore", "small.yaml", "--termination", "--case", halt["case"])
+    assert "termination" in replayed.stdout
+    assert replayed.returncode == 1
+    assert result["quorum_change"]["settings"] == ["protocol={name: pbft}"]
     scores = result["scores"]
     assert scores["honest"] - scores["attacked"][thresholds["model"]["attack"]]["1"] > 0.025
-    assert (scores["margin"], result["weakest"]) == (0.025, ["model"])
+    assert (scores["margin"], result["weakest"]) == (0.025, ["model", "halt"])
     assert result["fork_run"]["forked"]
     assert result["fork_run"]["culprits"] == thresholds["fork"]["hospitals"]
     assert "the ledger forks" in (tmp_path / result["picture"]).read_text()
     folder = tmp_path / result["directory"]
     page = (tmp_path / result["page"]).read_text()
-    assert "With 1 malicious of 4 hospitals, the model goes bad. With 2, the ledger halts" in page
+    assert "With 1 malicious of 4 hospitals, the model goes bad and the ledger halts." in page
     assert page.index('data-chart="threshold"') < page.index("</header>")
     assert 'id="fork"' in page
     assert 'class="absent"' not in page
@@ -80,30 +85,51 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     result = api.threshold(text, seeds=1)
     assert (result.thresholds["fork"].agrees, result.thresholds["halt"].agrees) == (True, True)
     assert result.thresholds["fork"].hospitals == ("hospital-2",)
-    assert repr(result).splitlines()[-1].startswith("Weakest point: with 1 malicious hospital")
+    assert "\nWeakest point: with 1 malicious hospital" in repr(result)
 
 
-def test_only_attacks_that_fit_the_scenario_are_tried():
-    def attacks(scheme):
-        scenario = parse(SMALL, "small", overrides=[f"training.scheme={scheme}"])
-        return set(design_model_study(scenario, "3 %", 1)["sweep"]["attack"])
+def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
+    joins = "notices: [{kind: join, hospital: hospital-5, from_round: 2}]"
+    result = api.threshold(SMALL + joins, settings=["hospitals=5", "protocol.name=scp"], seeds=1)
+    fork = result.thresholds["fork"]
+    assert (fork.tolerated, fork.theory, fork.members) == (1, 2, "4 members from block 1")
+    assert result.fork_run.forked
+    assert result.fork_run.culprits == fork.hospitals
+    assert "are the 4 members from block 1" in repr(result)
 
-    assert attacks("fedavg") - attacks("sequential") == {"a-little", "inner-product", "min-max"}
+
+def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(tmp_path):
+    result = api.threshold(SMALL + "withdraw: [{from_round: 2, patients: 5 %}]", seeds=1)
+    assert result.fork_run.forked
+    assert (result.path / "threshold.html").is_file()
 
 
-@pytest.mark.parametrize(
-    ("failure", "settings", "advice"),
-    [
-        ("model", [], "--set 'admission={}'"),
-        ("model", ["proof={norm_bound: 1}"], "--set proof=none"),
-        ("model", ["admission={}"], "combination.rules"),
-        ("model", ["training.scheme=sequential"], "validation.conformal"),
-        ("fork", ["protocol.rule=majority"], "--set protocol.rule=two-thirds"),
-        ("halt", ["hospitals=5"], "Try 7 hospitals"),
-    ],
-)
-def test_the_advice_is_a_change_that_the_scenario_allows(failure, settings, advice):
-    assert advice in advise(failure, parse(SMALL, "small", overrides=settings))
+def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
+    words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
+    done = tclearn(
+        "threshold", "small.yaml", *words, "--seeds", "2", "--margin", "40", "--out", "out"
+    )
+    assert done.returncode == 3, done.stderr
+    stored = json.loads((tmp_path / "out/threshold.json").read_text())
+    assert not stored["thresholds"]["model"]["decided"]
+    assert re.search(r"^model +\d\? +\d +\N{EN DASH} ", done.stdout, re.MULTILINE)
+    # SCP may be delayed by attackers that go on, which is a note and changes no number.
+    halt = stored["thresholds"]["halt"]
+    assert (halt["tolerated"], halt["agrees"]) == (1, True)
+    assert "only once attackers fall silent" in halt["note"]
+    # The printed interval is that of the stored study.
+    study = json.loads((tmp_path / "out/model/results.json").read_text())
+    drop = study["thresholds"][-1]["probes"][-1]["drop"]
+    assert f"({drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f})" in done.stdout
+    # This check begins after 20 candidates, so it is tried but cannot be advised.
+    assert "a vote that learns from earlier candidates" in stored["defence"]["tried"]
+    assert "validation.conformal" not in done.stdout
+
+
+def test_a_scenario_without_a_test_set_has_no_row_for_the_model():
+    done = tclearn("threshold", "small.yaml", "--set", "data.test_fraction=0 %")
+    assert done.returncode == 3, done.stderr
+    assert "not measured: the scenario has no score on T" in done.stdout
 
 
 @pytest.mark.parametrize("words", [("--margin", "-1"), ("--margin", "nan"), ("--seeds", "0")])

@@ -124,7 +124,7 @@ def measure_tolerance_of_source(
     settings: Settings,
     seed: int | None,
     margin: float,
-    seeds: int,
+    seeds: int | None,
     workers: int | None,
 ) -> "FaultTolerance":
     """Measure a scenario in a free folder. `tclearn.threshold` describes the arguments."""

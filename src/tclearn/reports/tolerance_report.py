@@ -1,7 +1,7 @@
 """The page of `tclearn threshold`, and the files in its folder from which it is drawn again."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,7 +17,13 @@ from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import load_run
 from tclearn.studies.store import THRESHOLD_FILE
-from tclearn.studies.tolerance.result import FAILURES, FaultTolerance, ToleranceFacts
+from tclearn.studies.tolerance.result import (
+    FAILURES,
+    FaultTolerance,
+    ModelScores,
+    ScoreDrop,
+    ToleranceFacts,
+)
 
 from .address_space import explain_address_limit
 from .blocks import read_replica
@@ -29,7 +35,14 @@ from .ledger_part import ledger_section
 from .page_parts import Absent, Page, PageSection, Part, Verdict
 from .palette import series
 from .sequence.slots import draw_slots, link_slots
-from .tolerance import PAGE_FILE, PICTURE_FILE, advise, describe_evidence, tolerance_table
+from .tolerance import (
+    PAGE_FILE,
+    PICTURE_FILE,
+    advise,
+    describe_evidence,
+    name_attack,
+    tolerance_table,
+)
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
@@ -38,8 +51,7 @@ def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
     They are None if this process cannot draw: the result is too dear to be lost for that.
     """
     directory = ResultDirectory(result.path)
-    advice = advise(result.weakest[0], result.scenario) if result.weakest else ""
-    stated = json.dumps({**result.to_json(), "advice": advice}, indent=2)
+    stated = json.dumps({**result.to_json(), "advice": advise(result)}, indent=2)
     directory.write(THRESHOLD_FILE, f"{stated}\n".encode())
     if explain_address_limit():
         return {"picture": None, "page": None}
@@ -74,7 +86,8 @@ def tolerance_page(folder: Path) -> Page:
     """
     facts = _read_facts(folder)
     table = replace(tolerance_table(facts.thresholds), key="thresholds")
-    rows = [*describe_evidence(facts, folder), *([("next", facts.advice)] if facts.advice else [])]
+    advice = [("next", line) for line in facts.advice.splitlines()]
+    rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
     words = "The scenario's own faults are replaced by more and more malicious hospitals."
     return Page(
@@ -174,18 +187,50 @@ def _chart_scores(facts: ToleranceFacts) -> Part:
     scores = facts.scores
     if scores is None or scores.honest is None:
         return Absent("The scores", "the scenario has no score on T")
-    lines = []
-    for number, (attack, by_count) in enumerate(scores.attacked.items()):
-        x, y = zip(*sorted({0: scores.honest, **by_count}.items()), strict=True)
-        notes = tuple(f"{attack}, {n}: {percent_of_one(s)}" for n, s in zip(x, y, strict=True))
-        lines.append(Line(attack, x, y, series(number), notes=notes))
-    least, most = scores.honest - scores.margin, max((each.x[-1] for each in lines), default=1)
+    lines = _draw_worst(scores.honest, scores.drops) or _draw_each_attack(scores.honest, scores)
+    least = scores.honest - scores.margin
+    most = max((each.x[-1] for each in lines), default=1)
     return LineChart(
         "attacks",
-        "Score on T under each attack",
-        f"Means of {plural(scores.seeds, 'seed')}. The search ends at the first attack that falls "
-        "below the margin.",
+        "Score on T under attack",
+        f"Means of {plural(scores.seeds, 'seed')}. The search ends at the first number of "
+        "hospitals whose worst attack falls below the margin.",
         ChartAxis("malicious hospitals", whole=True),
         ChartAxis("score on T", percent=True),
         (*lines, Line("margin", (0, most), (least, least), "neutral", "theory")),
     )
+
+
+def _draw_worst(honest: float, drops: Sequence[ScoreDrop]) -> list[Line]:
+    """The score under the worst attack of each number, with the interval of its drop."""
+    if not drops:
+        return []
+
+    def score(drop: float | None) -> float | None:
+        return None if drop is None else min(1.0, max(0.0, honest - drop))
+
+    notes = (
+        f"{name_attack(each.attack)} by {join_names(each.hospitals)}: "
+        f"{percent_of_one(honest - each.value)}"
+        for each in drops
+    )
+    line = Line(
+        name="worst attack",
+        x=(0, *(len(each.hospitals) for each in drops)),
+        y=(honest, *(score(each.value) for each in drops)),
+        role=series(0),
+        low=(None, *(score(each.high) for each in drops)),
+        high=(None, *(score(each.low) for each in drops)),
+        notes=(f"no attack: {percent_of_one(honest)}", *notes),
+    )
+    return [line]
+
+
+def _draw_each_attack(honest: float, scores: ModelScores) -> list[Line]:
+    """The mean scores that release 0.3.0 stored."""
+    lines = []
+    for number, (attack, by_count) in enumerate(scores.attacked.items()):
+        x, y = zip(*sorted({0: honest, **by_count}.items()), strict=True)
+        notes = tuple(f"{attack}, {n}: {percent_of_one(s)}" for n, s in zip(x, y, strict=True))
+        lines.append(Line(attack, x, y, series(number), notes=notes))
+    return lines

@@ -5,7 +5,7 @@ results = run_study(plan(load("two-thirds")), Path("studies/first"), workers=4)
 
 import json
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -20,7 +20,7 @@ from tclearn.osutil.directories import iter_numbered_paths
 
 from .cell import versions
 from .engines.choice import choose
-from .engines.engine import EngineName, WorkersLost
+from .engines.engine import Engine, EngineName, WorkersLost
 from .errors import StudyError
 from .identity import compute_identity, differences
 from .passes import list_passes, run_pass
@@ -76,7 +76,7 @@ def run_study(
     *,
     resume: bool = False,
     quick: bool = False,
-    engine: EngineName = "local",
+    engine: EngineName | Engine = "local",
     workers: int | None = None,
     scheduler: str | None = None,
     progress: Progress | None = None,
@@ -90,7 +90,7 @@ def run_study(
         out: Its directory; by default a new one in `STUDIES_FOLDER`.
         resume: Continue in a directory that holds the same study.
         quick: Stop after the first passes, with provisional thresholds.
-        engine: Local processes, or Dask.
+        engine: Local processes or Dask by name, or a running engine, which is left open.
         workers: The number of local processes; by default one per CPU.
         scheduler: The address of a Dask scheduler.
         progress: Notified of finished work.
@@ -118,7 +118,9 @@ def run_study(
         repeat=repeat,
     )
     with (
-        closing(choose(engine, workers, scheduler, study.fidelity)) as pool,
+        closing(choose(engine, workers, scheduler, study.fidelity))
+        if isinstance(engine, str)
+        else nullcontext(engine) as pool,
         _resumed(out, planned, record)
         if resume
         else new_directory(out, STUDIES_FOLDER, study.name) as directory,

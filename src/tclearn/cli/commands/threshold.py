@@ -28,8 +28,12 @@ def threshold(
         str, typer.Option(metavar="POINTS", help="The tolerated drop of the score on T.")
     ] = "3",
     seeds: Annotated[
-        int, typer.Option(metavar="N", help="The training runs behind each mean score.")
-    ] = 3,
+        int | None,
+        typer.Option(
+            metavar="N",
+            help="The training runs behind each mean score; by default 5 to 20, as needed.",
+        ),
+    ] = None,
     workers: Annotated[
         int | None,
         typer.Option(metavar="N", help="Local worker processes; by default one per CPU."),
@@ -43,8 +47,8 @@ def threshold(
 ) -> Output:
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
-    Two studies replace the scenario's own faults by more and more attackers: one trains the model
-    under each attack that fits, the other attacks the votes. A full run shows the fork.
+    More and more attackers replace the scenario's own faults. They attack the votes, and the model
+    with the most harmful hospitals and attacks that a search finds. A full run shows the fork.
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
@@ -58,7 +62,7 @@ def threshold(
 
     loaded = load(scenario, with_seed(overrides, seed))
     with (
-        stop_on_signal("stopping; finished work is saved") as stop,
+        stop_on_signal("stopping; finished studies are saved") as stop,
         progress_bar(hidden=quiet) as bar,
     ):
         try:

@@ -1,79 +1,111 @@
 """The study files and the forking scenario that `tclearn threshold` derives from a scenario."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from copy import deepcopy
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.load import parse, resolve_scenario
+from tclearn.config.load import parse, resolve_scenario, resolved_yaml
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.simulation.coalition.fl_only import unsupported_reason
 
+from .. import source
+from ..plan import StudyPlan, plan
 from ..thresholds import runs_for_termination
+from .attacks import Attack
+from .memberships import Members
 
-POISONINGS: Final[Mapping[str, Mapping[str, Any]]] = {
-    "sign-flip x20": {"attack": "sign-flip", "factor": 20},
-    "sign-flip": {"attack": "sign-flip"},
-    "label-flip": {"attack": "label-flip"},
-    "gaussian": {"attack": "gaussian"},
-    "within": {"attack": "within"},
-    "a-little": {"attack": "a-little"},
-    "inner-product": {"attack": "inner-product"},
-    "min-max": {"attack": "min-max"},
-}
-"""The attacks on the model's score, the usually strongest first."""
+MEMBERS_AXIS: Final = "members"
+"""The axis of the ledger's study, unless all hospitals are members throughout."""
 
-_OF_AGREEMENT: Final = ("hospitals", "protocol", "network", "signature")
 _NOT_INHERITED: Final = ("scenario", "description", "seed", "faults", "expect")
+_AFTER_ONE_ROUND: Final = ("notices", "withdraw", "screening")
 
 
-def design_ledger_study(scenario: Scenario) -> dict[str, Any]:
-    """Halt, reject, accept and fork: one slot of agreement, by the most harmful hospitals."""
-    tree = resolve_scenario(scenario)
+def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
+    """Check a designed study.
+
+    Raises:
+        ScenarioError: The scenario cannot be studied.
+    """
+    return plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
+
+
+def design_honest(scenario: Scenario) -> Scenario:
+    """The scenario without its faults, and without the work that no model depends on."""
+    return _parse(_strip_scenario(scenario), scenario)
+
+
+def change_scenario(scenario: Scenario, settings: Sequence[str]) -> Scenario | None:
+    """The honest scenario with other settings; None if it refuses them, or they change nothing."""
+    text = resolved_yaml(design_honest(scenario))
+    try:
+        changed = parse(text, scenario.name, overrides=settings)
+    except ScenarioError:
+        return None
+    return None if resolved_yaml(changed) == text else changed
+
+
+def design_ledger_study(scenario: Scenario, memberships: Sequence[Members]) -> dict[str, Any]:
+    """Halt, reject, accept and fork: one slot of agreement, by the most harmful members."""
 
     def attack(of: str, **fault: str) -> dict[str, Any]:
         return {"faulty": {"fault": fault, "placement": "targeted"}, "question.of": of}
 
+    sweep: dict[str, Any] = {
+        "failure": {
+            "halt": {**attack("termination", kind="silence"), "question.spare_timeouts": 8},
+            "reject": attack("judgement", kind="bias", verdict="reject"),
+            "accept": {
+                **attack("judgement", kind="bias", verdict="accept"),
+                "verdicts.good": "0 %",
+            },
+            "fork": {"faulty.fault": {"kind": "split"}, "question.of": "agreement"},
+        }
+    }
+    if [tuple(each.keys["hospitals"]) for each in memberships] != [scenario.hospitals]:
+        # Copies, because YAML would write what they share as an alias, which study files refuse.
+        sweep[MEMBERS_AXIS] = {each.name: deepcopy(dict(each.keys)) for each in memberships}
+    halt_runs = max(runs_for_termination(len(each.keys["hospitals"])) for each in memberships)
     return {
         "study": "ledger",
         "description": f"Faulty hospitals that halt, mislead or fork {scenario.name}.",
         "seed": scenario.seed,
-        "scenario": {**{key: tree[key] for key in _OF_AGREEMENT}, "rounds": 1},
-        "sweep": {
-            "failure": {
-                "halt": {**attack("termination", kind="silence"), "question.spare_timeouts": 8},
-                "reject": attack("judgement", kind="bias", verdict="reject"),
-                "accept": {
-                    **attack("judgement", kind="bias", verdict="accept"),
-                    "verdicts.good": "0 %",
-                },
-                "fork": {"faulty.fault": {"kind": "split"}, "question.of": "agreement"},
-            }
-        },
+        "scenario": {**memberships[0].keys, "rounds": 1},
+        "sweep": sweep,
         "faulty": {"count": "all"},
         "question": {"kind": "threshold"},
         "replications": 20,
-        "replications_where": [
-            {"where": {"failure": "halt"}, "count": runs_for_termination(len(scenario.hospitals))}
-        ],
+        "replications_where": [{"where": {"failure": "halt"}, "count": halt_runs}],
     }
 
 
-def design_model_study(scenario: Scenario, margin: str, seeds: int) -> dict[str, Any]:
-    """The score on T under each attack that fits, by hospitals that also accept every model."""
+def design_model_study(
+    scenario: Scenario, attacks: Sequence[Attack], margin: str, seeds: int
+) -> dict[str, Any]:
+    """The score on T without attackers, and under one attack for each of their numbers."""
     tree = _strip_scenario(scenario) | {"signature": "Ed25519"}  # quicker; no model depends on it
-    faults = {
-        name: {"kind": "poison", **each, "accepts": True} for name, each in POISONINGS.items()
+    cells = {
+        f"{each.name} by {len(each.hospitals)}": {
+            "faulty": {
+                "fault": each.fault,
+                "placement": list(each.hospitals),
+                "count": [len(each.hospitals)],
+            }
+        }
+        for each in attacks
     }
-    fitting = {name: fault for name, fault in faults.items() if _fits(tree, scenario, fault)}
+    nobody = {"faulty": {"fault": Attack("sign-flip", ()).fault, "count": [0]}}
     return {
         "study": "model",
         "description": f"Poisoning hospitals that spoil the model of {scenario.name}.",
         "fidelity": "full" if unsupported_reason(_parse(tree, scenario)) else "learning",
         "seed": scenario.seed,
         "scenario": tree,
-        "sweep": {"attack": {name: {"faulty.fault": fault} for name, fault in fitting.items()}},
-        "faulty": {"count": "all"},
+        "sweep": {"attack": cells or {"none": nobody}},
+        "faulty": {"count": [0]},
         "question": {
             "kind": "threshold",
             "of": "test_score",
@@ -85,13 +117,21 @@ def design_model_study(scenario: Scenario, margin: str, seeds: int) -> dict[str,
     }
 
 
-def design_fork(scenario: Scenario) -> Scenario:
-    """One round of the scenario, in which a smallest splitting set equivocates."""
-    tree = _strip_scenario(scenario)
-    for key in ("notices", "screening"):
-        tree.pop(key, None)
-    changes = {"rounds": 1, "faults": [{"kind": "split"}], "expect": {"agreement": "violated"}}
-    return _parse(tree | changes, scenario)
+def design_fork(scenario: Scenario, members: Members) -> Scenario:
+    """One round among some members, in which a smallest splitting set equivocates."""
+    split = {"rounds": 1, "faults": [{"kind": "split"}], "expect": {"agreement": "violated"}}
+    if tuple(members.keys["hospitals"]) == scenario.hospitals:
+        tree = _strip_scenario(scenario)
+        first_round = {key: tree[key] for key in tree if key not in _AFTER_ONE_ROUND}
+        with suppress(ScenarioError):
+            return _parse({**first_round, **members.keys, **split}, scenario)
+    # The scenario's data and settings are for other hospitals or more rounds; any model can fork.
+    stand_in = {
+        "description": "The fork, with the default data in place of the scenario's.",
+        "model": {"kind": "logistic"},
+        "training": {"baselines": "none"},
+    }
+    return _parse({**stand_in, **members.keys, **split}, scenario)
 
 
 def _strip_scenario(scenario: Scenario) -> dict[str, Any]:
@@ -102,11 +142,3 @@ def _strip_scenario(scenario: Scenario) -> dict[str, Any]:
 
 def _parse(tree: Mapping[str, Any], origin: Scenario) -> Scenario:
     return parse(as_yaml({"scenario": origin.name, "seed": origin.seed, **tree}), origin.name)
-
-
-def _fits(tree: Mapping[str, Any], origin: Scenario, fault: Mapping[str, Any]) -> bool:
-    try:
-        _parse({**tree, "faults": [{**fault, "hospital": origin.hospitals[-1]}]}, origin)
-    except ScenarioError:
-        return False
-    return True

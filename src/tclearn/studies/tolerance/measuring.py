@@ -1,16 +1,16 @@
 """Runs the two studies and the forking run of `tclearn threshold` in one folder.
 
 ledger.yaml  ledger/    halt, reject, accept and fork: the study file and its results
-model.yaml   model/     the score on T
+model.yaml   model/     the score on T under the worst attacks that the search has found
 fork/                   the full run with a smallest splitting set
 """
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import replace
-from functools import partial
+from contextlib import closing
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
@@ -18,18 +18,22 @@ from tclearn.config.yaml_loader import as_yaml
 from tclearn.ledger.audit import audit_run
 from tclearn.osutil.directories import ResultDirectory
 
+from ..engines.choice import choose
+from ..engines.engine import Engine
 from ..errors import StudyError
 from ..family import Cell
-from ..plan import StudyPlan, plan
+from ..plan import StudyPlan
 from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, run_study, study_command
 from ..scheduler import Progress
-from ..source import parse
-from .designs import design_fork, design_ledger_study, design_model_study
-from .result import FaultTolerance, ForkRun, add_ledger_results, add_model_results
-
-SEEDS_MAX: Final = 1000
-"""The most runs behind a mean score."""
+from .defences import try_defences
+from .designs import design_fork, design_honest, design_ledger_study, design_model_study, plan_study
+from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
+from .memberships import Members, list_memberships
+from .model_threshold import find_model_threshold
+from .result import FaultTolerance, ForkRun
+from .scoring import RememberingEngine, Scorer
+from .worst_attack import SEEDS_MAX
 
 
 class ToleranceProgress:
@@ -42,18 +46,46 @@ class ToleranceProgress:
         """More is known, perhaps provisionally."""
 
 
-class _StudyProgress(Progress):
-    def __init__(
-        self, progress: ToleranceProgress, read: Callable[[StudyFacts], FaultTolerance]
-    ) -> None:
-        self._progress, self._read = progress, read
+class _LedgerProgress(Progress):
+    """Passes on the current attack, and the thresholds of each early pass."""
+
+    def __init__(self, progress: ToleranceProgress, plan: StudyPlan, empty: FaultTolerance) -> None:
+        self._progress = progress
+        self._plan = plan
+        self._empty = empty
 
     def replications(self, cell: Cell, count: int) -> None:
-        attack, faulty = cell.axes.values()
-        self._progress.working(f"{attack} with {faulty} malicious" if faulty else "no attack")
+        faulty = cell.task.faulty
+        attack = f"{cell.axes['failure']} with {faulty} malicious"
+        self._progress.working(attack if faulty else "no attack")
 
     def provisional(self, facts: StudyFacts) -> None:
-        self._progress.measured(self._read(facts))
+        thresholds = read_ledger_thresholds(self._plan, facts)
+        self._progress.measured(replace(self._empty, thresholds=thresholds))
+
+
+@dataclass(frozen=True, slots=True)
+class _Folder:
+    """Runs studies in the folder of a measurement."""
+
+    directory: ResultDirectory
+    stopped: Callable[[], bool]
+
+    def run_study(
+        self, tree: Mapping[str, Any], planned: StudyPlan, engine: Engine, progress: Progress
+    ) -> StudyFacts:
+        """Write a study's file, and its results beside it."""
+        name = planned.study.name
+        self.directory.write(f"{name}.yaml", as_yaml(tree).encode())
+        results = run_study(
+            planned,
+            self.directory.path / name,
+            engine=engine,
+            progress=progress,
+            stopped=self.stopped,
+            repeat=study_command(str(self.directory.path / f"{name}.yaml"), (), None),
+        )
+        return results.facts
 
 
 def measure_tolerance(
@@ -61,7 +93,7 @@ def measure_tolerance(
     out: Path | None = None,
     *,
     margin: str | float,
-    seeds: int,
+    seeds: int | None = None,
     workers: int | None = None,
     progress: ToleranceProgress | None = None,
     stopped: Callable[[], bool] = lambda: False,
@@ -69,39 +101,66 @@ def measure_tolerance(
     """Find how many malicious hospitals a scenario tolerates; its own faults are left out.
 
     Raises:
-        StudyInterruptedError: `stopped` returned True. Finished replications are kept.
+        StudyInterruptedError: `stopped` returned True. The ledger's finished runs are kept.
         ScenarioError: The scenario cannot be studied.
         StoreError: The directory holds something, or cannot be written.
     """
     progress = progress or ToleranceProgress()
-    if not 1 <= seeds <= SEEDS_MAX:
+    if seeds is not None and not 1 <= seeds <= SEEDS_MAX:
         raise StudyError(f"--seeds: expected 1 to {SEEDS_MAX}, found {seeds}")
-    ledger = _plan_study(design_ledger_study(scenario))
-    model = _plan_study(design_model_study(scenario, _parse_margin(margin), seeds))
+    margin = _parse_margin(margin)
+    control = plan_study(design_model_study(scenario, (), margin, 1)).families[0].cell(0)
     place = STUDIES_FOLDER / f"{scenario.name}-threshold"
     directory = ResultDirectory(out) if out else ResultDirectory.next_free(place)
     directory.check_free()
-    with directory.writing():
-        directory.path.mkdir(parents=True, exist_ok=True)
-    result = FaultTolerance(scenario=scenario, path=directory.path)
-    for (text, planned), add_results in (ledger, add_ledger_results), (model, add_model_results):
-        name = planned.study.name
-        directory.write(f"{name}.yaml", text.encode())
-        read = partial(add_results, result, planned)
-        results = run_study(
-            planned,
-            directory.path / name,
-            workers=workers,
-            progress=_StudyProgress(progress, read),
-            stopped=stopped,
-            repeat=study_command(str(directory.path / f"{name}.yaml"), (), None),
-        )
-        result = read(results.facts)
+    progress.working("the members of each round")
+    memberships = list_memberships(design_honest(scenario))
+    ledger_tree = design_ledger_study(scenario, memberships)
+    ledger = plan_study(ledger_tree)
+    with closing(choose("local", workers, None, control.task.fidelity)) as engine:
+        with directory.writing():
+            directory.path.mkdir(parents=True, exist_ok=True)
+        folder = _Folder(directory, stopped)
+        result = FaultTolerance(scenario=scenario, path=directory.path)
+        early = _LedgerProgress(progress, ledger, result)
+        facts = folder.run_study(ledger_tree, ledger, engine, early)
+        progress.working("a halt by hospitals that keep lying")
+        result = replace(result, thresholds=read_ledger_thresholds(ledger, facts, stopped))
         progress.measured(result)
-    if not result.thresholds["fork"].breaks:
+        scorer = Scorer(control, RememberingEngine(engine, stopped))
+        result = _add_model(result, folder, scorer, margin, seeds, progress)
+    if of_ledger := [each for each in result.weakest if each != "model"]:
+        progress.working("other quorums")
+        change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
+        result = replace(result, quorum_change=change)
+    fork = result.thresholds["fork"]
+    if not fork.breaks:
         return result
     progress.working("a full run that forks")
-    return replace(result, fork_run=_run_fork(scenario, directory.path / "fork"))
+    members = next((each for each in memberships if each.name == fork.members), memberships[0])
+    return replace(result, fork_run=_run_fork(scenario, members, directory.path / "fork"))
+
+
+def _add_model(
+    result: FaultTolerance,
+    folder: _Folder,
+    scorer: Scorer,
+    margin: str,
+    seeds: int | None,
+    progress: ToleranceProgress,
+) -> FaultTolerance:
+    """Add the row `model` and, if it is the weakest point, the best defence."""
+    model = find_model_threshold(scorer, seeds, progress.working)
+    # The engine remembers these runs; the study stores them, for its page and for repeating them.
+    tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
+    folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
+    thresholds = {**result.thresholds, "model": model.tolerance}
+    result = replace(result, thresholds=thresholds, scores=model.scores)
+    progress.measured(result)
+    if "model" not in result.weakest:
+        return result
+    defence = try_defences(scorer, model.attacks[-1], model.scores.seeds, progress.working)
+    return replace(result, defence=defence)
 
 
 def _parse_margin(margin: str | float) -> str:
@@ -113,15 +172,10 @@ def _parse_margin(margin: str | float) -> str:
     return f"{typed[1].replace(',', '.')} %"
 
 
-def _plan_study(tree: Mapping[str, Any]) -> tuple[str, StudyPlan]:
-    text = as_yaml(tree)
-    return text, plan(parse(text, f"{tree['study']}.yaml"))
-
-
-def _run_fork(scenario: Scenario, path: Path) -> ForkRun:
+def _run_fork(scenario: Scenario, members: Members, path: Path) -> ForkRun:
     from tclearn.simulation.runs.running import run  # loads torch
 
-    run(design_fork(scenario), path)
+    run(design_fork(scenario, members), path)
     findings = audit_run(path).findings
     culprits = {name for finding in findings for name in finding.culprits}
     return ForkRun(

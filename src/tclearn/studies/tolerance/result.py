@@ -1,19 +1,11 @@
-"""The five thresholds of a scenario, read from the results of its two studies."""
+"""The five thresholds of a scenario, their evidence, and what may raise them."""
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.adversaries import expand_faults
-from tclearn.simulation.adversaries.fault_model import lying_hospitals
-
-from ..cell import SPLIT, build_scenario
-from ..family import Family
-from ..placement import place, purpose_of
-from ..plan import StudyPlan
-from ..results_schema import StudyFacts, ThresholdResult
 
 FAILURES: Final = {
     "model": "the model goes bad",
@@ -23,13 +15,6 @@ FAILURES: Final = {
     "fork": "the ledger forks",
 }
 """The ways to fail, by name."""
-
-_ATTACKS: Final = {
-    "halt": "silence",
-    "reject": "always reject",
-    "accept": "always accept",
-    "fork": "equivocation",
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,6 +39,25 @@ class Tolerance:
     """Whether more runs may still move it."""
     note: str = ""
     """A limit of this result, for readers."""
+    members: str = ""
+    """The membership with the least threshold; empty if all are members throughout."""
+    case: str | None = None
+    """For a halt by liars, the id of the run for ``tclearn explore --termination --case``."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScoreDrop:
+    """The harm of the worst attack by some number of hospitals, on seeds that did not choose it."""
+
+    attack: str
+    hospitals: tuple[str, ...]
+    value: float
+    """The mean drop of the score on T, as a fraction."""
+    low: float | None
+    """The lower end of its 95 % interval; None with one seed, or if all seeds gave one drop."""
+    high: float | None
+    decided: bool
+    """Whether the seeds tell on which side of the margin it lies."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +71,49 @@ class ModelScores:
     honest: float | None
     """Without attackers."""
     attacked: Mapping[str, Mapping[int, float]]
-    """By attack and number of attackers."""
+    """Under the attacks of `drops`, by attack and number of attackers."""
+    drops: tuple[ScoreDrop, ...] = ()
+    """With one attacker, with two, and so on. Results of release 0.3.0 have none."""
+    tried: tuple[str, ...] = ()
+    """The attacks among which the worst were chosen."""
+    tried_alone: tuple[str, ...] = ()
+    """The hospitals that attacked alone."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DefenceTrial:
+    """The best defence against the hospitals that broke the model; scores are fractions."""
+
+    tried: tuple[str, ...]
+    """The purposes of all defences that fit the scenario."""
+    best: str
+    settings: tuple[str, ...]
+    """The values of ``--set`` that give the best one."""
+    attack: str
+    """The worst attack on it: the one that broke the model, or an adaptive one."""
+    before: float
+    """The mean score on T of the attacked model without the defence."""
+    after: float
+    """The same with the defence, under `attack`."""
+    low: float | None
+    """The lower end of the 95 % interval of the gain; None as in `ScoreDrop`."""
+    high: float | None
+
+    @property
+    def helps(self) -> bool:
+        """Whether the gain is positive, and its interval too if it has one."""
+        return self.after > self.before and (self.low is None or self.low > 0)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QuorumChange:
+    """Settings that raise the least threshold of the ledger."""
+
+    purpose: str
+    settings: tuple[str, ...]
+    """The values of ``--set``."""
+    breaks: int
+    """The fewest hospitals that break any of the ledger's rows then, in theory."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +153,10 @@ class FaultTolerance:
     """By the names of `FAILURES`; only those measured so far."""
     scores: ModelScores | None = None
     fork_run: ForkRun | None = None
+    defence: DefenceTrial | None = None
+    """Measured if the model is the weakest point, and any defence fits the scenario."""
+    quorum_change: QuorumChange | None = None
+    """Searched for if the ledger is the weakest point."""
 
     @property
     def weakest(self) -> tuple[str, ...]:
@@ -126,72 +176,7 @@ class FaultTolerance:
             "weakest": list(self.weakest),
             "scores": None if self.scores is None else asdict(self.scores),
             "fork_run": None if run is None else {**asdict(run), "path": str(run.path)},
+            "defence": None if self.defence is None else asdict(self.defence),
+            "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
             "directory": str(self.path),
         }
-
-
-def add_ledger_results(
-    result: FaultTolerance, plan: StudyPlan, facts: StudyFacts
-) -> FaultTolerance:
-    """Add halt, reject, accept and fork."""
-    added = {}
-    for family, threshold in zip(plan.families, facts.thresholds, strict=True):
-        name = str(family.axes["failure"])
-        tolerance = _read_threshold(family, threshold, _ATTACKS[name])
-        if name == "accept" and _only_stalls(facts, family, threshold):
-            tolerance = replace(tolerance, note="with them no model was decided, good or bad")
-        added[name] = tolerance
-    return replace(result, thresholds={**result.thresholds, **added})
-
-
-def add_model_results(result: FaultTolerance, plan: StudyPlan, facts: StudyFacts) -> FaultTolerance:
-    """Add the threshold of the attack that breaks the margin first."""
-    pairs = list(zip(plan.families, facts.thresholds, strict=True))
-    family, threshold = next((each for each in pairs if each[1].broken is not None), pairs[0])
-    attacked: dict[str, dict[int, float]] = {}
-    for cell in facts.cells[1:]:
-        if cell.estimate.value is not None:
-            by_count = attacked.setdefault(str(cell.axes["attack"]), {})
-            by_count[int(cell.axes["faulty"])] = cell.estimate.value / 1e6
-    control = facts.cells[0]
-    scores = ModelScores(
-        margin=facts.question.margin or 0.0,
-        seeds=control.replications,
-        honest=None if control.estimate.value is None else control.estimate.value / 1e6,
-        attacked=attacked,
-    )
-    tolerance = _read_threshold(family, threshold, str(family.axes["attack"]))
-    return replace(result, thresholds={**result.thresholds, "model": tolerance}, scores=scores)
-
-
-def _read_threshold(family: Family, threshold: ThresholdResult, attack: str) -> Tolerance:
-    broken, is_open = threshold.broken, bool(threshold.provisional) or not threshold.decided
-    return Tolerance(
-        tolerated=threshold.held,
-        breaks=broken,
-        theory=None if threshold.theory_interval is None else threshold.theory_interval[1],
-        agrees=threshold.agrees,
-        hospitals=_name_attackers(family, broken) if broken else (),
-        attack=attack if broken else None,
-        decided=threshold.decided,
-        provisional=is_open,
-        note=(threshold.provisional or threshold.note) if is_open else "",
-    )
-
-
-def _name_attackers(family: Family, count: int) -> tuple[str, ...]:
-    task = family.cell(count).task
-    fault = task.fault or {}
-    if fault.get("kind") == SPLIT:
-        chosen = lying_hospitals(expand_faults(build_scenario(task, task.seed)).faults)
-    else:
-        chosen = frozenset(place(count, task.scenario, task.placement, purpose_of(fault)))
-    return tuple(each for each in task.scenario.hospitals if each in chosen)
-
-
-def _only_stalls(facts: StudyFacts, family: Family, threshold: ThresholdResult) -> bool:
-    """Whether the runs that broke a judgement decided nothing, instead of deciding wrongly."""
-    broken = family.cell(threshold.broken).id
-    return any(
-        cell.id == broken and not cell.measures["judgement"].get("violated") for cell in facts.cells
-    )

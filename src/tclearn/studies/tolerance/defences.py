@@ -1,0 +1,100 @@
+"""Tries changes of a scenario against the attack that broke it, so that advice is measured."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import PPM
+
+from .attacks import ADAPTIVE, Attack, list_fitting_attacks
+from .designs import change_scenario, design_model_study, plan_study
+from .result import DefenceTrial
+from .scoring import Scorer, mean_score
+from .worst_attack import search_seeds
+
+DEFENCES: Final = {
+    "selection": ("selection={}",),
+    "selection among averaged updates": ("training.scheme=fedavg", "selection={}"),
+    "a check of each update": ("admission={}",),
+    "robust rules": ("combination={}",),
+    "robust rules after a check of each update": ("admission={}", "combination={}"),
+    "a search for poisoners in masked sums": ("protection.search={}",),
+    "an adaptive norm bound": ("proof.adaptive={}",),
+    "a vote that learns from earlier candidates": ("validation.conformal={}",),
+}
+"""The settings that may protect the model, by purpose."""
+
+CHOICE_SEEDS: Final = 3
+"""The seeds on which the best defence and the worst attack on it are chosen."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Defended:
+    """A defence under the worst of its attacks, on the seeds of the choice."""
+
+    purpose: str
+    scorer: Scorer
+    attack: Attack
+    score: float
+
+
+def try_defences(
+    scorer: Scorer, attack: Attack, seed_count: int, working: Callable[[str], None]
+) -> DefenceTrial | None:
+    """Choose the best defence on some seeds and measure it on others; None if none fits.
+
+    Each defence meets the attack that broke the model, and the attacks that know the defence.
+
+    Raises:
+        StudyInterruptedError: The user has asked to stop.
+    """
+    choice_seeds = search_seeds(min(seed_count, CHOICE_SEEDS))
+    tried = []
+    for purpose, defended in _list_fitting(scorer):
+        working(f"defending with {purpose}")
+        fitting = list_fitting_attacks(defended.control.task.scenario)
+        names = [each for each in fitting if each == attack.name or each in ADAPTIVE]
+        attacks = [replace(attack, name=each) for each in names]
+        scores = [mean_score(rows) for rows in defended.attacked(attacks, choice_seeds)]
+        worst = attacks[scores.index(min(scores))]
+        tried.append(_Defended(purpose, defended, worst, min(scores)))
+    if not tried:
+        return None
+    best = max(tried, key=lambda each: each.score)
+    seeds = range(seed_count)
+    (before,) = scorer.attacked([attack], seeds)
+    (after,) = best.scorer.attacked([best.attack], seeds)
+    gain = scorer.compare(after, before)
+    return DefenceTrial(
+        tried=tuple(each.purpose for each in tried),
+        best=best.purpose,
+        settings=DEFENCES[best.purpose],
+        attack=best.attack.name,
+        before=mean_score(before),
+        after=mean_score(after),
+        low=gain.low,
+        high=gain.high,
+    )
+
+
+def _list_fitting(scorer: Scorer) -> Iterator[tuple[str, Scorer]]:
+    """Yield the defences that the scenario allows and does not have yet, each only once."""
+    task = scorer.control.task
+    margin = f"{(scorer.control.question.margin_ppm or 0) * 100 / PPM:g} %"
+    seen: list[Scenario] = []
+    for purpose, settings in DEFENCES.items():
+        changed = change_scenario(task.scenario, settings)
+        if changed is None or changed in seen:
+            continue
+        seen.append(changed)
+        changed = changed.model_copy(update={"seed": task.seed})  # a cell's scenario has no seed
+        try:
+            planned = plan_study(design_model_study(changed, (), margin, 1))
+        except ScenarioError:  # the data do not allow it
+            continue
+        control = planned.families[0].cell(0)
+        # Full runs with proofs would take longer than the whole measurement before them.
+        if control.task.fidelity == "learning" or task.fidelity == "full":
+            yield purpose, Scorer(control, scorer.engine)

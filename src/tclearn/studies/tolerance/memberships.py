@@ -1,0 +1,116 @@
+"""The memberships that a scenario passes through, each as the keys of a scenario of its own.
+
+The coalition may refuse a notice, so the memberships are read from the ledger of an honest run.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.load import parse, resolve_scenario
+from tclearn.config.notices import MembershipChange
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.consensus.quorums.sets import QuorumSet, greatest_quorum
+from tclearn.formatting.humanize import plural
+from tclearn.ledger.format.block import decode_block
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.membership import DECLARED, Membership, founding_membership, memberships_after
+from tclearn.simulation.engine.directory import MemoryRun
+
+_OF_AGREEMENT: Final = ("hospitals", "protocol", "network", "signature")
+
+
+@dataclass(frozen=True, slots=True)
+class Members:
+    """Hospitals that decide some blocks together."""
+
+    name: str
+    """For readers, such as ``4 members from block 3``."""
+    keys: Mapping[str, Any]
+    """The keys of a scenario file that their agreement depends on."""
+
+
+def list_memberships(honest: Scenario) -> tuple[Members, ...]:
+    """The distinct memberships of a scenario without faults, in the order of their first block."""
+    tree = resolve_scenario(honest)
+    keys = {key: tree[key] for key in _OF_AGREEMENT}
+    if not any(isinstance(each, MembershipChange) for each in honest.notices):
+        return (Members(plural(len(honest.hospitals), "member"), keys),)
+    distinct: list[Members] = []
+    for membership in _run_for_memberships(honest):
+        members = _restrict(keys, membership)
+        if all(members.keys != each.keys for each in distinct):
+            distinct.append(members)
+    return tuple(distinct)
+
+
+def _run_for_memberships(scenario: Scenario) -> tuple[Membership, ...]:
+    from tclearn.simulation.coalition.bootstrap import bootstrap  # loads torch
+    from tclearn.simulation.coalition.run import simulate
+
+    coalition = bootstrap(scenario)
+    run = MemoryRun()
+    simulate(scenario, coalition, run, lambda _: None, lambda: None)
+    longest = max((list(run.store(each).payloads()) for each in scenario.hospitals), key=len)
+    genesis = coalition.genesis.core.body
+    assert isinstance(genesis, Genesis)  # noqa: S101 (bootstrap made it)
+    history: tuple[Membership, ...] = (founding_membership(genesis),)
+    for payload in longest:
+        block, _ = decode_block(payload)
+        history = memberships_after(history, genesis, block.core)
+    return history
+
+
+def _restrict(keys: Mapping[str, Any], membership: Membership) -> Members:
+    """The same protocol and network among the members alone."""
+    # A member whose slices have all left can decide nothing, and no quorum counts on it.
+    deciding = greatest_quorum(membership.quorum_sets.keys(), membership.quorum_sets)
+    hospitals = [each for each in keys["hospitals"] if each in deciding]
+    protocol = dict(keys["protocol"])
+    if protocol["rule"] == DECLARED:
+        protocol["quorum_sets"] = {
+            each: _write_quorum_set(membership.quorum_sets[each], deciding) for each in hospitals
+        }
+    network = _restrict_network(keys["network"], deciding)
+    restricted = {**keys, "hospitals": hospitals, "protocol": protocol, "network": network}
+    name = f"{plural(len(hospitals), 'member')} from block {membership.since}"
+    try:
+        parse(as_yaml({"scenario": "members", **restricted}), "members")
+    except ScenarioError:  # the graph needs the others as relays, or has no such shape without them
+        network["graph"] = "complete"
+        network.pop("degree", None)
+        name += ", all linked"
+    return Members(name, restricted)
+
+
+def _write_quorum_set(quorum_set: QuorumSet, members: Collection[str]) -> dict[str, Any]:
+    """A quorum set as a scenario file has it, without the entries that members cannot satisfy."""
+    return {
+        "threshold": quorum_set.threshold,
+        "validators": [each for each in quorum_set.validators if each in members],
+        "inner_sets": list(_write_inner_sets(quorum_set, members)),
+    }
+
+
+def _write_inner_sets(quorum_set: QuorumSet, members: Collection[str]) -> Iterator[dict[str, Any]]:
+    for inner in quorum_set.inner_sets:
+        written = _write_quorum_set(inner, members)
+        if len(written["validators"]) + len(written["inner_sets"]) >= inner.threshold:
+            yield written
+
+
+def _restrict_network(network: Mapping[str, Any], members: Collection[str]) -> dict[str, Any]:
+    restricted = dict(network)
+    if not isinstance(network["graph"], str):
+        restricted["graph"] = [
+            edge for edge in network["graph"] if edge[0] in members and edge[1] in members
+        ]
+    if "regions" in network:
+        places = network["regions"]["places"]
+        restricted["regions"] = {
+            **network["regions"],
+            "places": {name: places[name] for name in places if name in members},
+        }
+    return restricted
