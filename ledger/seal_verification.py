@@ -5,7 +5,7 @@ greatest fixpoint over the members' quorum sets, never a count.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import chain
 
@@ -31,7 +31,8 @@ from .format.attestation import required_attestations
 from .format.block import Block, Core, RecordType, launch_id
 from .format.body import Body, candidate_digest
 from .format.genesis import Genesis
-from .format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice
+from .format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice, Notice
+from .format.restart import derive_signing_id, follows_barrier
 from .format.seal import (
     NodeSeal,
     ProposalSeal,
@@ -62,6 +63,16 @@ class SealContext:
     quorum suffices."""
     members: Membership
     """The keys and quorum sets."""
+    restart_nonce: Digest | None = None
+    """The nonce under which statements and updates are verified."""
+
+    def under(self, nonce: Digest | None) -> "SealContext":
+        """The same for the signatures under a restart nonce."""
+        return self if nonce == self.restart_nonce else replace(self, restart_nonce=nonce)
+
+    def signing_id(self, slot: int) -> Digest:
+        """The value that the statements and updates of a slot cover."""
+        return derive_signing_id(self.launch_id, slot, self.restart_nonce)
 
 
 def build_seal_context(
@@ -93,7 +104,9 @@ def signature_count(block: Block) -> int:
     """Signatures that a block carries."""
     seal = block.seal
     listed = (seal.attestations, seal.verdicts, seal.votes, seal.possessions)
-    return sum(map(len, (*listed, seal.witness_possessions))) + (seal.proposal is not None)
+    restarted = () if seal.restart is None else seal.restart.possessions
+    count = sum(map(len, (*listed, seal.witness_possessions, restarted)))
+    return count + (seal.proposal is not None)
 
 
 def check_seal(
@@ -109,6 +122,7 @@ def check_seal(
     """
     if isinstance(block.core.body, Genesis):
         return
+    context = context.under(block.seal.nonce)
     judged = _candidate_of(block.core)
     yield from _check_proposal(block, judged, value, context, leader)
     yield from _check_attestations(block, context)
@@ -118,6 +132,27 @@ def check_seal(
     yield from check_votes(block, value, context)
 
 
+def check_restart(block: Block, before: ChainState) -> Iterator[Violation | SignatureCheck]:
+    """Check that the nonce changes exactly at barriers, and there with the consent of all members.
+
+    Args:
+        block: A block that the chain has taken in.
+        before: The chain before it.
+    """
+    restart, slot = block.seal.restart, block.core.slot
+    if not follows_barrier(before.launch, slot):
+        if block.seal.nonce != before.restart_nonce:
+            yield Violation("BAD_RESTART", "the restart nonce of the previous block", "another")
+        elif restart is not None and restart.possessions:
+            yield Violation("BAD_RESTART", "proofs of possession only after a barrier", "some")
+    elif restart is None:
+        yield Violation("BAD_RESTART", "a restart nonce after a barrier", "none")
+    else:
+        keys = {node: each.witness_key for node, each in before.members.members.items()}
+        scope = derive_signing_id(before.launch_id, slot, restart.nonce)
+        yield from check_possessions(restart.possessions, keys, scope)
+
+
 def check_possessions(
     seals: Sequence[NodeSeal], keys: Mapping[NodeId, PublicKey], scope: Digest
 ) -> Iterator[Violation | SignatureCheck]:
@@ -125,8 +160,8 @@ def check_possessions(
 
     Args:
         seals: The proofs.
-        keys: The keys that a genesis names.
-        scope: Its launch id; before format 6, its run digest.
+        keys: The keys that a genesis names, or those of the members after a barrier.
+        scope: The launch id or signing id; before format 6, the run digest.
     """
     provers = [seal.node for seal in seals]
     if provers != sorted(keys):
@@ -165,7 +200,9 @@ def _check_proposal(
 def _check_attestations(block: Block, context: SealContext) -> Iterator[Violation | SignatureCheck]:
     """Check that exactly the authors of the candidate's content have signed it."""
     core, by = block.core, context.genesis.format
-    needed = required_attestations(core.body, context.launch_id, core.slot, core.prev, by)
+    # A notice is signed ahead of its slot, and so perhaps before the barrier.
+    scope = context.launch_id if isinstance(core.body, Notice) else context.signing_id(core.slot)
+    needed = required_attestations(core.body, scope, core.slot, core.prev, by)
     authors = [each.node for each in needed]
     signers = [seal.node for seal in block.seal.attestations]
     if authors != signers:
@@ -209,9 +246,10 @@ def _check_verdicts(block: Block, judged: Digest, context: SealContext) -> Itera
 
 def _verdict_signatures(block: Block, context: SealContext) -> Iterator[SignatureCheck]:
     slot, keys, digests = block.core.slot, context.members.nodes, context.members.digests
+    signing_id = context.signing_id(slot)
     for seal in block.seal.verdicts:
         if seal.node in keys:
-            yield _verdict_check(seal, slot, context.launch_id, keys[seal.node], digests[seal.node])
+            yield _verdict_check(seal, slot, signing_id, keys[seal.node], digests[seal.node])
 
 
 def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
@@ -264,9 +302,10 @@ def check_votes(
         context.members.digests,
     )
     yield from _check_certificate(block, votes, context)
+    signing_id = context.under(block.seal.nonce).signing_id(block.core.slot)
     for seal in block.seal.votes:
         if (node := seal.node) in votes:
-            signer = context.launch_id, keys[node], digests[node]
+            signer = signing_id, keys[node], digests[node]
             yield _statement_check(code, votes[node], node, seal.signature, *signer)
 
 
@@ -345,7 +384,8 @@ def extract_votes(block: Block, value: Digest, context: SealContext) -> dict[Nod
 def signature_check(code: str, signed: Signed[Statement], context: SealContext) -> SignatureCheck:
     """The signature check for a genesis node's statement; it fails with ``code``."""
     node = signed.node
-    signer = context.launch_id, context.members.nodes[node], context.members.digests[node]
+    signing_id = context.signing_id(signed.statement.slot)
+    signer = signing_id, context.members.nodes[node], context.members.digests[node]
     return _statement_check.__wrapped__(code, signed.statement, node, signed.signature, *signer)
 
 
@@ -382,6 +422,7 @@ def valid_votes(
         context: The keys and quorum sets of the chain.
         verify: Verifies the signatures.
     """
+    context = context.under(block.seal.nonce)
     votes = extract_votes(block, value, context)
     signed = (
         Signed(votes[seal.node], seal.node, seal.signature)

@@ -27,6 +27,10 @@ _NO_LAUNCH = (
     "Before format 6, two runs of one scenario sign under one chain id. If a replica given with "
     "--replica is from another run, honest hospitals can look as if they had signed a fork."
 )
+_NO_RESTARTS = (
+    "Before format 7, all continuations of a resumed run sign under one launch. If a replica given "
+    "with --replica is from another one, honest hospitals can look as if they had signed a fork."
+)
 _WITHHELD = (
     "One chain has evidence against a hospital whose own replica is not on that chain. The "
     "hospital is not proven faulty; an anchor would name it or clear it."
@@ -138,5 +142,7 @@ def _list_notes(chains: Chains, *, copies: bool) -> Iterator[str]:
         yield _GENESES.format(len(chain_ids))
     if copies and any(not each.founded.format.has_launch for each in chains.counting):
         yield _NO_LAUNCH
+    elif copies and any(not each.founded.format.has_restarts for each in chains.counting):
+        yield _NO_RESTARTS
     if chains.scope.withheld:
         yield _WITHHELD

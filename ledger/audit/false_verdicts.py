@@ -37,12 +37,13 @@ class FalseVerdicts:
                 continue
             by_slot = self._by_signer.setdefault((replica.keys.launch_id, seal.node), {})
             is_new = slot not in by_slot and len(by_slot) < FINDING_COUNT_MAX
-            if is_new and self._is_signed(replica, seal, slot):
+            if is_new and self._is_signed(replica, seal, block):
                 by_slot[slot] = _accuse(replica, block, seal.node, why)
 
-    def _is_signed(self, replica: ReplicaAudit, seal: VerdictSeal, slot: int) -> bool:
+    def _is_signed(self, replica: ReplicaAudit, seal: VerdictSeal, block: Block) -> bool:
         """A forged verdict must not take the place of a signed one."""
-        context = replica.keys.deciding(slot)
+        slot = block.core.slot
+        context = replica.keys.deciding(slot).under(block.seal.nonce)
         if seal.node not in context.members.nodes or not replica.keys.speaks:
             return False
         signed: Signed[Statement] = Signed(sealed_verdict(seal, slot), seal.node, seal.signature)

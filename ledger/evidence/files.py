@@ -14,7 +14,7 @@
 `ledger.evidence.verify` verifies it.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Annotated
 
 from tclearn.consensus.statements import Statement
@@ -35,7 +35,7 @@ from ..format.epoch import EpochCandidate
 from ..format.norm import PROOF_FILE_SIZE_MAX
 from ..format.notice import Misconduct
 from ..format.record import PAYLOAD_SIZE_MAX
-from ..format.scalars import Codec, octets
+from ..format.scalars import DIGEST, Codec, octets
 from ..format.statement import SIGNED, STATEMENT
 
 EVIDENCE_SIZE_MAX = 512 * 1024 * 1024
@@ -45,6 +45,7 @@ _SUBJECT_LABEL = "tclearn/evidence/v1"
 _PAYLOAD = octets(range(1, PAYLOAD_SIZE_MAX + 1))
 _BLOCK = Codec(lambda value: decode_block(_PAYLOAD.read(value))[0], encode_block)
 _UPDATE = row(UpdateEntry)
+_Nonce = Annotated[Digest | None, "restart", DIGEST]
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +56,8 @@ class Equivocation:
     """The chain that both are about."""
     first: Annotated[Signed[Statement], SIGNED]
     second: Annotated[Signed[Statement], SIGNED]
+    restart_nonce: _Nonce = None
+    """The nonce that both are signed under (`ledger.format.restart`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +83,8 @@ class SignedUpdate:
     """The update."""
     signature: bytes
     """The author's signature over all of these (`ledger.format.attestation`)."""
+    restart_nonce: _Nonce = field(default=None, kw_only=True)
+    """The nonce that it is signed under (`ledger.format.restart`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -243,6 +248,19 @@ def slot_of(evidence: Evidence) -> int:
             return slot
         case FalseOpening() | FalseClaim() | FalseSum() | FalseShares():
             return evidence.collection.core.slot
+
+
+def restart_nonce_of(evidence: Evidence) -> Digest | None:
+    """The nonce under which the statements and updates of the evidence must verify."""
+    match evidence:
+        case Equivocation() | SignedUpdate():
+            return evidence.restart_nonce
+        case TwoUpdates():
+            return evidence.first.restart_nonce
+        case ForkEvidence(first=block) | FalseVerdict(block=block):
+            return block.seal.nonce
+        case FalseOpening() | FalseClaim() | FalseSum() | FalseShares():
+            return evidence.collection.seal.nonce
 
 
 def chain_of(evidence: Evidence) -> Digest:

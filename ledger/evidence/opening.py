@@ -304,7 +304,7 @@ def _check_author(
     signatures = {seal.node: seal.signature for seal in block.seal.attestations}
     if key is None or author not in signatures:
         raise Violation("BAD_SIGNATURE", f"a masked update signed by {author}", "none")
-    place = context.launch_id, core.slot, core.prev, candidate.base
+    place = context.signing_id(core.slot), core.slot, core.prev, candidate.base
     signed = update_attestation(*place, _find_entry(candidate, author))
     try:
         verify_value(key, signed.label, signed.fields, signatures[author])
@@ -322,7 +322,8 @@ def _verify_proposer(block: Block, value: Digest, context: SealContext) -> NodeI
     assert isinstance(body, CollectionCandidate)  # noqa: S101 - checked by the caller
     proposal = Proposal(block.core.slot, candidate_digest(body), seal.accepted, seal.rejected)
     digests = context.members.digests
-    label, fields = signing_fields(proposal, context.launch_id, proposer, digests[proposer])
+    signing_id = context.signing_id(proposal.slot)
+    label, fields = signing_fields(proposal, signing_id, proposer, digests[proposer])
     try:
         verify_value(key, label, fields, seal.signature)
     except SignatureError as error:

@@ -57,6 +57,7 @@ from .files import (
     encode_evidence,
     evidence_subject,
     misconduct_of,
+    restart_nonce_of,
     slot_of,
 )
 from .opening import verify_unmasking_evidence
@@ -179,7 +180,7 @@ def check_evidence(
     Raises:
         Violation: It proves nothing; the error names the rule, and the expected and found values.
     """
-    context = _build_context(genesis, history, slot_of(evidence))
+    context = _build_context(genesis, history, slot_of(evidence)).under(restart_nonce_of(evidence))
     if isinstance(evidence, UnmaskingEvidence):
         culprit, why = verify_unmasking_evidence(evidence, context)
         explanation = f"in slot {slot_of(evidence)} {why}{_key_caveat(context)}"
@@ -265,6 +266,7 @@ def _check_fork(evidence: ForkEvidence, context: SealContext) -> Conviction:
         _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), core.chain.hex())
         _check_same("BAD_SLOT", "a block of height", str(core.slot), str(core.height))
     _check_same("TWO_SLOTS", "a second block of slot", str(slot), str(cores[1].slot))
+    _check_one_continuation(evidence.first.seal.nonce, evidence.second.seal.nonce)
     values = [core_hash(core) for core in cores]
     if values[0] == values[1]:
         raise Violation("SAME_BLOCK", "two blocks that differ", f"{values[0].hex()} twice")
@@ -322,7 +324,7 @@ def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
     key = context.members.nodes.get(author)
     if key is None:
         raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", author)
-    signed = attestation_of(evidence, context.launch_id)
+    signed = attestation_of(evidence, context.signing_id(evidence.slot))
     place = (author, key, signed.label, signed.fields)
     check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
 
@@ -346,6 +348,7 @@ def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction
     author, slot = pair[0].entry.author, pair[0].slot
     _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
     _check_same("TWO_SLOTS", "a second update of slot", str(slot), str(pair[1].slot))
+    _check_one_continuation(pair[0].restart_nonce, pair[1].restart_nonce)
     # Compare the signed content: without a proof, a signature does not cover the parent.
     if attestation_of(pair[0]) == attestation_of(pair[1]):
         raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
@@ -398,6 +401,12 @@ def _check_signed(signed: Signed[Statement], context: SealContext) -> None:
     if signed.node not in context.members.nodes:
         raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", signed.node)
     check_all([signature_check("BAD_SIGNATURE", signed, context)])
+
+
+def _check_one_continuation(first: Digest | None, second: Digest | None) -> None:
+    """A correct node signs a slot again if the run is resumed, and may compute other values."""
+    if first != second:
+        raise Violation("TWO_RESTARTS", "signatures under one restart nonce", "two nonces")
 
 
 def _check_same(code: str, what: str, expected: str, actual: str) -> None:

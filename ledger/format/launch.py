@@ -14,6 +14,7 @@ from typing import Annotated, Final
 from tclearn.crypto.digest import Digest, digest
 
 from .codec import codec
+from .scalars import Positive
 
 ENVIRONMENT_COUNT_MAX: Final = 64
 """Libraries and kernels that an environment names."""
@@ -31,6 +32,8 @@ class Launch:
     sources: Digest
     """The digest of tclearn's sources."""
     environment: Environment
+    barrier_every: Positive | None = None
+    """The blocks between two barriers, if the run has any: see `ledger.format.restart`."""
 
 
 LAUNCH = codec(Launch)

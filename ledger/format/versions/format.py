@@ -37,6 +37,8 @@ class Format:
     responsible for it. Otherwise every rejected model counts against its only author."""
     has_launch: bool = True
     """Whether the genesis seal has a launch; otherwise the genesis has the environment."""
+    has_restarts: bool = True
+    """Whether hospitals sign under a new nonce after each barrier."""
     verdicts_state_thresholds: bool = True
     """Whether a verdict on a model signs the thresholds that it applied."""
     score_count_max: int = SCORE_COUNT_MAX

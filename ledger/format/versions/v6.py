@@ -2,6 +2,7 @@
 
 selection         none
 candidates        name only the updates that were aggregated
+restarts          none: all continuations of a resumed run sign under its launch id
 """
 
 from dataclasses import replace
@@ -24,4 +25,4 @@ def _upgrade(core: Map) -> Map:
     return core
 
 
-FORMAT_6 = replace(FORMAT_7, number=6, as_now=_upgrade, lists_submitted=False)
+FORMAT_6 = replace(FORMAT_7, number=6, as_now=_upgrade, lists_submitted=False, has_restarts=False)

@@ -50,7 +50,7 @@ def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> N
 
 
 def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(tmp_path, monkeypatch):
-    """A copy of the discarded block and the new one would convict all who signed both."""
+    """Somebody may hold a copy of the discarded block."""
     settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
     cut = stopped_after(tmp_path / "cut", load("honest", settings), events=2400).path
     kept = shutil.copytree(cut / "ledger" / "hospital-1", tmp_path / "kept" / "hospital-1")

@@ -224,7 +224,7 @@ def _are_signed(
     body: ModelCandidate | CollectionCandidate, step: ChainStep, state: ChainState
 ) -> bool:
     """Whether each author has signed its update; level L2 reports it if not."""
-    verifier = Verifier(state.launch_id)
+    verifier = Verifier(state.launch_id, lambda _: step.block.seal.nonce)
     try:
         for entry, seal in zip(body.entries, step.block.seal.attestations, strict=True):
             verifier.check_update(state, body.base, entry, seal.signature)

@@ -23,6 +23,7 @@ from .hospital.hospital import Hospital
 from .learning.round_numbers import RoundNumbers
 from .monitor.run_monitor import RunMonitor
 from .state.shared import RunSegment
+from .wire.restarts import Restarts
 
 Hosts = Sequence[tuple[Host, Hospital]]
 
@@ -40,8 +41,10 @@ def reseed_links(links: Links, barrier: Barrier | None) -> Links:
     return replace(links, seed=stream_seed(links.seed, "barrier", barrier.height))
 
 
-def replay_to_monitors(hosts: Hosts, monitor: RunMonitor, rounds: RoundNumbers) -> None:
-    """Pass the ledgers of a resumed run to its monitors, block by block.
+def replay_to_monitors(
+    hosts: Hosts, monitor: RunMonitor, rounds: RoundNumbers, restarts: Restarts
+) -> None:
+    """Pass the ledgers of a resumed run to its monitors and to `restarts`, block by block.
 
     Events that no ledger holds are lost: unrecorded violations, unused updates, and traffic.
     """
@@ -63,6 +66,7 @@ def replay_to_monitors(hosts: Hosts, monitor: RunMonitor, rounds: RoundNumbers) 
                     recorder.said(instance, signed.statement, block.core.time_us)
             states[instance] = chain.extend(state, block, value)
         for instance, _, block in read:
+            restarts.remember(block)
             checker.appended(instance, block, block.core.time_us)
             if monitor.secrecy is not None:
                 monitor.secrecy.appended(block, block.core.time_us)

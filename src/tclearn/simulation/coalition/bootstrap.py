@@ -197,7 +197,9 @@ def bootstrap(
         cohort=cohort,
         plan=plan,
         first_model=first_model,
-        genesis=_launch(genesis, made_by or provenance(), keys, witness_keys),
+        genesis=_launch(
+            genesis, made_by or provenance(), scenario.ledger.barrier_every, keys, witness_keys
+        ),
         costs=costs.for_model(forward=operations.forward, training=operations.training),
         operations=operations,
         poisonings=poisonings,
@@ -308,11 +310,13 @@ def _make_genesis(
 def _launch(
     genesis: Genesis,
     made_by: Provenance,
+    barrier_every: int | None,
     keys: Mapping[NodeId, PrivateKey],
     witness_keys: Mapping[NodeId, PrivateKey],
 ) -> Block:
     """The genesis block of a new execution, with the founders' proofs of possession."""
-    launch = Launch(Digest(token_bytes(DIGEST_SIZE)), made_by.sources, made_by.environment)
+    nonce = Digest(token_bytes(DIGEST_SIZE))
+    launch = Launch(nonce, made_by.sources, made_by.environment, barrier_every)
     unsigned = Block(founding_core(genesis), Seal(launch=launch))
     scope = launch_id(unsigned)
     voting, witness = (

@@ -46,6 +46,7 @@ from .monitor.traffic_meter import TrafficMeter
 from .outcome import Outcome
 from .state.shared import RunSegment, SharedContext
 from .timeouts import extend_timeouts
+from .wire.restarts import Restarts
 from .wire.verifier import Verifier
 
 Stopped = Callable[[], int | None]
@@ -113,7 +114,8 @@ class _Simulation:
         self._scenario, self._coalition, self._directory = scenario, coalition, directory
         self._follower = follower
         self._rounds = RoundNumbers()
-        self._verifier = Verifier(coalition.launch_id)
+        self._restarts = Restarts(coalition.genesis, coalition.witness_keys)
+        self._verifier = Verifier(coalition.launch_id, self._restarts.nonce_of)
         self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
         self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, reseed_links(plan.links, barrier))
@@ -168,6 +170,7 @@ class _Simulation:
             batch=make_batch_training(scenario, coalition, self._rounds),
             rounds=self._rounds,
             verifier=self._verifier,
+            restarts=self._restarts,
             observer=self._monitor,
             now=lambda: clock.now_us,
             hear=trace.add,
@@ -202,7 +205,7 @@ class _Simulation:
                 adversary.join(host)
             self._clock.call(0, adversary.start)
         if resumed:
-            replay_to_monitors(self._hosts, self._monitor, self._rounds)
+            replay_to_monitors(self._hosts, self._monitor, self._rounds, self._restarts)
         for host, _ in self._hosts:
             host.begin_again() if resumed else host.join()
 

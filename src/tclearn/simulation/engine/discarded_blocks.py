@@ -1,8 +1,8 @@
 """Keeps a resumed run from contradicting the blocks that resuming has discarded.
 
-A resumed run signs the blocks after its barrier again, in the same launch. If a package or a
-checkpoint has changed meanwhile, they differ, and together with a copy of the discarded blocks
-would convict honest hospitals. The run therefore stops before it records such a block.
+A resumed run computes the blocks after its barrier again. If a package or a checkpoint has changed
+meanwhile, they differ from blocks that others may have copied, and other updates would be published
+under the same noise and masks. The run therefore stops before it records such a block.
 """
 
 import json

@@ -17,8 +17,9 @@ from tclearn.ledger.format.block import Block, RecordType, decode_block, list_bl
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.membership import Membership
-from tclearn.ledger.seal_verification import SealContext, build_seal_context, check_seal
+from tclearn.ledger.seal_verification import build_seal_context, check_restart, check_seal
 from tclearn.ledger.signatures import SignatureCheck
+from tclearn.ledger.state import ChainState
 
 from ...engine.payload import (
     Effect,
@@ -102,9 +103,7 @@ class CatchUp:
             if block.core.height <= state.height:
                 continue
             chain.extend(state, block, value)
-            _check_seal(
-                block, value, build_seal_context(state, node), state.leader, shared.verifier
-            )
+            _check_seal(block, value, state, node, shared.verifier)
             if shared.scenario.seals_files and node not in state.members.nodes:
                 yield block, ()  # a non-member gets no files
                 continue
@@ -152,9 +151,10 @@ def check_files(
 
 
 def _check_seal(
-    block: Block, value: Digest, context: SealContext, leader: NodeId, verifier: Verifier
+    block: Block, value: Digest, before: ChainState, owner: NodeId, verifier: Verifier
 ) -> None:
-    for each in check_seal(block, value, context, leader):
+    context = build_seal_context(before, owner)
+    for each in (*check_restart(block, before), *check_seal(block, value, context, before.leader)):
         match each:
             case Violation():
                 raise each

@@ -35,6 +35,7 @@ from tclearn.ledger.membership import Membership
 from tclearn.ledger.state import ChainState
 
 from ..wire.messages import Draft, Motion, StatementMessage, UpdateMessage
+from ..wire.restarts import NonceOf, no_nonce
 
 NOTICE_REASON = "notice"
 """Reason of a verdict on a notice that this hospital cannot confirm."""
@@ -47,29 +48,39 @@ _Said = tuple[int, Digest, Digest, UpdateEntry]
 class EvidencePool:
     """Open motions of one hospital."""
 
-    def __init__(self, node: NodeId, genesis: Block, tell: Callable[[Evidence], None]) -> None:
+    def __init__(
+        self,
+        node: NodeId,
+        genesis: Block,
+        tell: Callable[[Evidence], None],
+        nonce_of: NonceOf = no_nonce,
+    ) -> None:
         """Start empty; `tell` is called with all evidence that the hospital finds."""
         self._node = node
         self._genesis = genesis
         self._tell = tell
+        self._nonce_of = nonce_of
         self._evidence: dict[NodeId, Evidence] = {}
         self._updates: dict[NodeId, tuple[_Said, bytes]] = {}
 
     def convict(self, first: Signed[Statement], second: Signed[Statement]) -> None:
         """Make evidence of two statements that one node signed, and keep it; never of its own."""
         if first.node != self._node:
-            self._keep(first.node, Equivocation(core_hash(self._genesis.core), first, second))
+            chain_id = core_hash(self._genesis.core)
+            nonce = self._nonce_of(first.statement.slot)
+            self._keep(first.node, Equivocation(chain_id, first, second, nonce))
 
     def accuse_of_update(self, message: UpdateMessage, parent: Digest) -> None:
         """Keep an update that its author should not have signed as evidence."""
         entry, place = message.entry, (message.slot, parent, message.base)
         signed = (core_hash(self._genesis.core), *place, entry, message.signature)
+        nonce = self._nonce_of(message.slot)
         body = self._genesis.core.body
         committed = body.row_counts if isinstance(body, Genesis) else {}
         if committed and entry.sample_count > committed.get(entry.author, 0):
-            self._keep(entry.author, FalseRowCount(*signed))
+            self._keep(entry.author, FalseRowCount(*signed, restart_nonce=nonce))
         else:
-            self._keep(entry.author, FalseProof(*signed, message.proof))
+            self._keep(entry.author, FalseProof(*signed, message.proof, restart_nonce=nonce))
 
     def compare_updates(self, message: StatementMessage | UpdateMessage, parent: Digest) -> None:
         """Keep the update that each author signed for the open slot; a second one convicts it.
@@ -84,9 +95,10 @@ class EvidencePool:
                 self._updates[entry.author] = fields, signature
             elif first[0] != fields and entry.author != self._node:
                 chain_id = core_hash(self._genesis.core)
+                nonce = self._nonce_of(message.slot)
                 pair = TwoUpdates(
-                    SignedUpdate(chain_id, *first[0], first[1]),
-                    SignedUpdate(chain_id, *fields, signature),
+                    SignedUpdate(chain_id, *first[0], first[1], restart_nonce=nonce),
+                    SignedUpdate(chain_id, *fields, signature, restart_nonce=nonce),
                 )
                 if attestation_of(pair.first) != attestation_of(pair.second):
                     self._keep(entry.author, pair)

@@ -67,7 +67,10 @@ class Incarnation:
         """Statements and updates signed."""
         self.memory = Memory()
         self.evidence = EvidencePool(
-            node, coalition.genesis, partial(shared.observer.accused, config.instance)
+            node,
+            coalition.genesis,
+            partial(shared.observer.accused, config.instance),
+            shared.restarts.nonce_of,
         )
         self.kept_keys: EpochKeyStore | None = None
         """The keys that it shares with other members, if the scenario needs any."""
@@ -101,7 +104,7 @@ class Incarnation:
         chain_id = self.replica.state.chain_id
         keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
         signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
-        self.signer = Signer(node, keys, coalition.launch_id, signed)
+        self.signer = Signer(node, keys, coalition.launch_id, signed, self.shared.restarts.nonce_of)
         files.callback(self.signer.close)
         witness_key = coalition.witness_keys[node]
         self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)

@@ -20,6 +20,7 @@ from ..bootstrap import Coalition
 from ..learning.batch_training import BatchTraining
 from ..learning.round_numbers import RoundNumbers
 from ..learning.update_log import Origin
+from ..wire.restarts import Restarts
 from ..wire.verifier import Verifier
 
 
@@ -85,6 +86,8 @@ class SharedContext:
     """The round of each slot, by which faults begin and end."""
     verifier: Verifier
     """Checks signatures and proofs, with one cache for all hospitals."""
+    restarts: Restarts
+    """The nonces that signatures cover after barriers."""
     observer: Observer
     now: Callable[[], int]
     """The simulated time, in microseconds."""

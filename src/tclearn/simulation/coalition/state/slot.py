@@ -5,6 +5,7 @@ slot is built from it alone, and is dropped with it.
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 from tclearn.consensus.messages import Propose
@@ -176,7 +177,8 @@ class Slot:
         ):
             return None  # too many liars have decided what the chain forbids
         seal = build_seal(self.signed.values(), value, core, draft, context.members.digests)
-        block = Block(core, seal)
+        restart = self.mine.shared.restarts.build_restart(core.slot, state.members)
+        block = Block(core, replace(seal, restart=restart))
         if find_seal_violation(block, value, context, state.leader) is not None:
             return None
         return block, () if draft is None else draft.files

@@ -14,11 +14,13 @@ from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
 from tclearn.ledger.format.genesis import Member
 from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, QualityNotice
+from tclearn.ledger.format.restart import derive_signing_id
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.membership import Membership
 from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
 from tclearn.ledger.storage.sign_state import ConflictError, SignState
 
+from .restarts import NonceOf, no_nonce
 from .sum_messages import (
     PART_LABEL,
     REQUEST_LABEL,
@@ -37,13 +39,19 @@ class Signer:
     """Signs for one node in one launch, and writes each statement to disk before it is sent."""
 
     def __init__(
-        self, node: NodeId, keys: Sequence[PrivateKey], launch_id: Digest, state: SignState
+        self,
+        node: NodeId,
+        keys: Sequence[PrivateKey],
+        launch_id: Digest,
+        state: SignState,
+        nonce_of: NonceOf = no_nonce,
     ) -> None:
         """Take the voting keys in the order of their use, and start with the first."""
         self._node = node
         self._keys = keys
         self._key = keys[0]
         self._launch_id = launch_id
+        self._nonce_of = nonce_of
         self._quorum_set = _NO_QUORUM_SET
         self._state = state
 
@@ -132,7 +140,7 @@ class Signer:
             SimulationError: When this node signed another one in this round.
             StoreError: When it cannot be kept; it is not signed then.
         """
-        needed = update_attestation(self._launch_id, slot, parent, base, entry)
+        needed = update_attestation(self._signing_id(slot), slot, parent, base, entry)
         try:
             return self._release(slot, "update", needed.label, needed.fields)
         except ConflictError as error:
@@ -214,7 +222,11 @@ class Signer:
         )
 
     def _fields(self, statement: Statement) -> tuple[str, list[Value]]:
-        return signing_fields(statement, self._launch_id, self._node, self._quorum_set)
+        signing_id = self._signing_id(statement.slot)
+        return signing_fields(statement, signing_id, self._node, self._quorum_set)
+
+    def _signing_id(self, slot: int) -> Digest:
+        return derive_signing_id(self._launch_id, slot, self._nonce_of(slot))
 
     def _conflict(self, error: ConflictError) -> SimulationError:
         return SimulationError(f"{self._node} was asked to contradict itself: {error}")

@@ -27,6 +27,7 @@ from tclearn.ledger.format.norm import (
     decode_proof_file,
 )
 from tclearn.ledger.format.notice import Notice
+from tclearn.ledger.format.restart import derive_signing_id
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.format.statement import check_reason, check_recordable
 from tclearn.ledger.membership import Membership
@@ -34,6 +35,7 @@ from tclearn.ledger.seal_verification import attesting_key
 from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
 from tclearn.ledger.state import ChainState
 
+from .restarts import NonceOf, no_nonce
 from .sum_messages import (
     PART_LABEL,
     REQUEST_LABEL,
@@ -69,8 +71,9 @@ def key_of(node: NodeId, members: Membership) -> PublicKey:
 class Verifier:
     """Checks the signatures of other nodes in one launch."""
 
-    def __init__(self, launch_id: Digest) -> None:
+    def __init__(self, launch_id: Digest, nonce_of: NonceOf = no_nonce) -> None:
         self._launch_id = launch_id
+        self._nonce_of = nonce_of
         self._sound: dict[int, tuple[Signed[Statement], PublicKey, Digest]] = {}
         """The statements that passed `check`, with their keys: all receivers get the same object.
         """
@@ -96,7 +99,8 @@ class Verifier:
         by = (signed, key, members.digests[node])
         if self._sound.get(id(signed)) == by:  # the entry holds its object, so the id is its own
             return
-        label, fields = signing_fields(statement, self._launch_id, node, members.digests[node])
+        signing_id = self._signing_id(statement.slot)
+        label, fields = signing_fields(statement, signing_id, node, members.digests[node])
         self.check_fields(key, label, fields, signed.signature)
         check_recordable(statement)
         if isinstance(statement, Verdict):
@@ -114,7 +118,8 @@ class Verifier:
             SignatureError: When the author is no member or did not sign this.
         """
         key = key_of(entry.author, state.members)
-        needed = update_attestation(self._launch_id, state.height + 1, state.head, base, entry)
+        slot = state.height + 1
+        needed = update_attestation(self._signing_id(slot), slot, state.head, base, entry)
         self.check_fields(key, needed.label, needed.fields, signature)
 
     def check_notice(
@@ -223,6 +228,9 @@ class Verifier:
         if key not in self._opened:
             self._opened[key] = check_total(rule, commitments, opening)
         return self._opened[key]
+
+    def _signing_id(self, slot: int) -> Digest:
+        return derive_signing_id(self._launch_id, slot, self._nonce_of(slot))
 
     def check_fields(
         self, key: PublicKey, label: str, fields: Sequence[Value], signature: bytes

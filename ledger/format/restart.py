@@ -1,0 +1,36 @@
+"""Restarts: what tells two continuations of one launch apart.
+
+A run with barriers can be copied, and each copy resumed. If training does not repeat, as on a GPU,
+honest hospitals then sign other blocks for the same slots. They therefore draw a nonce at every
+barrier, and their statements and updates cover it until the next one. Signatures under two nonces
+never combine into evidence.
+
+A liar must not escape by drawing a nonce of its own. The first block after a barrier therefore
+shows that all members have taken its nonce. Source: docs/ledger-format.md, restarts.
+"""
+
+from functools import lru_cache
+
+from tclearn.crypto.digest import Digest, digest
+
+from .launch import Launch
+
+
+def count_barriers(launch: Launch | None, slot: int) -> int:
+    """The number of barriers before a slot."""
+    if launch is None or launch.barrier_every is None:
+        return 0
+    return max(slot - 1, 0) // launch.barrier_every
+
+
+def follows_barrier(launch: Launch | None, slot: int) -> bool:
+    """Whether a slot is the first after a barrier."""
+    return count_barriers(launch, slot) > count_barriers(launch, slot - 1)
+
+
+@lru_cache(maxsize=16)  # all signatures of a slot have the same
+def derive_signing_id(launch_id: Digest, slot: int, nonce: Digest | None) -> Digest:
+    """The value that the statements and updates of a slot cover; the launch id without a nonce."""
+    if nonce is None:
+        return launch_id
+    return digest("tclearn/restart/v1", [launch_id, slot, nonce])
