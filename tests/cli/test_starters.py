@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+import tclearn
 from tclearn.config.data_check import inspect_data_file
 from tclearn.config.load import parse
 from tests.support.campaign import tries
@@ -94,7 +95,21 @@ def test_a_printed_starter_runs_one_round(seed):
 
 @pytest.mark.parametrize("kind", range(KINDS))
 @pytest.mark.parametrize("site_count", [3, 4])
-def test_every_outcome_gets_a_starter_that_averages(kind, site_count):
+def test_every_starter_averages_and_selects_from_four_sites_on(kind, site_count):
     settings = write_table(kind, 400, site_count)
     scenario = parse(inspect_data_file("data.csv", settings).first_scenario, "starter")
     assert (len(scenario.hospitals), scenario.training.scheme) == (site_count, "fedavg")
+    assert (scenario.selection is not None) is (site_count == 4)
+
+
+@pytest.mark.parametrize("shape", [(5,), (8, 8)])
+def test_the_starter_of_arrays_selects(shape):
+    features = np.random.default_rng(0).normal(size=(120, *shape))
+    np.savez("rows.npz", features=features, labels=np.arange(120) % 2)
+    scenario = parse(inspect_data_file("rows.npz").first_scenario, "starter")
+    assert (scenario.training.scheme, scenario.selection is not None) == ("fedavg", True)
+
+
+def test_the_call_for_a_frame_selects():
+    frame, _, dead = patients(sites=SITES[:4])
+    assert "settings=['selection={}']" in tclearn.check(frame.assign(outcome=dead)).scenario

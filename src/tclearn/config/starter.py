@@ -23,6 +23,8 @@ from .yaml_loader import as_yaml
 _LINE_CHARACTERS: Final = 100
 _LINEAR_TRAINING: Final = {"steps": 10, "batch_size": 32, "learning_rate": 0.1, "weight_decay": 0.1}
 """Chosen on FLamby's heart disease and TCGA-BRCA tables."""
+_SELECTING_HOSPITALS_MIN: Final = 4
+"""Selection leaves out fewer than a third of the updates: none of three."""
 _AMPLE_ROWS: Final = 500
 """With so many rows in every stratum, G and T have a score."""
 
@@ -38,12 +40,14 @@ def propose_scenario(
         data: The keys by which the scenario reads them.
         fractions: The sizes of the sets.
     """
+    count = hospital_count or len(dataset.site_names)
     plain = re.sub(r"[^a-z0-9]+", "-", dataset.name.lower()).strip("-")
     tree = {
         "scenario": plain if re.match(NAME_PATTERN, plain) else f"data-{plain}".rstrip("-")[:64],
         "hospitals": BY_SITE if hospital_count is None else hospital_count,
         "data": {**data, **_state_fractions(fractions)},
         **_propose_learning(dataset),
+        **({"selection": {}} if count >= _SELECTING_HOSPITALS_MIN else {}),
     }
     return as_yaml(tree, width=_LINE_CHARACTERS, compact=True)
 

@@ -106,6 +106,8 @@ def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
     overrides = {"hospitals": tree["hospitals"]} if tree["hospitals"] != "by-site" else {}
     if overrides and spec.site:
         overrides["data.partition"] = "iid"
+    if "selection" in tree:
+        overrides["selection"] = tree["selection"]
     if spec.positive:
         overrides["data.label"] = tree["data"]["label"]
     if spec.drop_rows or any(spec.missing):
