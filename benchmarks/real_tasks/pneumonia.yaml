@@ -6,10 +6,9 @@ hospitals: 7
 
 data:
   source: pneumoniamnist_28_rebuilt.npz
-  global_fraction: 2 %
   root_fraction: 2 %   # only the rule trust-root reads it; all defences train on the same rows
 
 model: {kind: mlp, hidden: [16]}
 training: {scheme: fedavg, steps: 10, batch_size: 32, learning_rate: 0.05, baselines: none}
 validation: {epsilon_global: auto, epsilon_local: auto}
-proof: {norm_bound: 1.0}
+proof: {norm_bound: 0.3}   # near the norm of honest updates

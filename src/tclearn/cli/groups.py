@@ -59,6 +59,7 @@ SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "slice-liar",
     ),
     "Poisoning": (
+        "selection",
         "one-stops-all",
         "knows-the-rule",
         "backdoor",
@@ -121,6 +122,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
         "tclearn-levels",
     ),
     "Attacks and defences": (
+        "selection",
         "honest-majority",
         "rules-against-attacks",
         "checks-against-attacks",

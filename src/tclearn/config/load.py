@@ -37,7 +37,7 @@ from .learning_sections import CLASSIFICATION
 from .library import SCENARIO_SCHEMA, SCENARIOS, LibraryEntry, entries, read_schema
 from .network_files import FILE_SUFFIXES, check_files
 from .notices import ANSWER_SUFFIXES
-from .optional_proofs import drop_proofs, drop_removed
+from .optional_proofs import drop_proofs
 from .permission import code_is_allowed
 from .plugin_refs import SUFFIX, file_part, is_plugin
 from .plugins import describe_refusal, load_plugin, read_content, read_sources, read_string_literals
@@ -280,7 +280,6 @@ def parse_document(text: str, name: str, folder: Path, overrides: Sequence[str] 
 
 def _complete(document: Document, overrides: Sequence[str]) -> Document:
     override(document, overrides, grammar(), "protocol.rule=majority")
-    drop_removed(document)
     drop_proofs(document)
     anchor_paths(document, FILES, document.folder)
     return document

@@ -1,27 +1,16 @@
-"""Removes sections from a scenario, on request or because they are optional.
+"""Removes the section `proof` from a scenario if it is optional and in the way.
 
-The value `none` removes `proof` or a defence. With `proof.optional`, proofs also give way to
-settings that cannot be combined with them; otherwise such a setting is refused. That key only
-directs loading: it is not part of the checked scenario, its digest, or the copy that a run stores.
+With `proof.optional`, proofs give way to settings that cannot be combined with them; otherwise such
+a setting is refused. That key only directs loading: it is not part of the checked scenario, of its
+digest, or of the copy that a run stores.
 """
 
 from collections.abc import Iterator
-from typing import Final
 from warnings import warn
 
 from .checks import Path as YamlPath
 from .document import Document, at, matches
 from .errors import DroppedSettingWarning
-
-REMOVABLE: Final = ("admission", "combination", "proof", "selection")
-"""The sections that the value `none` removes, so that an override or a sweep can turn them off."""
-
-
-def drop_removed(document: Document) -> None:
-    """Remove the sections whose value is `none`."""
-    for key in REMOVABLE:
-        if document.tree.get(key) == "none":
-            del document.tree[key]
 
 
 def has_optional_proofs(document: Document) -> bool:

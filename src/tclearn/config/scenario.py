@@ -84,6 +84,16 @@ BY_SITE: Final = "by-site"
 """The keyword for one hospital per site; loading a file replaces it with their names."""
 
 
+REMOVABLE: Final = ("admission", "combination", "proof", "selection")
+"""The sections that the value `none` removes, so that an override or a sweep can turn them off."""
+
+
+def _without_removed(tree: object) -> object:
+    if not isinstance(tree, dict):
+        return tree
+    return {key: value for key, value in tree.items() if key not in REMOVABLE or value != "none"}
+
+
 def expand_hospital_count(value: object) -> object:
     """Replace a count of hospitals by their names."""
     if value == BY_SITE:
@@ -315,7 +325,7 @@ class Scenario(Section):
     @model_validator(mode="before")
     @classmethod
     def _add_defaults(cls, tree: object) -> object:
-        return with_selection_defaults(with_task_defaults(tree))
+        return with_selection_defaults(with_task_defaults(_without_removed(tree)))
 
     @model_validator(mode="after")
     def _check_relations(self) -> Self:

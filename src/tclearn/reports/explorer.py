@@ -15,6 +15,7 @@ from tclearn.simulation.runs.norm_proofs import rule_words
 from .blocks import StoredBlock, block_anchor, block_look
 from .branches import ChainTree
 from .chain_picture import COLUMNS_MAX
+from .submitted import describe_submitted
 
 HEIGHTS_MAX: Final = 200
 """The most heights in the list, beside those of the picture."""
@@ -109,6 +110,7 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
             yield "norm proofs", "none"
     if isinstance(body, ModelCandidate):
         yield "claimed score on G", percent(body.global_score)
+        yield from describe_submitted(body)
     elif isinstance(body, Notice):
         yield "the block alleges" if isinstance(body, EvidenceNotice) else "about", summary(body)
 

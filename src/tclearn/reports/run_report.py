@@ -36,6 +36,7 @@ from .run_charts import judgement_charts, learning_charts, traffic_charts
 from .score_charts import score_charts, score_table
 from .screening_part import screening_section
 from .security_charts import security_parts
+from .selection_chart import selection_charts
 from .sequence.slots import link_slots, sequence_section
 from .setup_part import faults_table
 from .summary import summarise_run, write_headline
@@ -164,7 +165,10 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
         "judgement",
         "Judgement",
         "Each hospital validates each candidate on G and on local patients (L), then votes.",
-        tuple(_build_available_parts("Scores and votes", lambda: judgement_charts(run))),
+        (
+            *_build_available_parts("Whose updates were left out", lambda: selection_charts(run)),
+            *_build_available_parts("Scores and votes", lambda: judgement_charts(run)),
+        ),
     )
     yield PageSection(
         "invariants",

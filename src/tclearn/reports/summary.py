@@ -156,8 +156,9 @@ def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") ->
         subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
         return f"{subject} part of the model"
     left_out = len(fates) - refused - accepted
-    if len(fates) == 1:
-        return "it was left out"
+    if left_out == len(fates):
+        subject = {1: "it was", 2: "both were"}.get(left_out, f"all {left_out} were")
+        return f"{subject} left out"
     counts = {"refused": refused, "accepted": accepted, "left out": left_out}
     parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
     return f"of these updates, {join_names(parts)}"

@@ -45,7 +45,7 @@ def test_a_partition_is_an_outage_while_no_side_has_a_quorum(cut_off, start_us, 
         f"scenario: a\nfaults: [{{kind: partition, groups: {groups}, heal: 1 s}}]", "a.yaml"
     )
     sets = dict.fromkeys(NODES, two_thirds_of(NODES))
-    assert Outages(scenario.faults).leave_quorum(sets, 1, start_us, start_us + 1) is connected
+    assert bool(Outages(scenario.faults).find_islands(sets, 1, start_us, start_us + 1)) is connected
 
 
 def test_the_limit_is_one_less_than_the_smallest_blocking_set():

@@ -32,6 +32,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.runs.history import Entry, ModelAt, RatedModel, entries
 from tclearn.simulation.runs.norm_proofs import rule_words
 
+from ..submitted import describe_submitted
 from .recalls import describe_evidence
 
 _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
@@ -222,6 +223,7 @@ def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
         yield "G claimed", percent(body.global_score)
         updates = (f"{each.author} ({each.sample_count} patients)" for each in body.updates)
         yield "updates", ", ".join(updates)
+        yield from describe_submitted(body)
         yield from _data_facts(body)
     elif body is not None:
         yield "candidate", candidate_digest(body).hex()

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import percent, plural, seconds
+from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds
 from tclearn.formatting.parts import (
     Facts,
     Output,
@@ -41,6 +41,7 @@ TYPE_WIDTH: Final = len("membership")
 TRACE_LINES_MAX: Final = 40
 """Lines shown of a minimal trace; the command that repeats it shows all."""
 
+_NAMES_MAX: Final = 3
 _STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
 
 
@@ -76,6 +77,8 @@ def round_line(row: "RoundRow", scenario: Scenario) -> Text:
         what, votes = "no candidate", ", ".join(row.reject_reasons)
     if scenario.proof is not None and row.authors:
         what += f"  {proven_words(scenario.proof.norm_bound)}"
+    if row.outranked:
+        votes += f"; without {abbreviate_names(row.outranked, _NAMES_MAX)}"
     return (
         f"{row.height:4d}  ",
         _STYLES.get(kind, Span)(kind.ljust(TYPE_WIDTH)),

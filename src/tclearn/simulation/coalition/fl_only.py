@@ -291,6 +291,6 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         reason="",
         stopped_by=None,
         model=run.model,
-        on_test=evaluate_on_test(scenario, coalition, run.model),
+        on_test=evaluate_on_test(scenario, coalition, run.model, len(last.authors) if last else 0),
         privacy_loss=loss,
     )

@@ -45,6 +45,8 @@ class RoundRow:
     """The subject of a notice, and its content."""
     member_count: int = 0
     """Members that could judge it."""
+    outranked: tuple[str, ...] = ()
+    """The authors whose updates selection left out."""
 
     @property
     def is_empty(self) -> bool:

@@ -81,14 +81,16 @@ def estimate_run(scenario: Scenario, coalition: Coalition, done_count: int = 0) 
 
 
 def _files_bytes(coalition: Coalition, author_count: int) -> int:
-    """The model of a round, with its proofs, its sum and its encrypted updates."""
+    """The model of a round, with its proofs, its sum and the updates that are stored."""
     model_bytes, norm = len(coalition.first_model.file), coalition.plan.norm
+    stored_count = 0 if coalition.plan.combination is None else author_count
     if norm is None:
-        return model_bytes
+        return (1 + stored_count) * model_bytes
     params = derive_proof_params(norm.rule)
     ciphertexts = count_ciphertexts(norm.rule) if coalition.sum_keys else 0
     update_bytes = size_estimate(params) + ciphertexts * _CIPHERTEXT_BYTES
-    return model_bytes + author_count * update_bytes + 8 * payload_count(params)
+    opening_bytes = 8 * payload_count(params)
+    return model_bytes + author_count * update_bytes + (1 + stored_count) * opening_bytes
 
 
 def check_room(estimate: Estimate, folder: Path) -> str | None:

@@ -37,6 +37,7 @@ from .dosing import measure_dosing_baselines
 from .norm_proofs import count_proofs
 from .recorded import pack_scenario, private_lists
 from .results import RunResult
+from .selection import count_selection
 from .summary import (
     FAILED,
     RUNNING,
@@ -271,7 +272,7 @@ def _execute(
 def _with_measurements(
     summary: Summary, scenario: Scenario, coalition: "Coalition", outcome: "Outcome"
 ) -> Summary:
-    """Add what only runs with proofs, a dosing policy or a joint key measure."""
+    """Add what only runs with proofs, selection, a dosing policy or a joint key measure."""
     from ..coalition.learning.scorable import find_unscored, reported_score
     from .threshold_he_attacks import try_cheats
 
@@ -283,6 +284,10 @@ def _with_measurements(
             summary = replace(summary, bounds=bounds)
         if norm.rule.search is not None:
             summary = replace(summary, search=search_result(outcome.defences))
+    if scenario.training.scheme == "fedavg":
+        summary = replace(summary, weights=scenario.weights)
+    if scenario.selection is not None:
+        summary = replace(summary, selection=count_selection(outcome.updates))
     plan = coalition.plan
     name = reported_score(plan.model.task, plan.thresholds.score)
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)

@@ -25,6 +25,7 @@ from .norm_proofs import NormProofs
 from .performance import Performance
 from .recall_metrics import Drill, ReadOnlyPeriod
 from .records import RecordsResult
+from .selection import SelectionResult
 
 RUNNING: Final = "running"
 """The status of a run that is in progress, or was killed."""
@@ -187,6 +188,10 @@ class Summary:
     """The sizes of the data and of the model."""
     proofs: NormProofs | None = None
     """The norm proofs, if the scenario has them."""
+    weights: str | None = None
+    """The weight of an update in a `fedavg` round: its ``rows``, or ``equal``."""
+    selection: SelectionResult | None = None
+    """Whose updates were left out, if the scenario has selection."""
     global_score: Score | None = None
     """On G."""
     global_loss: Loss | None = None

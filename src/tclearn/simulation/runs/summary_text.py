@@ -17,6 +17,7 @@ from .norm_proofs import proof_rows
 from .performance import performance_rows
 from .recall_metrics import drill_rows, read_only_words
 from .records import record_rows
+from .selection import selection_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
 
 SENSITIVE = "as sensitive as the data; tclearn share copies its public files"
@@ -28,6 +29,10 @@ _ENDS = {
     Ending.INTERRUPTED: "interrupted",
 }
 _UNITS = {"patient": "patient", "record": "training row", "hospital": "hospital's training set"}
+_WEIGHTS = {
+    "rows": "each update counts by the rows that its author claims",
+    "equal": "all updates count the same, whatever rows their authors claim",
+}
 _BASELINES = {
     "global": "G only",
     "local": "local",
@@ -70,6 +75,10 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "votes", unscored_words(facts.unscored)
     if facts.proofs is not None:
         yield from proof_rows(facts.proofs)
+    if facts.weights is not None:
+        yield "weights", _WEIGHTS.get(facts.weights, facts.weights)
+    if facts.selection is not None:
+        yield from selection_rows(facts.selection)
     if facts.screening is not None:
         agreement = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
         yield "screened", f"{facts.screening.patients} patients under encryption, {agreement}"

@@ -2,7 +2,8 @@
 
 With f faulty hospitals, f successive leaders may each lose a round. A longer streak means that the
 faults cost more than their own turns, or that training has stopped making acceptable models. A
-round without a model is not counted if no quorum was up and connected throughout it.
+round without a model is not counted if no quorum was up and connected throughout it, or
+if selection had too few authors.
 """
 
 from collections.abc import Iterator, Sequence
@@ -16,6 +17,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from ...engine.findings import Finding, Status
@@ -34,8 +36,10 @@ class Outages:
     gst_us: int | None = None
     """Before this time the network promises nothing."""
 
-    def leave_quorum(self, sets: QuorumSets, number: int, start_us: int, end_us: int) -> bool:
-        """Whether a quorum was certainly up and connected throughout a slot of a round."""
+    def find_islands(
+        self, sets: QuorumSets, number: int, start_us: int, end_us: int
+    ) -> set[frozenset[NodeId]]:
+        """The groups with a quorum that were certainly up and connected throughout a slot."""
         islands = {frozenset(sets)}
         for fault in self._faults_during(number, start_us, end_us):
             if isinstance(fault, Crash):
@@ -43,9 +47,9 @@ class Outages:
             elif isinstance(fault, Partition):
                 islands = {each - far for each in islands for far in _out_of_reach(fault)}
             else:
-                return False
+                return set()
             islands = {each for each in islands if greatest_quorum(each, sets)}
-        return bool(islands) and start_us >= (self.gst_us or 0)
+        return islands if start_us >= (self.gst_us or 0) else set()
 
     def _faults_during(self, number: int, start_us: int, end_us: int) -> Iterator[Fault]:
         for fault in self.faults:
@@ -93,7 +97,7 @@ class LostRounds:
         self._lost += 1
         span = after.round_count, before.time_us, time_us
         judged = isinstance(core.body, ModelCandidate)
-        if not judged and not self._outages.leave_quorum(before.members.quorum_sets, *span):
+        if not judged and not self._was_possible(before, *span):
             self._excused += 1
             return
         self._streak += 1
@@ -104,6 +108,14 @@ class LostRounds:
         allowed = max(1, self._tolerated[members.since])  # one rejection is no streak
         if self._streak > allowed and self._violation is None:
             self._violation = f"the limit of {allowed} was passed in slot {core.slot}", time_us
+
+    def _was_possible(self, state: ChainState, number: int, start_us: int, end_us: int) -> bool:
+        """Whether the outages left a quorum and, with selection, enough authors."""
+        islands = self._outages.find_islands(state.members.quorum_sets, number, start_us, end_us)
+        rule = state.genesis.selection
+        if rule is None:
+            return bool(islands)
+        return any(has_enough_authors(state, rule, each - state.excluded) for each in islands)
 
     def finding(self) -> Finding:
         """The verdict on the rounds so far."""

@@ -104,4 +104,5 @@ def _round_row(block: Block, loss: float | None, time_us: int, member_count: int
         time_us,
         summary(body) if isinstance(body, Notice) else "",
         member_count,
+        () if model is None else tuple(sorted(model.outranked)),
     )

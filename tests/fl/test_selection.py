@@ -1,0 +1,35 @@
+"""The cost of an update on G."""
+
+import pytest
+import torch
+
+from tclearn.fl.model import unflatten
+from tclearn.fl.scoring import loss
+from tclearn.fl.selection import COST_MAX, compute_costs
+from tests.support.learning import COHORT, SPEC, honest
+
+
+def costs_of(base, updates, decay=0.0):
+    return compute_costs(SPEC, base, torch.stack(updates), COHORT.global_set, "accuracy", decay)
+
+
+@pytest.mark.parametrize("decay", [0.0, 0.5])
+def test_a_cost_is_the_penalised_loss_of_the_mean_with_the_update_twice(decay):
+    base, updates = honest()
+    for update, cost in zip(updates, costs_of(base, updates, decay), strict=True):
+        model = base + torch.stack([*updates, update]).mean(0)
+        plain = loss(SPEC, unflatten(SPEC, model), COHORT.global_set)
+        assert cost == pytest.approx(1e6 * (plain + decay / 2 * float(model @ model)), abs=5)
+
+
+def test_a_flipped_update_is_the_costliest():
+    base, updates = honest()
+    *others, flipped = costs_of(base, [*updates[1:], -updates[0]])
+    assert flipped > max(others)
+
+
+@pytest.mark.parametrize("factor", [1e10, 1e38])
+def test_an_update_that_overflows_every_cost_is_still_the_costliest(factor):
+    base, updates = honest()
+    *others, huge = costs_of(base, [*updates, torch.full_like(base, factor)], decay=0.1)
+    assert COST_MAX <= min(others) <= max(others) < huge < 2**53

@@ -1,0 +1,70 @@
+"""Selection as arithmetic: who is left out, and how many updates a leader must show."""
+
+import random
+from itertools import combinations
+from types import SimpleNamespace
+
+import pytest
+
+from tclearn.consensus.quorums.sets import QuorumSet
+from tclearn.ledger.format.selection import SelectionRule
+from tclearn.ledger.selection import find_outranked, has_enough_authors
+
+RULE = SelectionRule(leave_out=None, decay_ppm=0, tolerance=100)
+
+
+def chain_of(names, *, excluded="", quorum_sets=None):
+    """What `has_enough_authors` reads of a chain."""
+    same = QuorumSet(2 * len(names) // 3 + 1, tuple(names), ())
+    return SimpleNamespace(
+        contributors=frozenset(names) - frozenset(excluded),
+        excluded=frozenset(excluded),
+        members=SimpleNamespace(quorum_sets=quorum_sets or dict.fromkeys(names, same)),
+    )
+
+
+def fewest_authors(state, rule=RULE):
+    names = sorted(state.contributors)
+    return min(
+        k for k in range(1, len(names) + 1) if has_enough_authors(state, rule, set(names[:k]))
+    )
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_those_left_out_are_the_costliest_set_and_of_equal_ones_the_first(seed):
+    rng = random.Random(seed)
+    costs = {name: rng.randint(-2, 2) for name in "abcdefg"[: rng.randint(1, 7)]}
+    faulty = rng.randint(0, 3)
+    count = max(k for k in range(faulty + 1) if k < len(costs) - k)
+    # `max` returns the first of equal sets, and `combinations` yields them in order.
+    costliest = max(combinations(costs, count), key=lambda names: sum(map(costs.get, names)))
+    assert find_outranked(costs, faulty) == set(costliest)
+
+
+def test_a_missing_update_does_not_count_as_left_out():
+    assert find_outranked({"a": 1, "b": 9, "c": 2}, RULE.faulty_count(4)) == {"b"}
+
+
+@pytest.mark.parametrize(("names", "fewest"), [("abcd", 3), ("abcde", 4), ("abcdefg", 5)])
+def test_a_leader_can_hide_at_most_f_updates(names, fewest):
+    assert fewest_authors(chain_of(names)) == fewest
+
+
+def test_excluded_members_are_not_waited_for():
+    assert fewest_authors(chain_of("abcdefg", excluded="fg")) == 4
+
+
+def test_leaving_out_more_needs_more_updates():
+    assert fewest_authors(chain_of("abcdefg"), SelectionRule(3, 0, 100)) == 7
+
+
+def test_of_hospitals_that_are_drawn_all_but_f_are_needed():
+    assert fewest_authors(chain_of("abcdefghij"), SelectionRule(None, 0, 100, 800_000)) == 5
+
+
+def test_with_differing_quorum_sets_the_core_is_needed_and_enough():
+    core = QuorumSet(5, tuple("abcdef"), ())
+    sets = dict.fromkeys("abcdef", core) | {each: QuorumSet(2, (each,), (core,)) for each in "ghi"}
+    state = chain_of("abcdefghi", quorum_sets=sets)
+    assert has_enough_authors(state, RULE, set("abcde"))
+    assert not has_enough_authors(state, RULE, set("abcdghi"))
