@@ -40,8 +40,9 @@ def test_a_measured_model_passes_with_no_other_claim_and_on_no_other_set():
     coalition = bootstrap(parse(QUICK, "quick.yaml"))
     plan, file, claim = coalition.plan, coalition.first_model.file, coalition.first_model.claim
     plain = measure(plan.model, file, claim, plan.thresholds, plan.global_set)
-    assert plan.on_g(file).global_ppm == plain.global_ppm
+    proposed = plan.on_g(file)
     first = plan.measure(file, claim)
+    assert first is proposed
     assert isinstance(first, ScoredCandidate)
     assert first.global_ppm == plain.global_ppm
     assert plan.measure(file, claim) is first is plan.on_g(file)

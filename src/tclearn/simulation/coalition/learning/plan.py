@@ -179,7 +179,8 @@ class TrainingPlan:
         cached = self._measured.get(file)
         if cached is not None and cached[0] == claimed:
             return cached[1]
-        measured = measure(self.model, file, claimed, self.thresholds, self.global_set)
+        known = self._on_g.get(file)  # the proposer scored it to make its claim
+        measured = measure(self.model, file, claimed, self.thresholds, self.global_set, known)
         if isinstance(measured, ScoredCandidate):
             self._measured.clear()
             self._measured[file] = claimed, measured
