@@ -74,7 +74,7 @@ def jackknife(task: Task, score: str, tallies: Tallies, samples: Samples) -> tup
     groups = np.unique(patients, return_inverse=True)[1] % GROUPS_MAX
     if not groups.any():
         return None
-    scores = [task.score(score, tallies[groups != group]) for group in range(groups.max() + 1)]
+    scores = task.score_without_each(score, tallies, groups)
     replicates = tuple(each for each in scores if each is not None)
     return replicates if len(replicates) == len(scores) else None
 

@@ -83,6 +83,12 @@ class Task(ABC):
             return 0
         return int(math.exp(-max(0.0, float(tallies.mean()))) * MILLION)
 
+    def score_without_each(
+        self, name: str, tallies: Tallies, groups: NDArray[np.intp]
+    ) -> list[int | None]:
+        """Return `score` without the rows of group 0, 1, … An override only does this faster."""
+        return [self.score(name, tallies[groups != group]) for group in range(groups.max() + 1)]
+
     def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
         """Return `score` for each resample, NaN for none. An override only does this faster."""
         scores = (

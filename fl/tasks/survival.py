@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 PAIRS_MIN: Final = 30
 """A set with fewer comparable pairs has no score."""
+_CELLS_MAX: Final = 2**21
+"""Rows times groups that are counted at once; each takes some tens of bytes."""
 
 
 @dataclass(frozen=True)
@@ -69,10 +71,24 @@ class Survival(Task):
 
     def score(self, name: str, tallies: Tallies) -> int | None:
         risks, times, events = tallies.T
-        halves, pairs = concordance(risks, times, events > 0)
-        if pairs < PAIRS_MIN:
+        score_ppm = _c_index(*concordance(risks, times, events > 0))
+        if score_ppm is None:
             return None
-        return halves * MILLION // (2 * pairs) if np.isfinite(risks).all() else 0
+        return score_ppm if np.isfinite(risks).all() else 0
+
+    def score_without_each(
+        self, name: str, tallies: Tallies, groups: NDArray[np.intp]
+    ) -> list[int | None]:
+        if not np.isfinite(tallies).all():
+            return super().score_without_each(name, tallies, groups)
+        risks, times, events = tallies.T
+        scores: list[int | None] = []
+        # Without one group, each row counts once or not at all. Such resamples share their sorting.
+        for left_out in np.array_split(np.arange(groups.max() + 1), _count_parts(groups)):
+            counts = np.asfortranarray(groups != left_out[:, None], np.intp)
+            halves, pairs = resampled_concordance(risks, times, events > 0, counts)
+            scores += map(_c_index, halves.tolist(), pairs.tolist())
+        return scores
 
     def score_resamples(self, name: str, tallies: Tallies, counts: Counts) -> NDArray[np.float64]:
         if not np.isfinite(tallies).all():
@@ -91,3 +107,13 @@ class Survival(Task):
         """Reverse the outcomes: the earliest event is exchanged with the longest survival."""
         times, events = targets.T
         return targets[opposite_rows(np.where(events > 0, times, times + times.max()))[rows]]
+
+
+def _c_index(halves: int, pairs: int) -> int | None:
+    return None if pairs < PAIRS_MIN else halves * MILLION // (2 * pairs)
+
+
+def _count_parts(groups: NDArray[np.intp]) -> int:
+    """The number of parts in which the groups are scored, so that each part fits `_CELLS_MAX`."""
+    group_count = int(groups.max()) + 1
+    return min(group_count, 1 + group_count * len(groups) // _CELLS_MAX)

@@ -1,6 +1,7 @@
 """The tolerance `auto`."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -8,7 +9,7 @@ from scipy.stats import sem
 
 from tclearn.fl.data import Samples
 from tclearn.fl.sampling_error import AUTO_GLOBAL, Estimate, jackknife, standard_error
-from tclearn.fl.tasks import CLASSIFICATION
+from tclearn.fl.tasks import CLASSIFICATION, TASKS, Task, survival
 
 
 def estimate(correct, patients=None):
@@ -61,3 +62,30 @@ def test_an_erratic_candidate_cannot_widen_its_tolerance():
     last = estimate(np.arange(100) < 80)
     one_outlier = replace(last, ppm=100_000, replicates=(800_000, *[100_000] * 39))
     assert not accepts(last, last, one_outlier)
+
+
+@pytest.mark.parametrize("cells_max", [1, 3000, 10**6])
+@pytest.mark.parametrize(("count", "first_risk"), [(3, 0), (12, 0), (200, 0), (200, np.nan)])
+def test_the_shared_sorting_gives_the_c_index_of_each_subset(
+    monkeypatch, count, first_risk, cells_max
+):
+    monkeypatch.setattr(survival, "_CELLS_MAX", cells_max)
+    rng = np.random.default_rng(count)
+    tallies = rng.integers((9, 20, 2), size=(count, 3)).astype(float)  # with many ties
+    tallies[0, 0] = first_risk
+    groups = rng.permutation(count) % 40
+    task = TASKS["survival"]
+    plain = Task.score_without_each(task, "c-index", tallies, groups)
+    assert task.score_without_each("c-index", tallies, groups) == plain
+
+
+def test_the_jackknife_of_the_c_index_sorts_once(monkeypatch):
+    sortings = []
+    for name in ("concordance", "resampled_concordance"):
+        spy = Mock(wraps=getattr(survival, name))
+        monkeypatch.setattr(survival, name, spy)
+        sortings.append(spy)
+    tallies = np.random.default_rng(0).integers((9, 20, 2), size=(200, 3)).astype(float)
+    samples = Samples(np.zeros((200, 1), np.float32), np.zeros(200, np.int64))
+    assert len(jackknife(TASKS["survival"], "c-index", tallies, samples)) == 40
+    assert sum(spy.call_count for spy in sortings) == 1
