@@ -160,7 +160,10 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
     source = read_content(Path(plugin_ref.file))
     if not code_is_allowed():
         raise PluginError(describe_refusal(plugin_ref.file, source))
-    names, lines = (_run.__wrapped__ if fresh else _run)(plugin_ref.file, source, repeatable)
+    module, lines = (_run.__wrapped__ if fresh else _run)(plugin_ref.file, source, repeatable)
+    # pickle finds classes by this name, which a copy of the file may have taken since.
+    sys.modules[module.__name__] = module
+    names = vars(module)
     for name in (plugin_ref.name,) if plugin_ref.name else agreed:
         if name in names:
             return Plugin(plugin_ref.file, name, names[name], lines.get(name, 1))
@@ -214,8 +217,8 @@ def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
 
 
 @lru_cache(FILES_MAX)
-def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any], Mapping[str, int]]:
-    """Execute a file; return its namespace, and the line of each class and function."""
+def _run(file: str, source: bytes, repeatable: bool) -> tuple[ModuleType, Mapping[str, int]]:
+    """Execute a file; return its module, and the line of each class and function."""
     module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}")
     if repeatable:
         module.__dict__["__builtins__"] = repeatable_builtins()
@@ -232,7 +235,7 @@ def _run(file: str, source: bytes, repeatable: bool) -> tuple[Mapping[str, Any],
         ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")
     _RUNNING.add(running)
     try:
-        return vars(module), ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
+        return module, ran.calling(run, "when the file was run", LEARNING_SECONDS_MAX)
     finally:
         _RUNNING.remove(running)
 

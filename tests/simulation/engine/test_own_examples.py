@@ -12,7 +12,7 @@ from tclearn.analysis.exploration.twins.lockstep import Lockstep
 from tclearn.analysis.exploration.twins.search import TwinsResult, search
 from tclearn.analysis.exploration.twins.space import Bounds, Space
 from tclearn.config.load import parse
-from tclearn.config.plugins import PluginError
+from tclearn.config.plugins import PluginError, load_plugin
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.simulation.adversaries import plan_split
 from tclearn.simulation.consensus_only.properties import Property
@@ -75,6 +75,14 @@ def test_the_exploration_finds_the_rule_that_is_missing_in_the_twin() -> None:
     assert report.found.violation.property is Explored.AGREEMENT
     assert len(str(report.found.case)) < len(str(report.found.first)), "and makes the case smaller"
     assert explored("Protocol", report.coverage.explored).found is None
+
+
+def test_a_protocol_is_explored_after_a_copy_of_its_file_was_loaded(tmp_path: Path) -> None:
+    copy = tmp_path / Path(PROTOCOLS[0]).name
+    copy.write_bytes(Path(PROTOCOLS[0]).read_bytes())
+    for file in (PROTOCOLS[0], copy):
+        load_plugin(str(file), "Protocol")
+    assert explored("Protocol", 3).found is None
 
 
 STUDY = """
