@@ -8,7 +8,7 @@ from pydantic import ValidationError
 from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import Crash, Partition, SignFlip, Twin, hospital_of, twin_of
-from tclearn.config.load import json_schema, parse
+from tclearn.config.load import grammar, json_schema, parse
 from tclearn.config.network import Constant, Lognormal
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import dotted
@@ -594,9 +594,7 @@ def sentences_about(fields: dict[str, Any]) -> list[str]:
     """Return the sentences about a scenario, without their places."""
     with pytest.raises(ValidationError) as caught:
         scenario(**fields)
-    return [
-        f"{dotted(path)}: {said}" for path, said in describe_errors(caught.value, json_schema())
-    ]
+    return [f"{dotted(path)}: {said}" for path, said in describe_errors(caught.value, grammar())]
 
 
 @pytest.mark.parametrize(
