@@ -40,13 +40,6 @@ SECTOR = 512
 """Bytes that a disk writes at once."""
 
 
-@pytest.fixture(autouse=True)
-def no_flush(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is left of a write is made by the tests: the flushes would only cost time."""
-    monkeypatch.setattr(os, "fsync", lambda _: None)
-    monkeypatch.setattr(os, "fdatasync", lambda _: None)
-
-
 @pytest.fixture(scope="module")
 def scene(tmp_path_factory: pytest.TempPathFactory) -> Scene:
     forge = Forge(count=2)

@@ -36,15 +36,6 @@ def forbidden() -> bytes:
     raise AssertionError("asked to sign")
 
 
-@pytest.fixture(autouse=True, scope="module")
-def _quick() -> Iterator[None]:
-    """Failures are played here on the bytes of files; the programs that are killed do flush."""
-    with pytest.MonkeyPatch.context() as quick:
-        quick.setattr(os, "fsync", lambda _: None)
-        quick.setattr(os, "fdatasync", lambda _: None)
-        yield
-
-
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     return tmp_path / "state" / "signstate"

@@ -2,7 +2,6 @@
 
 import os
 import random
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -45,14 +44,6 @@ TRUSTED = sha256(b"quorum set")
 CHAIN = sha256(b"chain")
 H1, H2, H3 = (NodeId(f"h{number}") for number in range(1, 4))
 HEAD: Value = {"format": "tclearn/signstate/v1", "count": 1}
-
-
-@pytest.fixture(autouse=True, scope="module")
-def _quick() -> Iterator[None]:
-    with pytest.MonkeyPatch.context() as quick:
-        quick.setattr(os, "fsync", lambda _: None)
-        quick.setattr(os, "fdatasync", lambda _: None)
-        yield
 
 
 @pytest.fixture

@@ -4,7 +4,6 @@ A hospital keeps the proposals that it votes on, and records what others have si
 may choose bytes that close its guard or its ledger for ever.
 """
 
-import os
 from pathlib import Path
 
 import pytest
@@ -31,13 +30,6 @@ PIECES = st.one_of(
 )
 CONTENTS = st.lists(PIECES, min_size=1, max_size=6).map(b"".join).filter(bool)
 """What others choose: also beginnings of records, and whole ones."""
-
-
-@pytest.fixture(autouse=True)
-def no_flush(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is left of a write is made by the tests."""
-    monkeypatch.setattr(os, "fsync", lambda _: None)
-    monkeypatch.setattr(os, "fdatasync", lambda _: None)
 
 
 def vote(guard: SignState, value: bytes, signature: bytes) -> bytes:

@@ -1,7 +1,6 @@
 """Small whole runs in this process, for tests of the engine: what was done, said and kept."""
 
 import json
-import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -125,8 +124,6 @@ def run(
     directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
     coalition = bootstrap(scenario, made_by)
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("fsync", "fdatasync"):  # nobody cuts the power here
-            patch.setattr(os, name, lambda _: None)
         if change is not None:
             _interpose(patch, change)
         outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, follower)

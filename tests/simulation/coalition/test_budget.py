@@ -1,7 +1,6 @@
 """The reported epsilon covers every update that left a hospital, whatever happens to the run."""
 
 import json
-import os
 import random
 from collections import Counter
 from functools import cache
@@ -75,8 +74,6 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
             raise KilledError
 
     monkeypatch.setattr(Signer, "sign_update", counted)
-    for name in ("fsync", "fdatasync"):
-        monkeypatch.setattr(os, name, lambda _: None)
     scenario, killed_at = parse(json.dumps(life(chance)), "life.yaml"), chance.randint(3, 6)
     coalition, directory = bootstrap(scenario, MADE_BY), RunDirectory(tmp_path / "run")
     directory.create("", {"replicas": None})

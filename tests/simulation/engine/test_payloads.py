@@ -5,7 +5,6 @@ that takes time. Then every hospital signs the same statements in the same slots
 about. What only a coalition has is left out: the slot of its end, and checkpoints.
 """
 
-import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
@@ -167,8 +166,6 @@ def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
     directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
     coalition = founded(len(scenario.hospitals), scenario.protocol.name)
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("fsync", "fdatasync"):  # nobody cuts the power here
-            patch.setattr(os, name, lambda _: None)
         patch.setattr("tclearn.simulation.coalition.hospital.hospital.judge", judged)
         outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, course)
     course.verdicts = {each: outcome.findings[Invariant(each)].status.value for each in COMPARED}
