@@ -87,7 +87,9 @@ def conclude(
         reason,
         end.signal,
         model,
-        evaluate_on_test(scenario, coalition, model, author_count),
+        evaluate_on_test(
+            scenario, coalition, model, author_count, is_interrupted=end.signal is not None
+        ),
         loss,
         tuple(monitor.checker.defences.rows),
     )

@@ -38,7 +38,8 @@ class HeldOutScores:
     last round. Only for linear classifiers with norm proofs."""
     without: Mapping[str, int]
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
-    (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`."""
+    (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
+    after an interruption."""
     baselines: ScoredBaselines | None = field(default=None, compare=False, repr=False)
     """The results of their models; None if the scores came from the cache."""
     rows: Evaluation | None = field(default=None, compare=False, repr=False)
@@ -46,7 +47,12 @@ class HeldOutScores:
 
 
 def evaluate_on_test(
-    scenario: Scenario, coalition: Coalition, file: bytes, updates: int = 0
+    scenario: Scenario,
+    coalition: Coalition,
+    file: bytes,
+    updates: int = 0,
+    *,
+    is_interrupted: bool = False,
 ) -> HeldOutScores | None:
     """Evaluate the last model, an aggregate of `updates` updates, on T; None without T."""
     if not len(coalition.cohort.test_set):
@@ -55,7 +61,10 @@ def evaluate_on_test(
     weights = from_bytes(plan.model, file)
     own = score_held_out(coalition, weights)
     reported = reported_score(plan.model.task, plan.thresholds.score)
-    without, baselines = measure_baselines(scenario, coalition, reported)
+    without: Mapping[str, int] = {}
+    baselines = None
+    if not is_interrupted:  # they would train for all planned rounds, while the user waits
+        without, baselines = measure_baselines(scenario, coalition, reported)
     return HeldOutScores(
         coalition=own.score_ppm,
         recalls=own.recalls,
