@@ -21,8 +21,7 @@ FILE_SIZE_MAX = 300_000
 def start_long_run(folder):
     """Return the process when it has decided a round."""
     process = started(*LONG, cwd=folder)
-    assert process.stdout.readline().startswith("estimate for 2000 rounds")
-    assert "rejected" in process.stdout.readline()
+    assert any("rejected" in line for line in process.stdout)
     return process
 
 
@@ -37,6 +36,7 @@ def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> N
     found = summary(tmp_path / "r")
     assert found["status"] == "interrupted"
     assert found["replicas"]["hospital-1"]["height"] >= 4
+    assert list(found["test_score"]) == ["coalition"], "nobody waits for the baselines"
     assert (tmp_path / "r" / "metrics" / "rounds.csv").read_text().count("\n") >= 6
     check_incomplete(tmp_path, ("INCOMPLETE",))
 

@@ -11,7 +11,7 @@ from tclearn.config.load import load
 from tclearn.errors import OUT_OF_MEMORY
 from tclearn.fl import model
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs import estimate
+from tclearn.simulation.runs import estimate, time_left
 from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
@@ -77,12 +77,17 @@ def test_a_run_that_cannot_fit_the_disk_is_refused_before_it_writes(place, monke
     assert not (place / "a").exists()
 
 
-def test_a_long_run_says_so_first_and_has_the_same_trace(place, monkeypatch):
+def test_a_long_and_large_run_says_so_and_has_the_same_trace(place, monkeypatch):
     short = tclearn("run", "small.yaml", "--out", "short", cwd=place)
-    monkeypatch.setattr(estimate, "LONG_S", 0)
+    monkeypatch.setattr(estimate, "LARGE_BYTES", 0)
+    monkeypatch.setattr(time_left, "LONG_S", 0)
+    monkeypatch.setattr(time_left, "MEASURED_MIN_S", 0)
     long = tclearn("run", "small.yaml", "--out", "long", cwd=place)
     assert "estimate" not in short.stdout
-    assert long.stdout.startswith("estimate for 2 rounds: ")
+    disk, first_round, time = long.stdout.splitlines()[:3]
+    assert disk.startswith("estimate for 2 rounds: ")
+    assert "accepted" in first_round
+    assert time.startswith("estimate: ")
     assert (place / "long/trace.jsonl").read_bytes() == (place / "short/trace.jsonl").read_bytes()
 
 

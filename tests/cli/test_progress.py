@@ -1,8 +1,15 @@
 """Long work says how far it is, on a terminal and without one."""
 
+import re
+from types import SimpleNamespace
+
 import pytest
 
 from tclearn.cli import bar
+from tclearn.cli.run_progress import showing_run
+from tclearn.config.load import load
+from tclearn.ledger.format.block import RecordType
+from tclearn.simulation.runs.time_left import TimeLeft
 
 
 def test_without_a_terminal_there_is_a_line_now_and_then(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -34,3 +41,23 @@ def test_the_remaining_time_is_told_among_slow_rounds(monkeypatch):
             progress.step(f"round {number}", number)
             progress.tell("accepted")
     assert said == ["round 2, 10 %, about 12 min left"]
+
+
+@pytest.mark.parametrize(
+    ("baselines_s", "expected"), [(600, [12, 25, 25, 62, 99]), (0, [50, 99, 99, 99, 99])]
+)
+def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baselines_s, expected):
+    said = []
+    monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
+    monkeypatch.setattr(bar, "write_stderr", said.append)
+    monkeypatch.setattr("tclearn.cli.run_progress.round_line", lambda *_: "a round")
+    with showing_run(load("fedavg", ["rounds=200"]), quiet=False) as shown:
+        shown.foresee(TimeLeft(round_count=199, round_s=1, baselines_s=baselines_s, scoring_s=0))
+        said.clear()
+        for height in (100, 200, 201):
+            kind = RecordType.ACCEPTED
+            shown.round(SimpleNamespace(height=height, type=kind, global_score=None, decided_us=0))
+        shown.baselines(5, 10)
+        shown.baselines(10, 10)
+    assert [int(re.search(r"(\d+) %", line)[1]) for line in said] == expected
+    assert said[-1].startswith("scoring on T")

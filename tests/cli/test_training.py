@@ -169,7 +169,7 @@ def test_baselines_follow_an_edited_model_and_report_progress(tmp_path, monkeypa
             summary = tclearn.run(scenario, allow_code=True).summary
         scores.append([summary["test_score"][each] for each in ("global", "local", "pooled")])
     assert scores[0] != scores[1]
-    assert progress == [(done, 10) for done in range(10)] * 2
+    assert progress == [(done, 10) for done in range(11)] * 2
 
 
 def test_baselines_follow_an_edited_data_file(tmp_path, monkeypatch):

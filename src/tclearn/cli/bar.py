@@ -52,12 +52,12 @@ class Bar(Progress):
             self._spoke_s = monotonic()
         write(self.console, line)
 
-    def step(self, what: str, done: int = 0, total: int | None = None) -> None:
+    def step(self, what: str, done: float = 0, total: float | None = None) -> None:
         """Show the current step of work that has a single task."""
         if self.task_ids:
             self.update(self.task_ids[0], description=what, completed=done, total=total)
         else:
-            self.add_task(what, completed=done, total=total)
+            self.add_task(what, completed=int(done), total=total)
 
     def update(self, task_id: TaskID, **changes: Any) -> None:
         """Change a task as `rich.progress.Progress` does."""

@@ -1,19 +1,16 @@
 """``tclearn run`` and ``screen``."""
 
 import os
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated
 
 import typer
 
 from tclearn.config.errors import ScenarioError
-from tclearn.formatting.humanize import percent, seconds
-from tclearn.formatting.parts import Output, unsure
+from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr
 
@@ -22,14 +19,6 @@ from ..bar import progress_bar
 from ..command import command
 from ..newest import numbered_run_note
 from ..options import DataOption, QuietOption, ScenarioArgument, SeedOption, SetOption, with_seed
-
-if TYPE_CHECKING:
-    from tclearn.config.scenario import Scenario
-    from tclearn.simulation.coalition.outcome import RoundRow
-    from tclearn.simulation.runs.running import Progress
-
-LINE_COUNT_MAX: Final = 60
-"""Rounds printed during a run; longer runs print the rejected ones and every n-th."""
 
 commands = typer.Typer()
 _stopping = partial(stop_on_signal, "stopping after the current event")
@@ -62,6 +51,7 @@ def run(
     from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
 
     from ..quorum_check import warn_of_disjoint_quorums
+    from ..run_progress import showing_run
 
     if resume:
         if seed is not None or out is not None or overrides:
@@ -79,8 +69,16 @@ def run(
             write_stderr(warning)
     repeat = repeat_command(scenario, loaded, settings)
     stored = command_line(strip_directories(repeat))
-    with document.locating(), _round_printer(loaded, quiet=quiet) as (progress, warn):
-        result = running.run(loaded, out, progress, stopping=_stopping, repeat=stored, warn=warn)
+    with document.locating(), showing_run(loaded, quiet=quiet) as shown:
+        result = running.run(
+            loaded,
+            out,
+            shown.round,
+            stopping=_stopping,
+            repeat=stored,
+            warn=shown.warn,
+            foresee=shown.foresee,
+        )
     output = run_output(result, command_line(repeat))
     if quiet:
         notes = [] if out else numbered_run_note(result.path, loaded.name)
@@ -95,40 +93,20 @@ def _resume(directory: Path, data: Path | None, *, quiet: bool) -> Output:
     from tclearn.simulation.runs.resuming import read_resume_inputs
     from tclearn.simulation.runs.running import resume_from
 
+    from ..run_progress import showing_run
+
     inputs = read_resume_inputs(directory, data)
-    with _round_printer(inputs.scenario, quiet=quiet) as (progress, warn):
-        result = resume_from(directory, inputs, progress, stopping=_stopping, warn=warn)
+    with showing_run(inputs.scenario, quiet=quiet) as shown:
+        result = resume_from(
+            directory,
+            inputs,
+            shown.round,
+            stopping=_stopping,
+            warn=shown.warn,
+            foresee=shown.foresee,
+        )
     output = run_output(result, result.facts.repeat or "")
     return replace(output, parts=()) if quiet else output
-
-
-@contextmanager
-def _round_printer(
-    scenario: "Scenario", *, quiet: bool
-) -> Iterator[tuple["Progress", Callable[[str], None]]]:
-    """Yield functions that print decided rounds, and warnings, above a progress bar."""
-    from tclearn.reports.console.run import round_line
-    from tclearn.simulation.coalition.baselines import watching_baselines
-    from tclearn.simulation.runs.summary_text import secrecy_limit
-
-    rounds = scenario.rounds
-    every = -(-rounds // LINE_COUNT_MAX)
-
-    def show(row: "RoundRow") -> None:
-        score = "" if row.global_score is None else f", G {percent(row.global_score)}"
-        bar.step(f"block {row.height}{score}, simulated {seconds(row.decided_us)}", row.height)
-        if row.height % every == 0 or row.type.value == "rejected":
-            bar.tell(round_line(row, scenario))
-
-    def warn(warning: str) -> None:
-        bar.tell(unsure(warning))
-
-    with progress_bar(counted=True, remaining=True, on_stdout=True, hidden=quiet) as bar:
-        if limit := secrecy_limit(scenario):
-            warn(limit)
-        bar.step("loading torch and the data", total=rounds + 1)
-        with watching_baselines(partial(bar.step, "training the baselines")):
-            yield show, warn
 
 
 @command(commands, "screen --cohort ageing --patients 100", "screen", "screen runs/mine")

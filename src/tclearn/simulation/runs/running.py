@@ -58,6 +58,7 @@ if TYPE_CHECKING:
     from ..coalition.outcome import Outcome, RoundRow
     from ..screening.result import Screening
     from .inputs import RunInputs
+    from .time_left import TimeLeft
 
 Progress = Callable[["RoundRow"], None]
 """Receives each height as the first hospital records it."""
@@ -106,6 +107,7 @@ def run(
     stopping: Stopping = _never_stop,
     repeat: str | None = None,
     warn: Callable[[str], None] = lambda _: None,
+    foresee: Callable[["TimeLeft"], None] = lambda _: None,
 ) -> RunResult:
     """Run a scenario, and store its results in a new directory.
 
@@ -116,7 +118,8 @@ def run(
         stopping: How it is asked to stop.
         repeat: The command that repeats the run, which is stored in ``run.json``; by
             default the one that runs the scenario of the directory.
-        warn: Receives what a user should know before the first round.
+        warn: Receives what a user should know early, such as the estimate for a long run.
+        foresee: Receives the time that is left, once the first rounds are measured.
 
     Raises:
         DataError: The data cannot be read or divided.
@@ -130,13 +133,15 @@ def run(
     from ..coalition.learning.scorable import find_unscored
     from .estimate import check_room, estimate_run
     from .secret_file import write_secret
+    from .time_left import timing_rounds
 
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
     plan = coalition.plan
     try_own_code(scenario, plan.model, coalition.cohort)
-    if sentence := check_room(estimate_run(scenario, coalition), out or RUNS_FOLDER):
+    needs = estimate_run(scenario, coalition)
+    if sentence := check_room(needs, out or RUNS_FOLDER):
         warn(sentence)
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
     if unscored:
@@ -166,7 +171,9 @@ def run(
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
             directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets))
         directory.flush()
-        return _execute(directory, scenario, coalition, beginning, progress, stop)
+        timing = timing_rounds(scenario, coalition, needs, progress, warn=warn, foresee=foresee)
+        with timing as timed_progress:
+            return _execute(directory, scenario, coalition, beginning, timed_progress, stop)
 
 
 def resume(
@@ -201,9 +208,11 @@ def resume_from(
     *,
     stopping: Stopping = _never_stop,
     warn: Callable[[str], None] = lambda _: None,
+    foresee: Callable[["TimeLeft"], None] = lambda _: None,
 ) -> RunResult:
     """Resume a run whose inputs have already been read."""
     from .estimate import check_room, estimate_run
+    from .time_left import timing_rounds
 
     directory, earlier = RunDirectory(out), read_summary(out)
     left = estimate_run(inputs.scenario, inputs.coalition, directory.last_barrier().height)
@@ -216,7 +225,11 @@ def resume_from(
         beginning = replace(earlier.beginning, resumed_at=resumed_at)
         directory.write_summary(beginning.as_json())
         scenario, coalition = inputs.scenario, inputs.coalition
-        return _execute(directory, scenario, coalition, beginning, progress, stop, barrier)
+        timing = timing_rounds(scenario, coalition, left, progress, warn=warn, foresee=foresee)
+        with timing as timed_progress:
+            return _execute(
+                directory, scenario, coalition, beginning, timed_progress, stop, barrier
+            )
 
 
 def _execute(

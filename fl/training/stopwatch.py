@@ -1,0 +1,40 @@
+"""Measures how fast this machine trains, for the estimate of a run. No result depends on it."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from time import monotonic
+from typing import Final
+
+
+@dataclass(slots=True)
+class Stopwatch:
+    """The training that was done so far."""
+
+    sample_count: int = 0
+    """The samples visited, in all epochs."""
+    time_s: float = 0.0
+
+
+_RUNNING: Final[ContextVar[Stopwatch | None]] = ContextVar("stopwatch", default=None)
+
+
+@contextmanager
+def timing_training(stopwatch: Stopwatch) -> Iterator[None]:
+    """Add all training in this context to a stopwatch."""
+    token = _RUNNING.set(stopwatch)
+    try:
+        yield
+    finally:
+        _RUNNING.reset(token)
+
+
+@contextmanager
+def timed(sample_count: int) -> Iterator[None]:
+    """Add the enclosed training to the stopwatch, if one runs."""
+    start_s = monotonic()
+    yield
+    if stopwatch := _RUNNING.get():
+        stopwatch.sample_count += sample_count
+        stopwatch.time_s += monotonic() - start_s

@@ -1,0 +1,82 @@
+"""Shows a run while it goes on: its decided rounds and warnings, above one bar for all its work."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import percent, seconds
+from tclearn.formatting.parts import unsure
+from tclearn.reports.console.run import round_line
+from tclearn.simulation.coalition.baselines import watching_baselines
+from tclearn.simulation.runs.summary_text import secrecy_limit
+
+from .bar import Bar, progress_bar
+
+if TYPE_CHECKING:  # these load torch
+    from tclearn.simulation.coalition.outcome import RoundRow
+    from tclearn.simulation.runs.time_left import TimeLeft
+
+LINE_COUNT_MAX: Final = 60
+"""Rounds printed during a run; longer runs print the rejected ones and every n-th."""
+_SHARE_MAX: Final = 0.99
+"""The most that the bar shows: until it disappears, the run has results to write."""
+
+
+class RunProgress:
+    """The bar of a run. It counts all work in rounds, so that its time left covers all of it."""
+
+    def __init__(self, bar: Bar, scenario: Scenario) -> None:
+        self._bar = bar
+        self._scenario = scenario
+        self._what = "loading torch and the data"
+        self._height = 0
+        self._baselines_done = 0.0
+        """The share of the baselines that are trained."""
+        self._baselines_length = 0.0
+        """The number of rounds that take as long as the baselines."""
+        self._scoring_length = 1.0
+        """The same for the scoring on T."""
+        self._draw()
+
+    def round(self, row: "RoundRow") -> None:
+        """Show a height that was recorded."""
+        score = "" if row.global_score is None else f", G {percent(row.global_score)}"
+        self._what = f"block {row.height}{score}, simulated {seconds(row.decided_us)}"
+        self._height = min(row.height, self._scenario.rounds)  # the last block is no round
+        self._draw()
+        every = -(-self._scenario.rounds // LINE_COUNT_MAX)
+        if row.height % every == 0 or row.type.value == "rejected":
+            self._bar.tell(round_line(row, self._scenario))
+
+    def baselines(self, done: int, total: int) -> None:
+        """Show how many of the baselines are trained."""
+        self._what = "training the baselines" if done < total else "scoring on T"
+        self._baselines_done = done / total
+        self._draw()
+
+    def foresee(self, left: "TimeLeft") -> None:
+        """Give the work after the rounds its measured share of the bar."""
+        self._baselines_length = left.baselines_s / left.round_s
+        self._scoring_length = left.scoring_s / left.round_s
+        self._draw()
+
+    def warn(self, warning: str) -> None:
+        """Print a warning above the bar."""
+        self._bar.tell(unsure(warning))
+
+    def _draw(self) -> None:
+        total = self._scenario.rounds + self._baselines_length + self._scoring_length
+        done = self._height + self._baselines_done * self._baselines_length
+        self._bar.step(self._what, min(done, _SHARE_MAX * total), total)
+
+
+@contextmanager
+def showing_run(scenario: Scenario, *, quiet: bool) -> Iterator[RunProgress]:
+    """Yield the display of a run, which also follows its baselines."""
+    with progress_bar(remaining=True, on_stdout=True, hidden=quiet) as bar:
+        shown = RunProgress(bar, scenario)
+        if limit := secrecy_limit(scenario):
+            shown.warn(limit)
+        with watching_baselines(shown.baselines):
+            yield shown
