@@ -8,7 +8,7 @@ itself. `fl.accountant` computes the privacy loss.
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import Final, Literal
@@ -20,7 +20,8 @@ from torch.nn.functional import cross_entropy
 from .data import Samples
 from .data.dataset import Labels
 from .model import ModelSpec, as_tensors, scores, unflatten
-from .net import Net
+from .tasks import CLASSIFICATION
+from .training.by_autograd import make_adam
 from .training.spec import TrainingSpec
 from .update import l2_norm
 
@@ -82,7 +83,7 @@ def train_privately(
 
     Args:
         base: The initial weights, float32[n_params].
-        training: Epochs and steps; the size of a batch follows from the sampling.
+        training: The optimiser; the size of a batch follows from the sampling.
         privacy: At the level of patients or records.
         rng: Draws units and noise; a real hospital must keep it secret.
 
@@ -94,6 +95,8 @@ def train_privately(
     unit_count = len(np.unique(units))
     expected = privacy.sampling * unit_count
     weights, speed = base.clone(), torch.zeros_like(base)
+    # An optimiser sees only noised gradients, so it costs no privacy.
+    adam = None if training.optimizer == "sgd" else make_adam([weights], training)
     for _ in range(privacy.steps):
         drawn = (rng.random(unit_count) < privacy.sampling)[units]
         rows = torch.from_numpy(drawn)
@@ -102,6 +105,11 @@ def train_privately(
         noise = torch.from_numpy(rng.standard_normal(len(base), dtype=np.float32))
         step = (total + noise * (privacy.noise * privacy.clip)) / expected
         step += training.prox * (weights - base)
+        if adam is not None:
+            adam([step])
+            continue
+        if training.weight_decay:
+            step += training.weight_decay * weights
         speed = training.momentum * speed + step
         weights -= training.learning_rate * speed
     return weights
@@ -123,13 +131,13 @@ def clipped_sum(
     Args:
         flat: Its weights, float32[n_params].
         features: float32[n, d].
-        labels: int64[n].
+        labels: `Samples.truth` of these rows; int64[n] for a classifier.
         clip: The largest norm.
         patients: int64[n]; rows with the same number are one unit. By default each row is one.
     """
-    if spec.net is not None:
+    if spec.net is not None or spec.task is not CLASSIFICATION:
         units = np.arange(len(labels)) if patients is None else patients
-        return _sum_by_autograd(spec, spec.net, flat, features, labels, clip, units)
+        return _sum_by_autograd(spec, flat, features, labels, clip, units)
     values = list(unflatten(spec, flat).values())
     layers = list(zip(values[0::2], values[1::2], strict=True))
     inputs = [features]
@@ -181,19 +189,25 @@ def _rows_by_size(units: Labels) -> Iterator[torch.Tensor]:
 
 def _sum_by_autograd(
     spec: ModelSpec,
-    net: Net,
     flat: torch.Tensor,
     features: torch.Tensor,
     labels: torch.Tensor,
     clip: float,
     units: Labels,
 ) -> torch.Tensor:
-    """`clipped_sum` for any torch module, by autograd and without dropout."""
+    """`clipped_sum` for any model and task, by autograd and without dropout."""
     weights = {name: each.requires_grad_() for name, each in unflatten(spec, flat).items()}
     total = torch.zeros_like(flat)
     for rows in chain.from_iterable(_rows_by_size(units)):
-        loss = cross_entropy(scores(spec, weights, features[rows]), labels[rows], reduction="sum")
-        gradients = net.gradients(loss, weights)
+        outputs = scores(spec, weights, features[rows])
+        if spec.task is CLASSIFICATION:  # stored runs depend on the rounding of this sum
+            loss = cross_entropy(outputs, labels[rows], reduction="sum")
+        else:
+            loss = spec.task.loss(outputs, labels[rows]) * len(rows)
+        if spec.net is None:
+            gradients: Sequence[torch.Tensor] = torch.autograd.grad(loss, [*weights.values()])
+        else:
+            gradients = spec.net.gradients(loss, weights)
         gradient = torch.cat([each.flatten() for each in gradients])
         total += gradient * (clip / gradient.norm().clamp(min=clip))
     return total

@@ -2,6 +2,7 @@
 
 import math
 import sys
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -19,6 +20,8 @@ from tclearn.fl.dp import Privacy, clip_and_noise, clipped_sum, train_privately
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, describe_net, flatten, initial_weights, logits, unflatten
 from tclearn.fl.net import build_net
+from tclearn.fl.tasks import TASKS
+from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import l2_norm
@@ -169,3 +172,17 @@ def test_an_audit_with_planted_patients_refutes_epsilon_only_for_clipping_by_row
         for level in ("patient", "record")
     )
     assert 0 < by_patient < privacy_audit.EPSILON < by_row
+
+
+@pytest.mark.parametrize("optimizer", ["sgd", "adam", "adamw"])
+@pytest.mark.parametrize("task", ["classification", "regression", "multi-label"])
+def test_without_noise_and_clipping_it_is_the_ordinary_training_of_any_task(task, optimizer):
+    rows = samples(9, 6, 3, 1)
+    if task != "classification":
+        rows = replace(rows, targets=np.eye(3, dtype=np.float32)[rows.labels])
+    spec = ModelSpec("mlp", 6, 3, (5,), task=TASKS[task].fit(rows.truth))
+    base = flatten(initial_weights(spec, 1))
+    training = TrainingSpec(3, 9, 0.05, optimizer=optimizer, weight_decay=0.1)
+    exact = Privacy("record", clip=1e6, noise=0.0, delta=0.001, steps=3)
+    found = train_privately(spec, base, rows, training, exact, np.random.default_rng(0))
+    torch.testing.assert_close(found, train_module(spec, base, rows, training, 0))

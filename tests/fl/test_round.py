@@ -1,13 +1,16 @@
 """One round: who is admitted, what is combined, and what the same data give without a coalition."""
 
+import numpy as np
 import pytest
 import torch
 
 from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, find_harmful
 from tclearn.fl.baselines import score_baselines
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import initial_weights
+from tclearn.fl.model import ModelSpec, initial_weights
 from tclearn.fl.round import Combination
+from tclearn.fl.tasks import TASKS
 from tclearn.fl.training.numerics import pin
 from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
 
@@ -28,6 +31,15 @@ def test_each_update_has_a_fate_of_its_own() -> None:
         UpdateStatus.TOO_LONG,
         UpdateStatus.CLASS_LOSS,
     )
+
+
+def test_without_classes_an_update_is_judged_by_the_loss_of_the_task() -> None:
+    x = np.linspace(-1, 1, 20, dtype=np.float32)[:, None]
+    rows = Samples(x, np.zeros(20, np.int64), targets=x)
+    spec = ModelSpec("logistic", 1, 1, task=TASKS["regression"].fit(x))
+    slopes = torch.tensor([[0, 1.0], [0, 0.8], [0, -1.0]])
+    fates = admit(spec, torch.zeros(2), slopes, Admission(3, 0.5, 0.05), rows)
+    assert fates == (UpdateStatus.ADMITTED, UpdateStatus.ADMITTED, UpdateStatus.LOSS)
 
 
 def test_who_lacks_a_class_is_told_from_an_attacker_by_the_mean_over_classes() -> None:

@@ -64,7 +64,7 @@ def calibrate_privacy(
             why = "batch normalisation mixes the rows of a batch, so no epsilon would hold"
             raise MisfitError(("privacy",), f"{why}; use GroupNorm, or the level 'hospital'")
         sampling = section.sampling_ppm / 1_000_000
-        steps = step_count(scenario.training.epochs, sampling)
+        steps = scenario.training.steps or step_count(scenario.training.epochs, sampling)
     delta = section.delta or _default_delta(scenario, cohort)
     updates = _planned_updates(scenario)
     try:
