@@ -1,4 +1,4 @@
-"""Generate the JSON Schemas, the two reference pages from them, and that of the Python API.
+"""Generate the JSON Schemas, the two reference pages from them, and the other generated pages.
 
     python docs/reference.py
 
@@ -38,6 +38,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
         ROOT / "docs/python-reference.md": runpy.run_path(f"{ROOT}/docs/python_api.py")["page"](),
+        ROOT / "docs/combinations.md": runpy.run_path(f"{ROOT}/docs/combinations.py")["page"](),
     }
 
 

@@ -131,11 +131,10 @@ def test_a_faulty_task_is_reported(tmp_path, old, new, problem):
 @pytest.mark.parametrize(
     ("setting", "problem"),
     [
-        ("admission={}", "admission: needs classes, found task 'survival'; remove it"),
         ("recall={}", "recall: needs classes"),
         ("screening={}", "screening: needs classes"),
         ("review={}", "review: needs classes"),
-        ("privacy.epsilon=3", "patients or records needs classes"),
+        ("privacy.epsilon=3", "patients or records needs a loss for each patient"),
         (
             "faults=[{kind: poison, attack: missed-class, hospital: a, missed: x, called: y}]",
             "'missed-class' needs classes",

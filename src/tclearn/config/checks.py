@@ -22,7 +22,7 @@ from .data_section import (
 from .errors import sanitise_input
 from .fields import NAME_PATTERN
 from .learning_sections import ValidationSection
-from .models import LogisticModel, MlpModel, Model
+from .models import MlpModel, Model
 from .sections import (
     QUORUM,
     ProtocolSection,
@@ -114,24 +114,17 @@ def problems_in_data(data: DataSection) -> Iterator[Problem]:
         )
 
 
-def problems_in_planning(
-    data: DataSection, model: Model, score: str, others: Mapping[str, object | None]
-) -> Iterator[Problem]:
-    """Check that dose planning, and only it, trains a policy; it excludes the `others`."""
+def problems_in_planning(data: DataSection, score: str) -> Iterator[Problem]:
+    """Check that dose planning, and only it, trains a policy."""
     plans = data.source == PLANNING
     if plans is not (score == "return"):
         problem = (
             f"expected 'return' with the data set '{PLANNING}', and only there, found '{score}'"
         )
         yield ("validation", "score"), problem
-    if plans and not isinstance(model, LogisticModel | MlpModel):
-        yield ("model", "kind"), f"a policy is 'logistic' or 'mlp', found '{model.kind}'"
     if plans and data.prepare.scale:
         what = "expected false: the treatment model needs unscaled measurements"
         yield ("data", "prepare", "scale"), what
-    for key, section in others.items():
-        if plans and section is not None:
-            yield (key,), "applies to classification, not to a dosing policy; remove it"
 
 
 def problems_in_screening(data: DataSection, model: Model) -> Iterator[Problem]:
@@ -140,24 +133,10 @@ def problems_in_screening(data: DataSection, model: Model) -> Iterator[Problem]:
         suffix_of(each) for each in data.files.values()
     }:
         yield ("data", "test_fraction"), "screening needs a test set T; give 20 %"
-    if not isinstance(model, MlpModel | LogisticModel):
-        yield ("model", "kind"), f"screening needs 'logistic' or 'mlp', found '{model.kind}'"
     if isinstance(model, MlpModel) and len(model.hidden) > 1:
         depth = 2 * len(model.hidden)
         what = f"{len(model.hidden)} hidden layers need {depth} levels of encrypted multiplication"
         yield ("model", "hidden"), f"{what}, and screening supports 2; use one hidden layer"
-
-
-def problems_in_combination(
-    sections: Mapping[str, object], *, scheme: str, hidden: bool
-) -> Iterator[Problem]:
-    """Check that the sections which work on single updates have such updates."""
-    for key in (key for key, section in sections.items() if section is not None):
-        if scheme != "fedavg":
-            yield (key,), f"requires the training scheme 'fedavg', found '{scheme}'"
-        elif hidden:
-            why = "needs single updates, which secure aggregation hides"
-            yield (key,), f"{why}; '{key}: none' removes it"
 
 
 def problems_in_tags(

@@ -99,7 +99,7 @@ class TrainingSection(Section):
     """The share of hospitals that is drawn to train in a `fedavg` round, rounded up. All vote."""
 
     server: ServerSection | None = None
-    """FedAdam; needs `fedavg`, and `proof` or `combination`. Off if absent."""
+    """FedAdam; needs `fedavg`, and `proof` or a section such as `selection`. Off if absent."""
 
     pipeline: bool = False
     """Whether to train on an accepted candidate before it is decided; the work is lost if the
@@ -170,7 +170,8 @@ class AdmissionSection(Section):
     the round's median."""
 
     loss: Annotated[float, Field(ge=0, le=1e6)] = 0.05
-    """The tolerated rise of the class-balanced cross-entropy on G, in nats."""
+    """The tolerated rise of the class-balanced cross-entropy on G, in nats; without classes, that
+    of the task's loss."""
 
     class_loss: Annotated[float, Field(ge=0, le=1e6)] = 0.5
     """The tolerated rise of the cross-entropy of any one class of G, in nats."""

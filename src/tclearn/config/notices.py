@@ -19,10 +19,6 @@ REASON_MAX: Final = 200
 """The longest reason, in characters."""
 
 
-_CHANGING: Final = ("majority", "two-thirds", "quorum-sets")
-"""The rules that define quorum sets after a change of members."""
-
-
 class NoticeSection(Section):
     """The keys of every notice."""
 
@@ -202,13 +198,7 @@ def _breaks_in_trust(
     path: Path, notice: MembershipChange, hospitals: Collection[str], protocol: ProtocolSection
 ) -> Iterator[Problem]:
     declares = protocol.rule == "quorum-sets"
-    if protocol.authority is None and protocol.rule not in _CHANGING:
-        rules = "'majority', 'two-thirds' and 'quorum-sets'"
-        yield (
-            (*path, "kind"),
-            f"membership changes require one of the rules {rules}, found '{protocol.rule}'",
-        )
-    elif isinstance(notice, Trust) and not declares:
+    if isinstance(notice, Trust) and not declares:
         yield (*path, "kind"), f"'trust' requires rule 'quorum-sets', found '{protocol.rule}'"
     elif declares and not notice.quorum_sets:
         yield (*path, "quorum_sets"), "missing; give the quorum sets after the change"

@@ -81,10 +81,8 @@ def problems_in_recall(
             )
 
 
-def problems_in_thefts(
-    faults: Sequence[Fault], notices: Sequence[Notice], *, encrypts: bool
-) -> Iterator[Problem]:
-    """Check that a stolen key is a founder's only key, and can be replaced."""
+def problems_in_thefts(faults: Sequence[Fault], notices: Sequence[Notice]) -> Iterator[Problem]:
+    """Check that a stolen key is a founder's only key."""
     changing = {
         each.hospital for each in notices if isinstance(each, MembershipChange | Rotate | Replace)
     }
@@ -92,10 +90,5 @@ def problems_in_thefts(
         if not isinstance(fault, Poison) or not fault.stolen_key:
             continue
         path = ("faults", index, "stolen_key")
-        if encrypts:
-            yield (
-                path,
-                "keys cannot be replaced under homomorphic encryption; remove one of the two",
-            )
-        elif fault.hospital in changing:
+        if fault.hospital in changing:
             yield path, f"'{fault.hospital}' also changes its key or membership; remove that notice"

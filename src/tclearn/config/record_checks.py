@@ -6,11 +6,10 @@ from dataclasses import dataclass
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.data_blocks import DATA_BLOCKS_MAX
 
-from .checks import Path, Problem, unknown_hospital
+from .checks import Problem, unknown_hospital
 from .data_section import DataSection
 from .faults import Fault, IgnoreConsent
-from .learning_sections import TrainingSection, ValidationSection
-from .notices import Notice, Unlearn, Withdraw
+from .notices import Notice, Unlearn
 from .withdrawals import Withdrawal
 
 
@@ -23,20 +22,15 @@ class RecordContext:
     withdraw: tuple[Withdrawal, ...]
     hospitals: tuple[NodeId, ...]
     rounds: int
-    training: TrainingSection
-    validation: ValidationSection
     faults: tuple[Fault, ...]
     notices: tuple[Notice, ...]
 
 
 def problems_in_records(scenario: RecordContext) -> Iterator[Problem]:
-    """Check arrivals and withdrawals, and what needs or excludes them."""
+    """Check arrivals and withdrawals, and what refers to them."""
     yield from _breaks_in_arrivals(scenario)
     yield from _breaks_in_withdrawals(scenario)
-    if scenario.keeps_blocks:
-        for path, reason in _conflicts(scenario):
-            yield path, f"cannot be combined with data.arrivals or withdraw: {reason}"
-    elif scenario.data.random_salts:
+    if scenario.data.random_salts and not scenario.keeps_blocks:
         yield ("data", "random_salts"), "requires data.arrivals or withdraw; only they use salts"
 
 
@@ -82,16 +76,3 @@ def _breaks_in_withdrawals(scenario: RecordContext) -> Iterator[Problem]:
     for index, fault in enumerate(scenario.faults):
         if isinstance(fault, IgnoreConsent) and not scenario.withdraw:
             yield ("faults", index), "'ignore-consent' requires a section 'withdraw'"
-
-
-def _conflicts(scenario: RecordContext) -> Iterator[tuple[Path, str]]:
-    if scenario.training.pipeline:
-        yield ("training", "pipeline"), "it trains before the records of the round are known"
-    if scenario.data.root_fraction_ppm:
-        yield ("data", "root_fraction"), "the root set is not kept in blocks"
-    for key in ("conformal", "length"):
-        if getattr(scenario.validation, key) is not None:
-            yield ("validation", key), "its history assumes that G and L do not change"
-    for index, notice in enumerate(scenario.notices):
-        if isinstance(notice, Withdraw):
-            yield ("notices", index), "it withdraws rows, not patients; move it to 'withdraw'"

@@ -9,7 +9,6 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .checks import Path, Problem, unknown_hospital
 from .fields import Listed, Section
-from .sections import ProtectionSection
 
 
 class ReviewSection(Section):
@@ -29,16 +28,11 @@ class ReviewSection(Section):
 
 
 def problems_in_review(
-    review: ReviewSection | None, hospitals: Sequence[NodeId], protection: ProtectionSection | None
+    review: ReviewSection | None, hospitals: Sequence[NodeId]
 ) -> Iterator[Problem]:
-    """Check that there are hospitals enough without an interest, and nothing to hide from them."""
+    """Check that there are hospitals enough without an interest."""
     if review is None:
         return
-    if protection is not None and protection.aggregation != "clear":
-        yield (
-            ("review",),
-            f"'{protection.aggregation}' hides what reviewers see; remove one of them",
-        )
     hospital_names = frozenset(hospitals)
     for owner, others in review.conflicts.items():
         path: Path = ("review", "conflicts", owner)

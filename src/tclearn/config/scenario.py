@@ -10,7 +10,6 @@ from pydantic_core import InitErrorDetails, core_schema
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import (
-    problems_in_combination,
     problems_in_data,
     problems_in_names,
     problems_in_planning,
@@ -21,6 +20,7 @@ from .checks import (
 from .data_section import DataSection
 from .faults import Fault, Twin, twin_of
 from .faults.base import FaultContext, problems_in_faults
+from .feature_checks import problems_in_features
 from .fields import (
     LINE_MAX,
     NAME_PATTERN,
@@ -48,7 +48,7 @@ from .models import Model
 from .network import NetworkSection
 from .network_checks import problems_in_network
 from .notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
-from .protection_checks import problems_in_defences, problems_in_privacy, problems_in_protection
+from .protection_checks import problems_in_proof, problems_in_protection
 from .recalls import RecallSection, problems_in_recall, problems_in_thefts
 from .record_checks import RecordContext, problems_in_records
 from .reviews import ReviewSection, problems_in_review
@@ -65,10 +65,8 @@ from .task_checks import (
     problems_in_cox_batches,
     problems_in_score,
     problems_in_targets,
-    problems_without_classes,
     with_task_defaults,
 )
-from .training_checks import problems_in_rounds, problems_in_training
 from .withdrawals import Withdrawals
 
 HOSPITALS_MAX: Final = 1000
@@ -247,7 +245,7 @@ class Scenario(Section):
     @property
     def shows_updates(self) -> bool:
         """Whether every hospital receives all updates, to repeat a filter, a ranking or a rule."""
-        return any(each is not None for each in self._single_update_sections().values())
+        return any(each is not None for each in (self.combination, self.admission, self.selection))
 
     @property
     def weights(self) -> Literal["rows", "equal"]:
@@ -289,24 +287,13 @@ class Scenario(Section):
         """The expected status of an invariant."""
         return getattr(self.expect, invariant) or ("held" if self.faults else "any")
 
-    def _single_update_sections(self) -> Mapping[str, Section | None]:
-        return {
-            "combination": self.combination,
-            "admission": self.admission,
-            "selection": self.selection,
-        }
-
     def _fault_context(self) -> FaultContext:
-        aggregation = "clear" if self.protection is None else self.protection.aggregation
         return FaultContext(
             faults=self.faults,
             hospitals=frozenset(self.hospitals),
             instances=frozenset(self.instances),
             rounds=self.rounds,
             protocol=str(self.protocol.name),
-            scheme=self.training.scheme,
-            proofs=self.proof is not None,
-            secure_aggregation=aggregation != "clear",
         )
 
     def _record_context(self) -> RecordContext:
@@ -316,8 +303,6 @@ class Scenario(Section):
             withdraw=self.withdraw,
             hospitals=self.hospitals,
             rounds=self.rounds,
-            training=self.training,
-            validation=self.validation,
             faults=self.faults,
             notices=self.notices,
         )
@@ -333,76 +318,21 @@ class Scenario(Section):
             *problems_in_names(self.hospitals, self.validation, self.costs),
             *problems_in_tags(self.tags, self.hospitals),
             *problems_in_protocol(self.protocol, self.founders or self.hospitals),
-            *problems_in_review(self.review, self.hospitals, self.protection),
+            *problems_in_review(self.review, self.hospitals),
             *problems_in_recall(self.recall, self.hospitals),
-            *problems_in_thefts(
-                self.faults,
-                self.notices,
-                encrypts=bool(self.protection and self.protection.encrypts),
-            ),
+            *problems_in_thefts(self.faults, self.notices),
             *problems_in_notices(self.notices, self.hospitals, self.rounds, self.protocol),
             *problems_in_data(self.data),
             *problems_in_targets(self.task, self.data),
             *problems_in_cox_batches(self.task, self.training, self.data),
             *problems_in_score(self.task, self.validation),
-            *problems_without_classes(
-                self.task,
-                {
-                    "admission": self.admission,
-                    "recall": self.recall,
-                    "review": self.review,
-                    "screening": self.screening,
-                },
-                self.privacy,
-                self.faults,
-            ),
+            *problems_in_features(self),
             *problems_in_records(self._record_context()),
-            *problems_in_planning(
-                self.data,
-                self.model,
-                self.validation.score,
-                {
-                    "admission": self.admission,
-                    "privacy": self.privacy,
-                    "recall": self.recall,
-                    "screening": self.screening,
-                },
-            ),
+            *problems_in_planning(self.data, self.validation.score),
             *(problems_in_screening(self.data, self.model) if self.screening else ()),
-            *problems_in_training(self.training, self.privacy, score=self.validation.score),
-            *problems_in_rounds(
-                self.training,
-                recomputed=self.proof is not None or self.shows_updates,
-                hidden=self._fault_context().secure_aggregation,
-            ),
-            *problems_in_combination(
-                self._single_update_sections(),
-                scheme=self.training.scheme,
-                hidden=self._fault_context().secure_aggregation,
-            ),
             *problems_in_selection(self.selection, self.training, len(self.hospitals)),
-            *problems_in_protection(
-                self.protection,
-                self.protocol,
-                self.hospitals,
-                founder_count=len(self.founders),
-                scheme=self.training.scheme,
-                proven=self.proof is not None,
-                asks=bool(self.notices),
-                stops=self.ledger.barrier_every is not None,
-            ),
-            *(
-                problems_in_privacy(fit=self.data.prepare.fit, reviewed=self.review is not None)
-                if self.privacy
-                else ()
-            ),
-            *problems_in_defences(
-                self.proof,
-                self.protection,
-                self.faults,
-                pipeline=self.training.pipeline,
-                score=self.validation.score,
-            ),
+            *problems_in_protection(self.protection, self.hospitals, len(self.founders)),
+            *problems_in_proof(self.proof),
             *problems_in_network(self.network, self.hospitals),
             *problems_in_faults(self._fault_context()),
         )

@@ -195,8 +195,8 @@ class ProofSection(Section):
     """A bound that follows the norms of the updates; by default it is fixed."""
 
     optional: bool = Field(default=False, exclude=True)
-    """Whether to drop the proofs if other settings, such as `admission`, exclude them; otherwise
-    the scenario is refused. Studies do not inherit optional proofs."""
+    """Whether to drop the proofs if their bound does not suit other settings, such as noised
+    updates. Studies do not inherit optional proofs."""
 
 
 class ScreeningSection(Section):

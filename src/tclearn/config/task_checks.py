@@ -1,6 +1,6 @@
-"""The relations of `task` to the rest of a scenario: its defaults, and what needs classes."""
+"""The relations of `task` to the rest of a scenario: its defaults, score and targets."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from typing import Final
 
 from pydantic import ValidationError
@@ -8,12 +8,10 @@ from pydantic import ValidationError
 from .checks import Problem, find_repeats
 from .data_section import DataSection, table_settings
 from .errors import sanitise_input, suggestion
-from .faults import Backdoor, Fault, MissedClass
 from .fields import AUTO
 from .learning_sections import (
     CLASSIFICATION,
     TASK_SCORES,
-    PrivacySection,
     TrainingSection,
     ValidationSection,
 )
@@ -61,16 +59,12 @@ def _names_image_files(section: object) -> bool:
 
 
 def problems_in_score(task: str, validation: ValidationSection) -> Iterator[Problem]:
-    """Check that a built-in task has the score, and that `auto` has rows to resample."""
+    """Check that a built-in task has the score."""
     score, scores = validation.score, TASK_SCORES.get(task, ())
     if not is_plugin(task) and score not in scores:
         expected = f"expected one of {', '.join(scores)} for the task '{task}'"
         actual = f"found '{sanitise_input(score)}'{suggestion(score, scores)}"
         yield ("validation", "score"), f"{expected}, {actual}"
-    tolerances = {"global": validation.epsilon_global_ppm, "local": validation.epsilon_local_ppm}
-    for name, tolerance in tolerances.items():
-        if score == "return" and tolerance is None:
-            yield ("validation", f"epsilon_{name}"), "a policy needs a fixed tolerance, such as 3 %"
 
 
 def problems_in_targets(task: str, data: DataSection) -> Iterator[Problem]:
@@ -119,23 +113,3 @@ def problems_in_cox_batches(
     if is_cox and training.batch_size == 1 and data.semantics > SECOND_SEMANTICS:
         why = "the Cox loss compares the patients of a batch, and learns nothing from one"
         yield ("training", "batch_size"), f"expected at least 2, such as 32: {why}"
-
-
-def problems_without_classes(
-    task: str,
-    sections: Mapping[str, object | None],
-    privacy: PrivacySection | None,
-    faults: Sequence[Fault],
-) -> Iterator[Problem]:
-    """Refuse the `sections`, privacy levels and attacks that need classes, if there are none."""
-    if task == CLASSIFICATION:
-        return
-    problem = f"needs classes, found task '{task.rpartition('/')[2]}'"
-    for key, section in sections.items():
-        if section is not None:
-            yield (key,), f"{problem}; remove it"
-    if privacy is not None and privacy.level != "hospital":
-        yield ("privacy", "level"), f"the privacy of patients or records {problem}; use 'hospital'"
-    for index, fault in enumerate(faults):
-        if isinstance(fault, Backdoor | MissedClass):
-            yield ("faults", index, "attack"), f"'{fault.attack}' {problem}; use 'label-flip'"

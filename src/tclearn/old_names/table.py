@@ -6,6 +6,7 @@ PACKAGES: Final = ("consensus", "crypto", "fl", "ledger", "scenarios")
 """The packages that 0.1.0 installed at the top level, and 0.2.0 below `tclearn`."""
 
 MOVED: Final = {
+    "config.training_checks": "config.feature_checks",
     "consensus.judging": "consensus.validity",
     "consensus.protocols.pbft.grounds": "consensus.protocols.pbft.justification",
     "consensus.protocols.scp.pledges": "consensus.protocols.scp.predicates",

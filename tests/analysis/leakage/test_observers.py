@@ -278,8 +278,8 @@ def test_what_cannot_protect_is_refused_with_the_reason(
 @pytest.mark.parametrize(
     ("more", "reason"),
     [
-        ({"training": {"scheme": "sequential"}}, "needs scheme 'fedavg'"),
-        ({"proof": None}, "needs proofs to verify the aggregate"),
+        ({"training": {"scheme": "sequential"}}, "needs the scheme 'fedavg'"),
+        ({"proof": None}, "needs norm proofs"),
         ({"hospitals": 3}, "needs 4 to 64 hospitals, found 3"),
         ({"hospitals": 65}, "needs 4 to 64 hospitals, found 65"),
         (

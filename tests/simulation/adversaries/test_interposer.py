@@ -282,7 +282,7 @@ def broken(*said: dict[str, Any]) -> str:
         ),
         (
             {"kind": "frame", "hospital": "hospital-1", "victim": "hospital-2"},
-            "'frame' requires the training scheme 'fedavg'",
+            "'frame' needs the scheme 'fedavg'",
         ),
         (
             {"kind": "crash", "hospital": "hospital-1", "at": "2 s", "recover": "1 s"},

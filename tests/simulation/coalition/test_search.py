@@ -210,9 +210,9 @@ def test_groups_find_a_poisoner_that_knows_the_direction_rule(tmp_path):
 @pytest.mark.parametrize(
     ("changes", "sentence"),
     [
-        ({"protection": {"search": {}}}, "needs aggregation 'masking'"),
+        ({"protection": {"search": {}}}, "needs masked updates"),
         ({"proof": {"norm_bound": 1, "adaptive": {"floor": 0.6}}}, "at most 0.5"),
-        ({"protection": {}, "faults": [NOISE]}, "no search to evade"),
+        ({"protection": {}, "faults": [NOISE]}, "needs a search to evade"),
         ({"proof": ADAPTIVE, "training": {"scheme": "fedavg", "pipeline": True}}, "next bound"),
     ],
 )

@@ -1,8 +1,8 @@
 """The base class of faults: their hospitals, rounds, effects and requirements."""
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
-from typing import ClassVar, Final, Literal, NamedTuple, TypeAlias
+from typing import ClassVar, NamedTuple
 
 from tclearn.consensus.statements import (
     Statement,
@@ -14,6 +14,7 @@ from ..checks import Problem, find_repeats, unknown_hospital
 from ..fields import (
     Section,
 )
+from ..needs import Need
 
 
 def twin_of(hospital: str) -> str:
@@ -36,28 +37,6 @@ class FaultContext:
     """The hospitals and their twins."""
     rounds: int
     protocol: str
-    scheme: str
-    proofs: bool
-    """Whether updates carry norm proofs."""
-    secure_aggregation: bool
-    """Whether updates are masked or encrypted."""
-
-
-Condition: TypeAlias = Literal["fedavg", "proofs", "secure aggregation", "plaintext updates"]
-
-CONDITIONS: Final[Mapping[Condition, tuple[Callable[[FaultContext], bool], str]]] = {
-    "fedavg": (lambda run: run.scheme == "fedavg", "the training scheme 'fedavg'"),
-    "proofs": (lambda run: run.proofs, "a section 'proof'"),
-    "secure aggregation": (
-        lambda run: run.secure_aggregation,
-        "secure aggregation: protection.aggregation",
-    ),
-    "plaintext updates": (
-        lambda run: not run.secure_aggregation,
-        "individual updates, which secure aggregation hides",
-    ),
-}
-"""The conditions that a fault may require: a predicate, and its description for errors."""
 
 
 class Delivery(NamedTuple):
@@ -85,8 +64,8 @@ class BaseFault(Section):
     """Whether the fault always makes its hospitals deviate from the protocol."""
     once: ClassVar[bool] = False
     """Whether a hospital can have only one fault of this kind."""
-    requires: ClassVar[tuple[tuple[str, Condition], ...]] = ()
-    """Conditions on the scenario, each with the key that needs it if it is set."""
+    requires: ClassVar[tuple[tuple[str, Need], ...]] = ()
+    """Its needs, each with the key that has the need if it is set; see `feature_checks`."""
     stage: ClassVar[int | None] = None
     """The position of `rewrite` among a hospital's faults; None if no statement is changed."""
     by_halves: ClassVar[bool] = False
@@ -143,10 +122,6 @@ class BaseFault(Section):
             same = other.kind == self.kind and other.subjects == self.subjects
             if same and (reason := self.conflict(other, index)):
                 yield ("hospital",), f"'{hospital}' {reason}"
-        for key, condition in self.requires:
-            holds, description = CONDITIONS[condition]
-            if (value := getattr(self, key)) and not holds(run):
-                yield (key,), f"'{key if value is True else value}' requires {description}"
 
     def conflict(self, other: "BaseFault", index: int) -> str | None:
         """Return the error if the hospital cannot also have this earlier fault of the same kind."""

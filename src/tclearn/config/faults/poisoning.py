@@ -15,14 +15,15 @@ from ..fields import (
     Round,
     yaml_default,
 )
+from ..needs import Need
 from ..plugin_refs import reference_validator
-from .base import BaseFault, Condition
+from .base import BaseFault
 
 
 class Poison(BaseFault):
     """The keys of every poisoning attack; each attack is one of the classes below."""
 
-    requires: ClassVar[tuple[tuple[str, Condition], ...]] = (("forges", "proofs"),)
+    requires: ClassVar[tuple[tuple[str, Need], ...]] = (("forges", "proofs"), ("evades", "search"))
 
     kind: Literal["poison"]
     """A hospital proposes models that were tampered with."""
@@ -75,6 +76,8 @@ class LabelFlip(Poison):
 class MissedClass(Poison):
     """Trains on patients of one class who are relabelled as another."""
 
+    requires = (*Poison.requires, ("attack", "classes"))
+
     attack: Literal["missed-class"]
     """The hospital relabels one class as another, such as ill as healthy."""
 
@@ -90,6 +93,8 @@ class MissedClass(Poison):
 
 class Backdoor(Poison):
     """Trains the model to obey a trigger."""
+
+    requires = (*Poison.requires, ("attack", "classes"))
 
     attack: Literal["backdoor"]
     """The hospital also trains on copies of patients with a trigger and a false label."""

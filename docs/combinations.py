@@ -1,0 +1,48 @@
+"""Generate the page "What works with what" from the table of features; see reference.py."""
+
+from tclearn.config.feature_checks import opponents_of, providers_of
+from tclearn.config.features import FEATURES
+from tclearn.config.needs import NEEDS, Need
+
+INTRODUCTION = """\
+# What works with what
+
+Any two settings work together, unless this table says otherwise. A scenario that breaks one of its
+rows is refused with the reason. `python docs/reference.py` generates this page from the table that
+the program itself checks, `config/features.py`.
+
+| these settings | need | and do not work with | because |
+|---|---|---|---|"""
+
+CLOSING = """
+Attacks have needs too: `backdoor` and `missed-class` need classes, and colluders need `fedavg`.
+Three refusals depend on files, and come when the run starts. A model must give the outputs of its
+task, reviews of images with `withdraw` need `images: sums`, and your own adversary cannot resume
+from a barrier.
+
+`make campaign` runs a set of short scenarios in which every allowed pair of settings occurs, apart
+from a GPU and stolen keys (`tests/pairs/`). Each has a crash, runs with and without a poisoner, and
+is audited at level L5. Three settings together are tested only where that set happens to hold them.
+"""
+
+
+def page() -> str:
+    """Return the page as Markdown."""
+    rows = []
+    for need, wording in NEEDS.items():
+        users = [name for name, feature in FEATURES.items() if need in feature.needs]
+        if users:  # otherwise only faults have this need
+            rows.append(f"| {_labels(users)} | {_describe(need)} | {wording.reason} |")
+    return "\n".join([INTRODUCTION, *rows, CLOSING])
+
+
+def _describe(need: Need) -> str:
+    """The cells of a need and of what rules it out."""
+    phrase, providers = NEEDS[need].phrase, providers_of(need)
+    if len(providers) > 1:
+        phrase += f", as with any of {_labels(providers)}"
+    return f"{phrase} | {_labels(opponents_of(need))}"
+
+
+def _labels(names: list[str]) -> str:
+    return "; ".join(FEATURES[name].label for name in names)

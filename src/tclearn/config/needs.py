@@ -1,0 +1,90 @@
+"""What a feature may need of the rest of a scenario. `features` says who needs it."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final, Literal, TypeAlias
+
+Need: TypeAlias = Literal[
+    "classes",
+    "predictions",
+    "independent rows",
+    "dense model",
+    "ordinary training",
+    "built-in optimiser",
+    "sgd",
+    "fedavg",
+    "recomputed models",
+    "proofs",
+    "plaintext updates",
+    "secure aggregation",
+    "masks",
+    "search",
+    "all contribute",
+    "two-thirds",
+    "scaling quorums",
+    "fixed membership",
+    "no barriers",
+    "exact sums",
+    "visible data",
+    "fixed records",
+    "foreseeable rounds",
+]
+
+
+@dataclass(frozen=True, slots=True)
+class Wording:
+    """How messages and the manual describe a need."""
+
+    phrase: str
+    """It follows the word "needs"."""
+    reason: str = ""
+    """A clause that explains the need, unless it is obvious."""
+    advice: str = ""
+    """How to meet a need that some feature must provide."""
+
+
+NEEDS: Final[Mapping[Need, Wording]] = {
+    "classes": Wording("classes"),
+    "predictions": Wording("a model that predicts", "a dosing policy has no loss for each patient"),
+    "independent rows": Wording(
+        "a loss for each patient", "no epsilon would hold if the rows of a batch affect each other"
+    ),
+    "dense model": Wording("the model `logistic` or `mlp`"),
+    "ordinary training": Wording("ordinary training", "DP-SGD has its own loop, on the CPU"),
+    "built-in optimiser": Wording("the built-in loop", "your loop makes its own optimiser"),
+    "sgd": Wording("the optimiser `sgd`"),
+    "fedavg": Wording("the scheme `fedavg`", advice="set `training.scheme: fedavg`"),
+    "recomputed models": Wording(
+        "validators that build each model again",
+        "otherwise nobody recomputes a leader's moments",
+        "add `selection`, `proof` or `combination: {rules: [mean]}`",
+    ),
+    "proofs": Wording("norm proofs", advice="add a section such as `proof: {norm_bound: 1.0}`"),
+    "plaintext updates": Wording("single updates", "secure aggregation reveals only their sum"),
+    "secure aggregation": Wording("secure aggregation", advice="set `protection.aggregation`"),
+    "masks": Wording("masked updates", advice="set `protection.aggregation: masking`"),
+    "search": Wording("a search to evade", advice="add `protection.search`"),
+    "all contribute": Wording(
+        "updates from all hospitals", "an update is hidden only in the sum of most hospitals"
+    ),
+    "two-thirds": Wording(
+        "quorums of two thirds", "a fork of the ledger would expose individual updates"
+    ),
+    "scaling quorums": Wording(
+        "the rule `majority`, `two-thirds` or `quorum-sets`",
+        "only these define the quorums after a change",
+    ),
+    "fixed membership": Wording("a fixed membership", "the key for sums is dealt only once"),
+    "no barriers": Wording("a run in one piece", "encrypted sums cannot resume from a barrier"),
+    "exact sums": Wording(
+        "exact sums of training rows", "no epsilon would hold if such sums were published"
+    ),
+    "visible data": Wording(
+        "data that reviewers may see", "they would learn what secure aggregation hides"
+    ),
+    "fixed records": Wording("fixed records", "the sets must stay as they were at the start"),
+    "foreseeable rounds": Wording(
+        "a round that is known in advance",
+        "the next bound and the next records are known only after the decision",
+    ),
+}
