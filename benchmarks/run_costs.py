@@ -40,7 +40,7 @@ SAVINGS: Mapping[str, Keys] = {
     "adam": {"model": {"kind": "mlp", "hidden": [16]}, "training": FEDAVG | {"optimizer": "adam"}},
     "survival-auto": SURVIVAL,
     "survival-fixed": SURVIVAL | {"validation": {"epsilon_global": "3 %", "epsilon_local": "20 %"}},
-    "11-million": {"model": {"kind": "mlp", "hidden": [4096, 2700]}, **MASKS},
+    "masks-11-million": {"model": {"kind": "mlp", "hidden": [4096, 2700]}, **MASKS},
 }
 ESTIMATES: Mapping[str, Keys] = {
     "mlp": {
