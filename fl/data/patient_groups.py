@@ -30,10 +30,14 @@ class PatientGroups(NamedTuple):
     """The set for which the file reserves each patient."""
 
 
-def group_patients(dataset: Dataset) -> PatientGroups:
-    """Find the patients, numbered in the order in which they first appear."""
+def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGroups:
+    """Find the patients, numbered in the order in which they first appear.
+
+    Args:
+        join_copies: Whether named patients who share an image count as one.
+    """
     whose = find_repeated_rows(dataset) if dataset.patients is None else dataset.patients
-    if dataset.patients is not None and dataset.originals is not None:
+    if join_copies and dataset.patients is not None and dataset.originals is not None:
         whose = _join_patients(dataset.patients, dataset.originals)
     _, first, of_rows = np.unique(whose, return_index=True, return_inverse=True)
     order = np.argsort(np.argsort(first))

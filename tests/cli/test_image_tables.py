@@ -1,11 +1,12 @@
 """A table of paths keeps its targets and its split."""
 
 import json
+import shutil
 
 import numpy as np
 import pytest
 
-from tclearn.config.data import load_dataset, split_cohort
+from tclearn.config.data import load_dataset, load_timeline, split_cohort
 from tclearn.config.load import load
 from tests.support.image_files import save_pairs, scans
 from tests.support.program import called
@@ -66,3 +67,15 @@ def test_the_test_rows_of_the_table_are_t(folder, outcome):
     scenario, remarks = propose(folder, {**outcome, "split": split})
     assert split_cohort(scenario).test_set.source_rows.tolist() == list(range(30))
     assert remarks[-1].startswith("the rows 'train', 'val' of 'split' are split anew")
+
+
+def test_patients_who_share_an_image_stay_together_but_withdraw_alone(folder, tmp_path):
+    shutil.copytree(folder / "x", tmp_path / "x")
+    shutil.copy(tmp_path / "x/00.png", tmp_path / "x/02.png")
+    propose(tmp_path, {"label": ROWS // 60, "patient": [f"p{row // 2}" for row in ROWS]})
+    withdrawal = "withdraw=[{hospital: hospital-1, patients: [p1], from_round: 2}]"
+    timeline = load_timeline(load(str(tmp_path / "mine.yaml"), [withdrawal]), 0)
+    sets = (*timeline.train, *timeline.local, timeline.global_set, timeline.test_set)
+    (shared,) = (each for each in sets if {"p0", "p1"} & {*each.ids})
+    assert {"p0", "p1"} <= {*shared.ids}
+    assert shared.ids[shared.withdrawn_from == 2].tolist() == ["p1", "p1"]

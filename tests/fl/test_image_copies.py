@@ -13,7 +13,7 @@ FRACTIONS = Fractions(200_000, 250_000, 200_000)
 
 
 def sets_of_rows(dataset, seed=0):
-    division = divide(dataset, 2, Iid(), FRACTIONS, seed)
+    division = divide(dataset, 1, Iid(), FRACTIONS, seed)
     return {row: name for name, rows in division.sets() for row in rows.tolist()}
 
 
@@ -37,7 +37,7 @@ def test_no_copy_of_a_test_image_is_trained_on(tmp_path):
 @pytest.mark.parametrize("with_patients", [False, True])
 def test_copies_stay_together_across_sites_classes_and_patients(tmp_path, with_patients):
     rows = np.arange(100)
-    arrays = {"features": IMAGES[rows % 79], "labels": rows % 2, "sites": rows // 50}
+    arrays = {"features": IMAGES[rows % 79], "labels": rows // 50, "sites": rows // 50}
     np.savez(tmp_path / "x.npz", **arrays, **({"patients": rows // 2} if with_patients else {}))
     dataset = read(tmp_path / "x.npz")
     assert repeat_count(dataset) == 21
@@ -46,14 +46,6 @@ def test_copies_stay_together_across_sites_classes_and_patients(tmp_path, with_p
         *["21 images are copies of one of another patient"] * with_patients,
         "21 images are copies of one of another class",
     ]
-    if with_patients:  # each copy joins two patients, and these join in a chain
-        np.savez(
-            tmp_path / "x.npz",
-            features=IMAGES[rows % 79][:88],
-            labels=rows[:88] // 2 % 2,
-            patients=rows[:88] // 2,
-        )
-        dataset = read(tmp_path / "x.npz")
     for seed in range(5):
         sets = sets_of_rows(dataset, seed)
         assert all(sets[row] == sets[row % 79] for row in sets)

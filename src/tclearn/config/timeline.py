@@ -61,16 +61,15 @@ def build_timeline(
         MisfitError: A list names an unknown patient, or a set would be empty.
     """
     section, calendar = scenario.data.arrivals, _calendar(scenario)
-    blocks, patients = (
-        assign_blocks(scenario, dataset, division, seed),
-        group_patients(dataset).of_rows,
-    )
+    blocks = assign_blocks(scenario, dataset, division, seed)
+    # Patients who share an image stay in one set, but each withdraws alone.
+    patients = group_patients(dataset, join_copies=False).of_rows
     ids = ids or TableIds((patients + 1).astype(np.str_))
     homes = assign_hospitals(dataset, division, patients)
     index = PatientIndex(patients, ids, blocks, homes, dataset.sites)
     rounds, remarks = withdrawal_rounds(scenario, index, calendar, seed)
     first = first_block(division, blocks)
-    division, experts = _separate_experts(scenario, division, patients, seed)
+    division, experts = _separate_experts(scenario, division, group_patients(dataset).of_rows, seed)
     _check_first_block(scenario, first_block(division, blocks), rounds)
     ready = fit_on_division(dataset, first, preparation)
     drift = 0.0 if section is None else section.drift.scanner / section.blocks_per_year
