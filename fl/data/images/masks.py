@@ -175,7 +175,13 @@ def _check_numbers_against_palettes(surveys: Sequence[_Survey]) -> None:
     shown = {value for each in indexed for value in each.shown.values()}
     for survey in indexed:
         for code, value in survey.shown.items():
-            if code and code in plain and code not in shown and value not in {*plain, TRANSPARENT}:
+            if (
+                code
+                and code in plain
+                and code not in shown
+                and value >= COLOUR
+                and value not in plain
+            ):
                 raise DataError(
                     f"{plain[code]} marks with {code}, which the palette of {survey.path} shows as "
                     f"{_name_value(value)}; save all masks with one palette, or all without"
