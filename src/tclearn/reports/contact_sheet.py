@@ -73,9 +73,9 @@ def render_contact_sheet(check: DataCheck) -> str:
         kicker="Contact sheet",
         title=printable(dataset.name),
         story="",
-        description=printable(describe_dataset(dataset)),
+        description=printable(describe_dataset(dataset).removeprefix(f"{dataset.name}: ")),
         verdict=Verdict(
-            "unsure",
+            "warning",
             "This page shows patients",
             "It is for the owner of the data. Keep it as safe as the images themselves, and do "
             "not add it to a run or a report.",

@@ -34,7 +34,7 @@ WIDE_PX: Final = 1040
 """The width of a chart that has a row of its own; it is drawn again for a phone."""
 HALF_PLACES_MAX: Final = 24
 """A chart with more columns has a row of its own."""
-_SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?"}
+_SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?", "warning": "!"}
 
 
 def render(page: Page) -> str:

@@ -16,8 +16,8 @@ from .trust_player import TrustPart
 class Verdict:
     """The headline of a page."""
 
-    state: Literal["good", "bad", "unsure"]
-    """As expected, not as expected, or undecided."""
+    state: Literal["good", "bad", "unsure", "warning"]
+    """As expected, not as expected, undecided, or a warning about the page itself."""
     words: str
     """The verdict in a few words."""
     reason: str
