@@ -5,6 +5,7 @@ profile.
 """
 
 from dataclasses import dataclass, fields, replace
+from functools import lru_cache
 from pathlib import Path
 
 from tclearn.config.document import read_file
@@ -121,10 +122,15 @@ def load_profile(name_or_path: str) -> CostProfile:
         names = ", ".join(sorted(each.stem for each in PROFILES.glob("*.yaml")))
         raise ScenarioError(f"costs: no profile {name_or_path!r}; built-in profiles: {names}")
     try:
-        content = read_yaml(read_file(path, str(path)), lambda line: f"{path}:{line}", {})
+        content = _parse_profile(read_file(path, str(path)), path)
     except ScenarioError as error:
         raise ScenarioError(f"costs: {error}") from None
     return _read_profile(content, path)
+
+
+@lru_cache(maxsize=4)  # parsing takes a tenth of a small learning-only run
+def _parse_profile(text: str, path: Path) -> object:
+    return read_yaml(text, lambda line: f"{path}:{line}", {})
 
 
 def _read_profile(content: object, path: Path) -> CostProfile:
