@@ -23,7 +23,7 @@ tables, progress = [], ToleranceProgress()
 progress.measured = tables.append
 try:
     measure_tolerance(
-        load(sys.argv[1]), margin=3, seeds=3, workers=1, progress=progress, stopped=tables.__len__
+        load(sys.argv[1]), margin=3, workers=1, progress=progress, stopped=tables.__len__
     )
 except StudyInterruptedError:
     pass

@@ -36,7 +36,7 @@ class Effort:
     """For each later stage, the candidates that stay in it and their seeds."""
 
 
-_LEARNING_RUNS: Final = Effort(singles_max=10, first_seeds=3, stages=((8, 6), (3, 12)))
+_LEARNING_RUNS: Final = Effort(singles_max=10, first_seeds=2, stages=((10, 4), (3, 10)))
 _FULL_RUNS: Final = Effort(singles_max=4, first_seeds=2, stages=((4, 4), (2, 8)))
 
 
