@@ -1,5 +1,5 @@
-# One of four hospitals attacks from the first round, within a proven norm bound. The votes let almost every average
-# pass. `just-kept` knows G and the rule, and does the most harm with which it is still kept.
+# One of four hospitals attacks from the first round, within a proven norm bound. `just-kept` knows G and the rules,
+# and does the most harm with which it is still kept. Honest updates have a norm of about 0.7.
 study: selection
 description: The model's accuracy under one malicious hospital of four, with the plain mean and with selection.
 fidelity: learning
@@ -10,19 +10,20 @@ scenario:
   data: {redraw: true}
   training: {baselines: none}
   signature: Ed25519
-  faults: []
 
 sweep:
+  defence:
+    mean: {selection: none}
+    selection: {selection: {}}
+    mean, tight bound: {selection: none, proof.norm_bound: 0.5}
+    selection, tight bound: {selection: {}, proof.norm_bound: 0.5}
   attack:
     none: {faults: []}
     sign flip: {faults: [{kind: poison, hospital: last, attack: sign-flip, factor: 3}]}
     just kept: {faults: [{kind: poison, hospital: last, attack: just-kept}]}
-  rule:
-    mean: {selection: none}
-    selection: {selection: {}}
 
 question: {kind: mean, of: test_score}
-replications: 8
+replications: 6
 
 expect:
-  - {where: {attack: sign flip, rule: mean}, less_than: {where: {rule: selection}}, by: 10 %, based_on: interval}
+  - {where: {attack: sign flip, defence: mean}, less_than: {where: {defence: selection}}, by: 10 %, based_on: interval}

@@ -22,6 +22,7 @@ from tclearn.fl.update import subtract_base
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from .colluders import ObservedRound, VoteLimits
+from .norms import Norm
 from .plan import TrainingPlan, first_weights
 from .poisoning import Poisoning
 from .round_numbers import RoundNumbers
@@ -88,12 +89,13 @@ class BatchTraining:
         base_file: bytes,
         bar: AcceptanceThreshold,
         *,
+        norm: Norm | None = None,
         drawn: bool = False,
     ) -> torch.Tensor:
         """Return an instance's update of a model in a slot, float32[n_params].
 
-        Colluders stay within `bar`, their hospital's acceptance threshold. With `drawn`, every
-        hospital trains on a random half of its records.
+        Colluders stay within `bar`, their hospital's acceptance threshold, and know the `norm` rule
+        of the round. With `drawn`, every hospital trains on a random half of its records.
 
         Raises:
             WeightsError: The base holds no model of ours.
@@ -122,6 +124,7 @@ class BatchTraining:
                 own_set=self._jobs[allies[0]].samples,
                 global_set=self._global_sets[instance],
                 limits=limits,
+                norm=norm,
                 steps=torch.tensor([self._plan.steps_of(count) for count in counts]),
             )
             self._joint[key] = collude(attack, observed.knowledge())

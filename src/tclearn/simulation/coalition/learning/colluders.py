@@ -21,6 +21,7 @@ from tclearn.fl.update import add_to_base, l2_norm
 from tclearn.ledger.format.selection import MILLION
 from tclearn.ledger.selection import find_outranked
 
+from .norms import Norm
 from .plan import TrainingPlan
 
 
@@ -49,6 +50,8 @@ class ObservedRound:
     """Their training records."""
     global_set: Samples
     limits: VoteLimits
+    norm: Norm | None
+    """The norm rule at this round's bound; None without proofs."""
     steps: torch.Tensor | None = None
     """The training steps of each author, colluders last; None if all are equal."""
 
@@ -66,7 +69,7 @@ class ObservedRound:
 
     @property
     def _bound(self) -> float | None:
-        norm = self.plan.norm
+        norm = self.norm
         return None if norm is None else norm.quantizer.bound / norm.quantizer.scale
 
     @property

@@ -55,7 +55,7 @@ class Trainer:
         rekeyed = data.node in rules.rekeyed
         if any(each.pauses(rules.stage) or (each.stolen_key and rekeyed) for each in active):
             batch, active = batch.without_attacks(data.instance), []
-        delta = batch.delta(data.instance, slot, base_file, threshold, drawn=drawn)
+        delta = batch.delta(data.instance, slot, base_file, threshold, norm=rules.norm, drawn=drawn)
         length, sent, over, integers, error = l2_norm(delta), delta, False, None, 0.0
         forges, norm = any(each.forges for each in active), rules.norm
         if norm is not None:
