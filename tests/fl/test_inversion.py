@@ -1,7 +1,6 @@
 """What updates give away: one patient entirely, many only in part."""
 
 import numpy as np
-import pytest
 import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
@@ -10,8 +9,6 @@ from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-
-pytestmark = pytest.mark.slow
 
 pin()
 

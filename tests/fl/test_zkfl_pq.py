@@ -13,8 +13,6 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import evaluate, loss
 
-pytestmark = pytest.mark.slow
-
 pin()
 
 SPEC = ModelSpec("mlp", 784, 4, (128, 64), "he")

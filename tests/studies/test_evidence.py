@@ -2,14 +2,10 @@
 
 import shlex
 
-import pytest
-
 from tclearn.studies.results import StudyResults
 from tclearn.studies.source import resolved_yaml
 from tests.support.program import tclearn
 from tests.support.studies import SMALL, Here, planned, run
-
-pytestmark = pytest.mark.slow
 
 PORTFOLIO = """
 study: portfolio
