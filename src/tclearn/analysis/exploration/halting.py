@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from random import Random
 from typing import Final
 
 from tclearn.config.plugin_refs import is_plugin
@@ -72,15 +71,10 @@ def find_halt(
             return HaltSearch(played, _TWO_FACED, str(run.schedule()), note)
     if not played or testbed.terminates is False or not testbed.terminates_under_attack:
         return HaltSearch(played, note=note)
-
-    def draw_setup(rng: Random) -> Setup:
-        roles = (LIAR if index in lying else rng.choice("AB") for index in range(count))
-        return Setup(rng.randrange(count), "".join(roles))
-
     runs = count_default_runs(count)
     if not is_plugin(section.name):
         runs = scale_run_count(_BUILT_IN_RUNS, count, power=2)
-    search = LivelockSearch(testbed, draw_setup, seed, stop)
+    search = LivelockSearch(testbed, lying, seed, stop)
     while not (search.over or search.coverage.runs == runs or stop()):
         search.play()
     played += search.coverage.runs

@@ -8,7 +8,7 @@ from tclearn.analysis.exploration.findings import CaseTrace, Counterexample
 from tclearn.analysis.exploration.schedules import witness
 from tclearn.analysis.exploration.schedules.attacks import AttackResult
 from tclearn.analysis.exploration.schedules.guided import GuidedSearch, scale_run_count
-from tclearn.analysis.exploration.schedules.livelock import LivelockSearch, draw_any_liars
+from tclearn.analysis.exploration.schedules.livelock import LivelockSearch
 from tclearn.analysis.exploration.schedules.sampling import prepare_testbed
 from tclearn.analysis.exploration.schedules.schedule import Schedule
 from tclearn.analysis.exploration.schedules.witness import minimise_schedule
@@ -178,7 +178,7 @@ class GuidedAdversary:
         always_blocked = guided.coverage.blocked == guided.coverage.runs
         if turn or not self._explores or not promised or always_blocked or last.violation:
             return _Searched(guided, last, None)
-        livelock = LivelockSearch(testbed, draw_any_liars(testbed, faulty), seed)
+        livelock = LivelockSearch(testbed, faulty, seed)
         runs = count_default_runs(len(testbed.hospitals))
         while not livelock.over and livelock.coverage.runs < runs:
             livelock.play()

@@ -13,6 +13,7 @@ attacks      plays one run of the guided search
 guided       the coverage-guided search
 timely       a run whose network becomes timely while the liars go on
 stalling     draws the moves that hold off a decision there
+leading      those of them that only a leader can make
 livelock     the search for a livelock
 steps        the lockstep class of each built-in protocol
 systematic   the complete search of that class

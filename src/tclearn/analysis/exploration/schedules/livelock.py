@@ -4,7 +4,8 @@ The search saves undecided states, and continues those that have survived the mo
 anew when it is stuck. A livelock is a bound on rounds, not a proof that the attack lasts for ever.
 """
 
-from collections.abc import Callable, Hashable
+from collections import Counter
+from collections.abc import Callable, Collection, Hashable
 from dataclasses import dataclass, field
 from random import Random
 from typing import Final
@@ -15,9 +16,8 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NO_MARKS
 
 from ..findings import Counterexample
-from .attacker import draw_setup
 from .execution import Testbed
-from .schedule import Schedule, Setup
+from .schedule import Schedule
 from .stalling import Openings, Tactic, play_instant
 from .timely import SavedRun, TimelyRun, count_livelock_rounds, replay
 from .witness import minimise_error, minimise_schedule, shorten_livelock
@@ -29,7 +29,9 @@ _INSTANTS_MAX: Final = 12
 _PATIENCE: Final = 60
 """Runs without a new record, for each round survived, after which the search begins anew."""
 _KEPT_MAX: Final = 200
-"""Saved states for each number of rounds survived."""
+"""Saved states of each rank."""
+_CONTESTED_BONUS: Final = 2
+"""In rounds. Any protocol loses a round to a silent leader, so that alone promises little."""
 _TACTICS_KEPT: Final = 6
 """The latest tactics of a run, which it tends to repeat."""
 
@@ -60,21 +62,10 @@ class _Start:
 
 @dataclass(slots=True)
 class _Level:
-    """The states that have survived the same number of rounds."""
+    """The states of one rank."""
 
     starts: list[_Start] = field(default_factory=list)
     visits: int = 0
-
-
-def draw_any_liars(testbed: Testbed, faulty: int) -> Callable[[Random], Setup]:
-    """The setups without verdicts in which any `faulty` hospitals lie."""
-    count = len(testbed.hospitals)
-
-    def draw(rng: Random) -> Setup:
-        setups = iter(lambda: draw_setup(count, min(faulty, count - 1), rng), None)
-        return next(each for each in setups if not each.judged)
-
-    return draw
 
 
 class LivelockSearch:
@@ -83,11 +74,16 @@ class LivelockSearch:
     def __init__(
         self,
         testbed: Testbed,
-        setups: Callable[[Random], Setup],
+        liars: int | Collection[int],
         seed: int,
         stop: Callable[[], bool] = lambda: False,
     ) -> None:
-        """Prepare a search. `setups` draws leader and liars, and `stop` ends a minimisation."""
+        """Prepare a search.
+
+        Args:
+            liars: Their number, if any hospitals may lie; or else their positions.
+            stop: Says whether to end the minimisation of a finding early.
+        """
         self.coverage = LivelockCoverage(count_livelock_rounds(testbed))
         self.marks = NO_MARKS
         """Those of all runs."""
@@ -98,9 +94,9 @@ class LivelockSearch:
         self._testbed = testbed
         self._stop = stop
         self._rng = Random(stream_seed(seed, "livelock"))  # noqa: S311 (no secret)
-        self._openings = Openings(setups, self._rng)
+        self._openings = Openings(len(testbed.hospitals), liars, self._rng)
         self._levels: dict[int, _Level] = {}
-        """By the rounds survived."""
+        """By rank: the rounds survived, with a bonus for a contested state."""
         self._seen: set[Hashable] = set()
         self._improved_at = 0
 
@@ -123,12 +119,14 @@ class LivelockSearch:
         Raises:
             OwnCodeError: A user's protocol failed; with the shortest schedule in which it does.
         """
-        record = max(self._levels, default=0)
+        record = max(0, max(self._levels, default=0) - _CONTESTED_BONUS)
         if self.coverage.runs - self._improved_at > _PATIENCE * (1 + record):
             self._begin_anew()
         is_fresh = not self._levels or self._rng.random() < _FRESH / (1 + record)
         start = _Start(SavedRun(self._openings.choose()), ()) if is_fresh else self._choose_start()
         run = TimelyRun(self._testbed, start.saved.schedule.setup)
+        # Once double votes have excused a stall, only a stall without them can tell more.
+        run.forbids_double_votes = EXCUSED_STALL in self.marks
         try:
             if is_fresh:
                 self._openings.play(run, start.saved.schedule)
@@ -190,8 +188,8 @@ class LivelockSearch:
         """Prefer the states that have lasted longest, and fall back as they keep failing."""
         record = max(self._levels)
 
-        def cost(survived: int) -> int:
-            return (1 + self._levels[survived].visits) * (2 + record - survived) ** 2
+        def cost(rank: int) -> int:
+            return (1 + self._levels[rank].visits) * (2 + record - rank) ** 2
 
         level = self._levels[min(self._levels, key=cost)]
         start = min(self._rng.choices(level.starts, k=3), key=lambda each: each.visits)
@@ -209,9 +207,20 @@ class LivelockSearch:
         if key in self._seen:
             return
         self._seen.add(key)
-        if run.survived not in self._levels:
+        rank = run.survived + _CONTESTED_BONUS * _is_contested(run)
+        if rank not in self._levels:
             self._improved_at = self.coverage.runs
-        starts = self._levels.setdefault(run.survived, _Level()).starts
+        starts = self._levels.setdefault(rank, _Level()).starts
         starts.append(_Start(run.save(), tactics))
         if len(starts) > _KEPT_MAX:
             starts.remove(max(starts, key=lambda each: each.visits))
+
+
+def _is_contested(run: TimelyRun) -> bool:
+    """Whether two values have each had the same vote from several honest hospitals."""
+    votes = Counter(
+        vote
+        for replica in run.replicas.values()
+        for vote in {(each.round, *stage) for each in replica.signed for stage in each.milestones}
+    )
+    return len({value for (_, _, value), count in votes.items() if count > 1}) > 1

@@ -5,13 +5,15 @@ steps forward, for example to a lock. Just after it, they help the others to sta
 without hearing of that. The *opening*, before the network is timely, sets up the first such lock.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import product
 from random import Random
 from typing import Final, NamedTuple
 
 from .attacker import Episode
-from .schedule import Action, Move, Schedule, Setup
+from .leading import announce_late, propose_stale
+from .replica import Replica
+from .schedule import LIAR, Action, Move, Schedule, Setup
 from .timely import TimelyRun
 
 _OPENING_ROUND_MAX: Final = 3
@@ -20,10 +22,18 @@ _TIMERS_PER_ROUND_MAX: Final = 3
 """Timers that may expire at a hospital to bring it into the next round."""
 _EXCHANGES: Final = (0, 0, None, None, 1, 1, 1, 2, 2, 2, 3)
 """The choices for each half of a `Tactic`."""
+_OPENING_EXCHANGES: Final = (None, None, 2, 3, 3, 4, 5)
+"""The same for the first attack of an opening, which must get as far as a lock."""
+_RANKED: Final = 0.7
+"""The chance that the liars choose their group by its progress, and not at random."""
 _REPEATS: Final = 0.7
 """The chance to repeat an earlier opening, or a tactic with which the run has survived."""
+_RIVAL_VALUES: Final = 0.5
+"""The chance that the first leader prefers one value, and all other hospitals the other."""
 _SECOND_EPISODE: Final = 0.25
 """The chance that an opening gets one more episode."""
+_LEADS: Final = 0.5
+"""The chance that a new tactic `leads`."""
 
 
 class Tactic(NamedTuple):
@@ -33,13 +43,16 @@ class Tactic(NamedTuple):
     """Just before the timers of an instant expire."""
     after: int | None
     """Just after that."""
+    leads: bool
+    """Whether the liars also speak as leaders; the hospitals ignore that in another's round."""
 
 
 class Openings:
     """Draws the part of a run before the network is timely."""
 
-    def __init__(self, draw_setup: Callable[[Random], Setup], rng: Random) -> None:
-        self._draw_setup = draw_setup
+    def __init__(self, hospital_count: int, liars: int | Collection[int], rng: Random) -> None:
+        self._count = hospital_count
+        self._liars = liars
         self._rng = rng
         self._played: dict[tuple[int, ...], list[Schedule]] = {}
         """Undecided attacks, by the sorted numbers of milestones that the hospitals reached."""
@@ -48,7 +61,7 @@ class Openings:
         """A new setup, or an earlier attack that left some hospitals ahead of most others."""
         rng = self._rng
         if not self._played or rng.random() >= _REPEATS:
-            return Schedule(self._draw_setup(rng))
+            return Schedule(self._draw_setup())
         rivals = rng.choices(list(self._played), k=3)
         progress = max(rivals, key=lambda each: each[-1] - each[len(each) // 2])
         return rng.choice(self._played[progress])
@@ -62,8 +75,8 @@ class Openings:
         if not start.moves:
             self._attack(run)
         if rng.random() < _SECOND_EPISODE:
-            _interfere(run, None, rng)
-        top = max(each.round for each in run.replicas.values()) + rng.choice((0, 1, 1))
+            _play_episode(run, rng)
+        top = run.round + rng.choice((0, 1, 1))
         restarted = any(each.action is Action.RESTART for each in run.moves)
         if top > _OPENING_ROUND_MAX or run.decisions or restarted:
             return
@@ -72,15 +85,28 @@ class Openings:
             for _ in range(_TIMERS_PER_ROUND_MAX * top):
                 if replica.round < top:
                     run.apply(Move(index, Action.TIMEOUT))
-        _interfere(run, rng.choice((0, 1, 1, 2)), rng)
+        _interfere(run, rng.choice((0, 1, 1, 2)), _rank_laggards(run), rng)
         run.wait()
+
+    def _draw_setup(self) -> Setup:
+        rng, count, liars = self._rng, self._count, self._liars
+        if isinstance(liars, int):
+            liars = rng.sample(range(count), min(liars, count - 1))
+        leader = rng.randrange(count)
+        values = rng.choices("AB", k=count)
+        # A lock hinders only a later leader who proposes another value.
+        if rng.random() < _RIVAL_VALUES:
+            values = ["A" if index == leader else "B" for index in range(count)]
+        roles = (LIAR if index in liars else value for index, value in enumerate(values))
+        return Setup(leader, "".join(roles))
 
     def _attack(self, run: TimelyRun) -> None:
         for index, number in product(run.replicas, (0, 1)):
             run.apply(Move(index, Action.JUSTIFY, number=number))
-        _interfere(run, self._rng.choice((None, None, 2, 3, 4)), self._rng)
+        leader_first = {index: index != run.setup.leader for index in run.replicas}
+        _interfere(run, self._rng.choice(_OPENING_EXCHANGES), leader_first, self._rng)
         replicas = run.replicas.values()
-        if run.decisions or max(each.round for each in replicas) > 1:
+        if run.decisions or run.round > 1:
             return
         reached = ({stage for e in each.signed for stage in e.milestones} for each in replicas)
         progress = tuple(sorted(map(len, reached)))
@@ -89,29 +115,60 @@ class Openings:
 
 def play_instant(run: TimelyRun, earlier: Sequence[Tactic], rng: Random) -> Tactic:
     """Play up to the next deadline, mostly with one of the `earlier` tactics; return the tactic."""
-    tactic = Tactic(rng.choice(_EXCHANGES), rng.choice(_EXCHANGES))
+    tactic = Tactic(rng.choice(_EXCHANGES), rng.choice(_EXCHANGES), rng.random() < _LEADS)
     if earlier and rng.random() < _REPEATS:
         tactic = rng.choice(earlier)
-    _interfere(run, tactic.before, rng)
+    _interfere(run, tactic.before, _rank_frontrunners(run), rng)
+    if tactic.leads:
+        announce_late(run, rng)
     for index in run.due():
         run.apply(Move(index, Action.TIMEOUT))
-    _interfere(run, tactic.after, rng)
+    _interfere(run, tactic.after, _rank_laggards(run), rng)
+    if tactic.leads:
+        propose_stale(run, rng)
     run.wait()
     return tactic
 
 
-def _interfere(run: TimelyRun, exchanges: int | None, rng: Random) -> None:
-    """Agree with a group that is a quorum with the liars; the last exchange reaches only a part."""
+def _rank_frontrunners(run: TimelyRun) -> dict[int, int]:
+    """First come the hospitals that have signed most in this round: they are nearest to a lock."""
+    return {index: -_count_signed(each, run.round) for index, each in run.replicas.items()}
+
+
+def _rank_laggards(run: TimelyRun) -> dict[int, int]:
+    """First come the hospitals that signed least in the last round: they know of no lock."""
+    return {index: _count_signed(each, run.round - 1) for index, each in run.replicas.items()}
+
+
+def _count_signed(replica: Replica, number: int) -> int:
+    return sum(each.round == number for each in replica.signed)
+
+
+def _play_episode(run: TimelyRun, rng: Random) -> None:
+    if not run.decisions:
+        Episode(run, rng).play()
+
+
+def _interfere(
+    run: TimelyRun, exchanges: int | None, ranks: Mapping[int, int], rng: Random
+) -> None:
+    """Agree with a group that is a quorum with the liars; the last exchange reaches only a part.
+
+    The group mostly consists of the hospitals with the lowest `ranks`.
+    """
+    if exchanges is None:
+        _play_episode(run, rng)
+        return
     if run.decisions:
         return
-    if exchanges is None:
-        Episode(run, rng).play()
-        return
     order = rng.sample(list(run.replicas), len(run.replicas))
+    if rng.random() < _RANKED:
+        order.sort(key=ranks.__getitem__)
     names = [run.replicas[index].hospital for index in order]
     group = order[: max(1, run.liars.quorum_with(names, names[0]))]
     for left in reversed(range(exchanges)):
-        for index in group if left else group[: rng.randint(1, len(group))]:
+        reached = group if left else group[: rng.choice((1, rng.randint(1, len(group))))]
+        for index in reached:
             for features, number, *_ in run.replicas[index].sent[-1:]:
                 run.apply(Move(index, Action.ECHO, index, features.round, number))
             for move in [each for each in run.pending[index] if each.sender in group]:

@@ -14,6 +14,9 @@ from typing import Any, Final
 
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.plugins import PluginError
+from tclearn.consensus.messages import Receive
+from tclearn.consensus.statements import Message
+from tclearn.crypto.digest import Digest
 from tclearn.simulation.consensus_only.properties import Property, Violation
 
 from ..system import value_digests
@@ -25,6 +28,9 @@ ROUNDS_PER_HOSPITAL: Final = 6
 """A livelock lasts so many rounds for each hospital: each of them could have led this often."""
 _LIE_ROUNDS_FACTOR: Final = 4
 """Lies are made up for this multiple of a livelock's rounds, since hospitals may skip rounds."""
+
+_Votes = Mapping[tuple[str, int], Digest | None]
+"""The value that the liars have signed in each phase and round."""
 
 
 def count_livelock_rounds(testbed: Testbed) -> int:
@@ -40,6 +46,7 @@ class _State:
     replicas: Mapping[int, Replica]
     survived: int
     lowest_round: int
+    votes: _Votes
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,12 +69,20 @@ class TimelyRun(Execution):
         """The rounds that all honest hospitals have left since then."""
         self.livelock: Violation | None = None
         """Set by `finish`. It is also the violation, unless the protocol allows a livelock."""
+        self.forbids_double_votes = False
+        """Whether a lie is left out if the liars have signed another value in its phase."""
+        self._votes: _Votes = {}
         self._chosen: list[Move] = []
         """The attacker's moves, without those that the network makes by itself."""
         self._gossiped = 0
         """How many of them have been passed on to all hospitals."""
         self._lowest_round = 0
         self._heals = False
+
+    @property
+    def round(self) -> int:
+        """The highest round of an honest hospital."""
+        return max(each.round for each in self._honest)
 
     @property
     def is_livelocked(self) -> bool:
@@ -83,6 +98,8 @@ class TimelyRun(Execution):
     def apply(self, move: Move) -> bool:
         """Play a move of the attacker, unless a timely network rules it out."""
         if self.violation is not None or (self.timely and not self._is_timely(move)):
+            return False
+        if self.forbids_double_votes and move.action in LIES and not self._note_votes(move):
             return False
         # The move is noted first, so that an error in a user's protocol can be replayed.
         self._chosen.append(move)
@@ -127,7 +144,7 @@ class TimelyRun(Execution):
         except PluginError:  # a user's object need not be one that can be pickled
             return SavedRun(self.schedule())
         replicas = {index: copy(each) for index, each in self.replicas.items()}
-        state = _State(snapshots, replicas, self.survived, self._lowest_round)
+        state = _State(snapshots, replicas, self.survived, self._lowest_round, self._votes)
         return SavedRun(self.schedule(), state)
 
     def restore(self, saved: SavedRun) -> None:
@@ -146,12 +163,24 @@ class TimelyRun(Execution):
         self._gossiped = len(self._chosen)
         self.survived = state.survived
         self._lowest_round = state.lowest_round
+        self._votes = state.votes
         self._become_timely()
 
     def _is_timely(self, move: Move) -> bool:
         if move.action is Action.TIMEOUT:
             return move.receiver in self.due()
         return move.action not in (Action.JUSTIFY, Action.RESTART)
+
+    def _note_votes(self, lie: Move) -> bool:
+        """Note what the liars sign in a move, and return True; or False for a second vote."""
+        votes = dict(self._votes)
+        for event in self._inputs(lie):
+            match event:
+                case Receive(sender, Message() as vote) if sender in self.liars.names:
+                    if votes.setdefault((vote.phase, vote.round), vote.value) != vote.value:
+                        return False
+        self._votes = votes
+        return True
 
     def _become_timely(self) -> None:
         self.timely = True

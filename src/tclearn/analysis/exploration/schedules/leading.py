@@ -1,0 +1,81 @@
+"""Draws the moves with which a lying leader keeps a livelock going in a user's protocol.
+
+A silent leader gives the others a whole round to learn of the highest lock. To prevent that, it
+proposes a stale value, and completes a quorum for it just before the deadline. What only leaders
+say is learned from the run: these are the phases that have a single signer in each round.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from random import Random
+from typing import Final
+
+from tclearn.consensus.statements import OwnStatement
+
+from .schedule import Action, Move
+from .timely import TimelyRun
+
+_RECENT_ROUNDS: Final = 3
+"""The earlier rounds from which a lying leader takes its phases and claims."""
+
+
+def propose_stale(run: TimelyRun, rng: Random) -> None:
+    """Open the round for all hospitals, with a claim that an honest one has made recently."""
+    phases = _find_leader_phases(run)[:1]
+    claims = {(each.value, each.more) for signed in _list_recent(run) for each in signed}
+    _tell(run, run.replicas, lambda e: e.phase in phases and (e.value, e.more) in claims, rng)
+
+
+def announce_late(run: TimelyRun, rng: Random) -> None:
+    """Tell one hospital a later message of a leader, for a value that is being voted on."""
+    phases = _find_leader_phases(run)[1:]
+    values = {
+        value for each in run.replicas.values() for e in each.signed[-1:] for value in e.values
+    }
+    receiver = rng.choice(list(run.replicas))
+    _tell(run, [receiver], lambda each: each.phase in phases and each.value in values, rng)
+
+
+def _tell(
+    run: TimelyRun, receivers: Iterable[int], fits: Callable[[OwnStatement], bool], rng: Random
+) -> None:
+    """Deliver one of the current round's lies that fit, if there is one."""
+    if run.decisions or not run.plugins:
+        return
+    numbers = [
+        number
+        for number, lie in enumerate(run.lies.of_round(run.round))
+        if isinstance(lie.statement, OwnStatement) and fits(lie.statement)
+    ]
+    if numbers:
+        number = rng.choice(numbers)
+        for index in receivers:
+            run.apply(Move(index, Action.LIE, 0, run.round, number))
+
+
+def _find_leader_phases(run: TimelyRun) -> list[str]:
+    """The phases of a leader in their order; none if an honest hospital leads this round."""
+    signers: Counter[tuple[str, int]] = Counter()
+    places: dict[str, int] = {}
+    for signed in _list_recent(run):
+        earlier: Counter[int] = Counter()
+        for each in signed:
+            signers[each.phase, each.round] += 1
+            places[each.phase] = max(places.get(each.phase, 0), earlier[each.round])
+            earlier[each.round] += 1
+    common = {phase for (phase, _), count in signers.items() if count > 1}
+    phases = sorted((each for each in places if each not in common), key=places.__getitem__)
+    return [] if any((each, run.round) in signers for each in phases[:1]) else phases
+
+
+def _list_recent(run: TimelyRun) -> list[list[OwnStatement]]:
+    """For each honest hospital, what it has signed in this round and in the recent ones."""
+    first = run.round - _RECENT_ROUNDS
+    return [
+        [
+            each.statement
+            for each in replica.signed
+            if each.round >= first and isinstance(each.statement, OwnStatement)
+        ]
+        for replica in run.replicas.values()
+    ]
