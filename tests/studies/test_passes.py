@@ -10,6 +10,7 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.results import load_study
 from tclearn.studies.running import StudyInterruptedError, run_study
 from tclearn.studies.scheduler import Progress
+from tests.support.own_code import EXAMPLES, allowed
 from tests.support.studies import RATES, SMALL, Here, files, planned, run
 
 pytestmark = pytest.mark.slow
@@ -81,6 +82,18 @@ def test_few_runs_refute_no_expectation(engine, tmp_path):
     study = planned(SMALL, "expect=[{thresholds: {located: 0}}]")
     results = run_study(study, tmp_path, quick=True)
     assert (results.as_expected, results.refuted) == (False, False)
+
+
+def test_an_early_pass_may_refute_theory_but_never_agrees_with_it(engine, tmp_path):
+    sound = run_study(planned(PORTFOLIO), tmp_path / "sound", quick=True)
+    assert sound.facts.thresholds[0].agrees is None
+    assert "search unfinished" in repr(sound)
+    assert "agrees" not in repr(sound)
+    vote = (EXAMPLES / "vote.py").read_text()
+    (tmp_path / "hasty.py").write_text(vote.replace("self.me.convinced(alike)", "alike"))
+    with allowed():
+        hasty = planned(PORTFOLIO, f"scenario.protocol.name={tmp_path / 'hasty.py'}")
+        assert run_study(hasty, tmp_path / "hasty", quick=True).facts.thresholds[0].agrees is False
 
 
 def test_early_passes_skip_the_guided_search_and_the_control_is_short(engine, tmp_path):
