@@ -103,11 +103,17 @@ def count_of(axes: Sequence[Axis]) -> int:
 
 def name_cell(axes: Mapping[str, Label]) -> str:
     """Name a cell in a message."""
-    return ", ".join(f"{axis}={_format_label(value)}" for axis, value in axes.items())
+    return ", ".join(f"{axis}={format_label(value)}" for axis, value in axes.items())
 
 
-def _format_label(value: Any) -> str:
+def format_label(value: object) -> str:
+    """Write the value of an axis as a study file has it."""
     return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def shorten_axis(axis: str) -> str:
+    """The last key of an axis, for a heading."""
+    return axis.rpartition(".")[2]
 
 
 def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:

@@ -6,11 +6,23 @@ from pathlib import Path
 
 from tclearn.config.permission import code_is_allowed
 from tclearn.formatting.humanize import or_dash, percent_of_one
-from tclearn.formatting.parts import Part, Span, Table, Text, bad, dim, expectation, good, unsure
+from tclearn.formatting.parts import (
+    Part,
+    Span,
+    Table,
+    Text,
+    bad,
+    bold,
+    dim,
+    expectation,
+    good,
+    unsure,
+)
 from tclearn.formatting.shell import command_line, quote_word
 
-from .axes import name_cell
+from .axes import format_label, name_cell, shorten_axis
 from .measures import BESIDE, MEASURES, SAFETY
+from .overview import has_overview, overview_tables, split_columns
 from .results_schema import Estimate, QuestionAsked, StudyFacts, ThresholdResult
 from .thresholds import limit_words
 
@@ -42,11 +54,15 @@ class Notation:
 
 def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     """Yield the thresholds or estimates, the expectations, and where the files are."""
+    leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
+    if leads_with_overview:
+        yield from _show_overview(results)
     if results.worst and (axis := results.question.worst_over):
-        yield from (_tabulate_worst(results, axis), "")
+        worst = _tabulate_worst(results, axis)
+        yield from ("", worst) if leads_with_overview else (worst, "")
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
-    else:
+    elif not leads_with_overview:
         yield cell_table(results, ROW_COUNT_MAX, _TERMINAL)
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
@@ -85,6 +101,17 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
+def _show_overview(results: StudyFacts) -> Iterator[Part]:
+    for number, table in enumerate(overview_tables(results)):
+        if number:
+            yield ""
+        yield bold(table.title)
+        if table.about:
+            yield dim(table.about)
+        for block in split_columns(table):
+            yield from ("", block)
+
+
 def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     """Where safety was violated, and the command that shows the run."""
     violated = [
@@ -107,7 +134,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
     sized = "hospitals" not in names
     rows = [
         (
-            *(_format_label(each.axes[name]) for name in names),
+            *(format_label(each.axes[name]) for name in names),
             *([or_dash(each.hospitals)] if sized else []),
             each.of,
             or_dash(each.held) + ("?" if each.provisional else ""),
@@ -117,7 +144,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         )
         for each in results.thresholds[:rows_max]
     ]
-    axes = [*map(_shorten_axis, names), *(["n"] if sized else [])]
+    axes = [*map(shorten_axis, names), *(["n"] if sized else [])]
     return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
 
 
@@ -136,7 +163,7 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     potent = ["of kinds that fork"] if any("potent" in probe for _, probe in tried) else []
     rows = [
         (
-            *(_format_label(axes[name]) for name in names),
+            *(format_label(axes[name]) for name in names),
             *map(str, (probe["faulty"], probe["replications"], probe["distinct"])),
             *([or_dash(probe.get("potent"))] if potent else []),
             *(or_dash((probe.get("guided") or {}).get(key)) for key in guided),
@@ -145,7 +172,7 @@ def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
     ]
     yield from ("", "attacks on safety:")
     yield Table(
-        [*map(_shorten_axis, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
+        [*map(shorten_axis, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
         rows,
     )
 
@@ -177,14 +204,14 @@ def _tabulate_worst(results: StudyFacts, axis: str) -> Table:
     names = [each.name for each in results.axes if each.name != axis]
     rows = [
         (
-            *(_format_label(each["axes"].get(name)) for name in (*names, axis)),
+            *(format_label(each["axes"].get(name)) for name in (*names, axis)),
             _format_value(each["value"], each["of"]),
             _format_interval(each["low"], each["high"], each["of"], _TERMINAL),
         )
         for each in results.worst[:ROW_COUNT_MAX]
     ]
     heads = (f"worst {axis}", results.question.of or "value", "interval, on held-out seeds")
-    return Table([*map(_shorten_axis, names), *heads], rows)
+    return Table([*map(shorten_axis, names), *heads], rows)
 
 
 def _describe_limit(threshold: ThresholdResult) -> str:
@@ -237,8 +264,9 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
         of: heading
         for of, heading in BESIDE.get(question.of or "", {}).items()
         if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
+        and any(cell.measures[of]["mean"] is not None for cell in cells)
     }
-    columns = [*map(_shorten_axis, names), "of", _name_estimate(question)]
+    columns = [*map(shorten_axis, names), "of", _name_estimate(question)]
     columns.append(f"{percent_of_one(question.confidence, 0)} interval")
     columns += [f"minus {name_cell(question.against)}, paired"] if is_paired else []
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
@@ -256,7 +284,7 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
             numbers.append("" if estimate.theory is None else notation.value(estimate.theory, of))
         rows.append(
             [
-                *(_format_label(cell.axes[name]) for name in names),
+                *(format_label(cell.axes[name]) for name in names),
                 notation.measure(of),
                 *(Span(each, number=True) if notation.right_aligned else each for each in numbers),
                 Span(str(cell.replications), number=True),
@@ -307,11 +335,3 @@ def _format_value(number: float | None, of: str) -> str:
 
 
 _TERMINAL = Notation(measure=str, value=_format_value, right_aligned=False)
-
-
-def _format_label(label: object) -> str:
-    return str(label).lower() if isinstance(label, bool) else str(label)
-
-
-def _shorten_axis(axis: str) -> str:
-    return axis.rpartition(".")[2]
