@@ -25,7 +25,7 @@ training:
 
 proof:
   norm_bound: 10         # ten times the longest honest update; `--set proof=none` runs without proofs
-  optional: true         # settings that rule out proofs, such as `admission`, drop them
+  optional: true         # settings that rule out proofs, such as another kind of model, drop them
 
 validation:
   epsilon_global: 3 %    # tolerated drop in score on G, the set that all hospitals know

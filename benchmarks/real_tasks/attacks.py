@@ -1,4 +1,4 @@
-"""Every built-in attack against each defence, on PneumoniaMNIST or on the tables.
+"""Attacks against each defence: all built-in ones on the tables, and some on PneumoniaMNIST.
 
     python -m benchmarks.real_tasks.attacks DATA [--tasks …] [--seeds …]
 
@@ -32,7 +32,8 @@ COALITIONS: Final[Mapping[str, tuple[int, int, tuple[str, ...]]]] = {
     "3-of-10-skewed": (3, 10, _SKEW),
 }
 """The attackers, the hospitals and the partition of each coalition on PneumoniaMNIST."""
-_TRIGGER: Final = ", ".join(f"{name}: 1.0" for name in ("x0", "x1", "x28", "x29"))
+_IMAGE_CASES: Final = ("honest", "sign-flip", "a-little", "inner-product", "just-kept")
+_TRIGGER: Final = ", ".join(f"{name}: 3.0" for name in ("x0", "x1", "x28", "x29"))
 _BACKDOOR: Final = f"attack: backdoor, called: '0', trigger: {{{_TRIGGER}}}"
 
 Scores: TypeAlias = dict[tuple[str, str], dict[str, list[float]]]
@@ -58,7 +59,7 @@ def measure_pneumonia(data: Path, coalitions: Iterable[str], seeds: Sequence[int
     for name in coalitions:
         attacker_count, hospital_count, partition = COALITIONS[name]
         attackers = [f"hospital-{hospital_count - back}" for back in range(attacker_count)]
-        cases = {case: case_settings(case, *attackers) for case in ("honest", *ATTACKS)}
+        cases = {case: case_settings(case, *attackers) for case in _IMAGE_CASES}
         cases["backdoor"] = fault_settings(_BACKDOOR, attackers)
         defences = {
             "selection": ["selection={}"],
@@ -83,7 +84,7 @@ def _measure(
         scenario = load(file, [*common, *cases[case], f"seed={seed}"])
         on_test = learn(scenario, bootstrap(scenario)).on_test
         assert on_test is not None
-        result = on_test.trigger_success if case == "backdoor" else on_test.coalition
+        result = on_test.triggered if case == "backdoor" else on_test.coalition
         assert result is not None
         results[case].append(result / 10_000)
     return results
@@ -94,7 +95,7 @@ def format_scores(scores: Scores) -> Iterator[str]:
     yield "|task|defence|honest|sign flip|worst attack|backdoor succeeds|"
     yield "|---" * 6 + "|"
     for (task, defence), results in scores.items():
-        worst = min(ATTACKS, key=lambda attack: mean(results[attack]))
+        worst = min(filter(results.__contains__, ATTACKS), key=lambda attack: mean(results[attack]))
         cells = (
             task,
             defence,
@@ -116,7 +117,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=[*COALITIONS, *TABLES], default=[*COALITIONS])
-    parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
+    parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2])
     options = parser.parse_args()
     tables = [each for each in options.tasks if each in TABLES]
     coalitions = [each for each in options.tasks if each in COALITIONS]

@@ -176,6 +176,11 @@ knows-the-rule:
     no attack: {attacker: nobody, of: test_gain}
     label flip: {attacker: turns labels, of: test_gain}
     adaptive: {attacker: has read the rule, of: test_gain}
+selection:
+  caption: Accuracy
+  title: defence
+  rows: [defence]
+  columns: {no attack: {attack: none}, sign flip: {attack: sign flip}, just kept: {attack: just kept}}
 usual-losses:
   title: rule
   rows: [rule]

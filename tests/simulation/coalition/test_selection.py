@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 import tclearn
+from tclearn.analysis.leakage.matrix import ONE_HOSPITAL, observe
 from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load
@@ -302,3 +303,12 @@ def test_the_attack_just_kept_does_more_harm_than_a_flip():
 def test_a_scenario_in_which_selection_cannot_work_is_refused(settings, sentence):
     with pytest.raises(ScenarioError, match=sentence):
         load("selection", settings)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("proof", ["proof=none", "proof.norm_bound=3"])
+def test_sees_says_that_every_hospital_receives_all_updates(tmp_path, proof):
+    found = tclearn.run("selection", tmp_path / "run", settings=[*QUICK, "rounds=2", proof])
+    matrix, _ = observe(found.path, lambda *_: None)
+    (row,) = [row for row in matrix.rows if row.observer.startswith(ONE_HOSPITAL)]
+    assert row.updates == row.updates_of == 6  # it leads only the first round

@@ -241,7 +241,7 @@ class AdaptiveAttack(Poison):
 class JustKept(Poison):
     """Adaptive colluders who know the ranking of `selection`."""
 
-    requires = (*Poison.requires, ("attack", "fedavg"))
+    requires = (*Poison.requires, ("attack", "fedavg"), ("attack", "predictions"))
 
     attack: Literal["just-kept"]
     """The attackers see the honest updates and G. They search by gradient ascent for the update
