@@ -39,7 +39,9 @@ def main() -> None:
     parser.add_argument("--defences", nargs="+", choices=DEFENCES, help="of the tables")
     parser.add_argument("--seeds", nargs="+", type=int, help="by default 1 to 5; for images 1 to 3")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
+    parser.add_argument("--no-audit", action="store_true", help="halves the time")
     options = parser.parse_args()
+    audit = not options.no_audit
     paths = {task: options.data / PLACES[task] for task in options.tasks}
     if missing := [task for task, path in paths.items() if not path.exists()]:
         parser.error(f"{paths[missing[0]]} is missing; see examples/{missing[0]}.yaml")
@@ -48,11 +50,13 @@ def main() -> None:
     seeds, defences = options.seeds or range(1, 6), options.defences or ("selection", "mean")
     for seed, task, defence, case in product(seeds, tasks, defences, options.cases):
         folder = paths[task].parent
-        tables.append(tabular.measure(folder, task, case, seed, options.set, defence=defence))
+        run = folder, task, case, seed, options.set
+        tables.append(tabular.measure(*run, defence=defence, audit=audit))
         print(tables[-1], flush=True)
     if "hippocampus" in paths:
         for seed, case in product(options.seeds or range(1, 4), ("plain", *options.cases)):
-            images.append(hippocampus.measure(paths["hippocampus"], case, seed, options.set))
+            folder = paths["hippocampus"]
+            images.append(hippocampus.measure(folder, case, seed, options.set, audit=audit))
             print(images[-1], flush=True)
     if tables:
         print("", *tabular.format_results(tables), sep="\n")
@@ -61,7 +65,7 @@ def main() -> None:
         print("", *attacks.format_scores(scores), sep="\n")
     if images:
         print("", *hippocampus.format_results(images), sep="\n")
-    if any(each.judgement != "VALID" for each in tables):
+    if audit and any(each.judgement != "VALID" for each in tables):
         sys.exit("not every run is VALID")
 
 
