@@ -3,9 +3,11 @@
     python -m benchmarks.run_costs savings [--baseline 76695823] [--only NAME ...]
     python -m benchmarks.run_costs estimates [--only NAME ...]
 
-`savings` pairs whole processes, and takes about three CPU minutes and 3.5 GB. `estimates` compares
-the first estimate of a run with the time that then passed. It counts both in CPU time, so that
-other work on the machine does not matter, and takes about a minute.
+`savings` pairs whole processes, and takes about three CPU minutes and 3.5 GB. Chain heads can be
+equal only if the baseline has the same ledger format and `data.semantics`.
+
+`estimates` compares the first estimate of a run with the time that then passed. It counts both in
+CPU time, so that other work on the machine matters little, and takes about a minute.
 """
 
 import argparse
