@@ -96,7 +96,9 @@ def compare_replicas(
         else:
             comparison.find(directory.name, "no such replica", "one")
     for name in sorted(names):
-        if not (run / LEDGER_FOLDER / name).is_dir():
+        # An applicant that never joined leaves no replica, in the replay as in the run.
+        is_expected = replay_directory.ledger(names[name]).is_dir()
+        if is_expected and not (run / LEDGER_FOLDER / name).is_dir():
             comparison.missing(name)
     differences, causes = comparison.differences, simulation_causes(inputs)
     if differences and causes:
