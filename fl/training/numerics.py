@@ -6,18 +6,28 @@ between Intel processors only. Existing settings are kept.
 """
 
 import os
-from contextlib import suppress
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 from typing import Final
 
 import torch
 
-_PINS: Final = {
-    "MKL_CBWR": "AVX2",
-    "ATEN_CPU_CAPABILITY": "avx2",
-    "ONEDNN_MAX_CPU_ISA": "AVX2",
+_ATEN: Final = "ATEN_CPU_CAPABILITY"
+_MKL: Final = "MKL_CBWR"
+_ONEDNN: Final = "ONEDNN_MAX_CPU_ISA"
+_PINNED: Final = "AVX2"
+_NEEDED_FLAGS: Final = {
+    "DEFAULT": frozenset[str](),
+    "AVX2": frozenset({"avx2", "fma"}),
+    "AVX512": frozenset({"avx512vl", "avx512bw", "avx512dq", "fma"}),
 }
+"""By the name of torch's kernels, the processor's flags without which they would crash."""
+_LIBRARY_KERNELS: Final = {
+    _MKL: ("COMPATIBLE", "AUTO", "SSE4_2", "AVX", "AVX2", "AVX512"),
+    _ONEDNN: ("SSE41", "AVX", "AVX2", "AVX512_CORE", "ALL"),
+}
+"""The settings that a stored run may choose. These libraries fall back on what a processor has."""
 
 
 @cache
@@ -26,10 +36,55 @@ def pin() -> None:
 
     One thread is also the fastest way to run models of this size.
     """
-    with suppress(OSError):  # no such file: no such processor, and nothing to choose
-        if " avx2 " in Path("/proc/cpuinfo").read_text(encoding="utf-8"):
-            for name, value in _PINS.items():
-                os.environ.setdefault(name, value)
+    choose_kernels()
     torch.set_num_threads(1)
     # As use_deterministic_algorithms(True), without loading the compiler, which takes seconds.
     torch.set_deterministic_debug_mode("error")
+
+
+@cache
+def choose_kernels() -> str | None:
+    """Ask for the pinned kernels; if torch has already chosen others, return their name."""
+    if "avx2" not in read_processor_flags():
+        return None  # there is nothing to choose
+    is_set_by_user = _ATEN in os.environ
+    os.environ.setdefault(_ATEN, _PINNED.lower())
+    in_use = torch.backends.cpu.get_cpu_capability()
+    if is_set_by_user or in_use == _PINNED:
+        os.environ.setdefault(_MKL, _PINNED)
+        os.environ.setdefault(_ONEDNN, _PINNED)
+        return None
+    # The other libraries may have chosen too. With their defaults it makes no difference, so the
+    # variables tell the launch and child processes the truth.
+    os.environ[_ATEN] = in_use.lower()
+    os.environ.setdefault(_MKL, "")
+    os.environ.setdefault(_ONEDNN, "ALL")
+    return in_use
+
+
+def adopt_kernels(environment: Mapping[str, str]) -> None:
+    """Ask for the kernels that a stored run names, if this processor has them.
+
+    This has no effect after `choose_kernels`, or on a variable that the user has set. Anybody may
+    have written the run, so only known values are taken.
+    """
+    flags, processor = read_processor_flags(), environment.get("processor", "")
+    needed = _NEEDED_FLAGS.get(processor)
+    if "avx2" not in flags or needed is None or not needed <= flags:
+        return
+    if processor != _PINNED:
+        os.environ.setdefault(_ATEN, processor.lower())
+    for name, known in _LIBRARY_KERNELS.items():
+        if environment.get(name) in known:
+            os.environ.setdefault(name, environment[name])
+    if environment.get(_MKL) == "unset":
+        os.environ.setdefault(_MKL, "")
+
+
+@cache
+def read_processor_flags() -> frozenset[str]:
+    """The words with which Linux describes the processor; none on other systems."""
+    try:
+        return frozenset(Path("/proc/cpuinfo").read_text(encoding="utf-8").split())
+    except OSError:
+        return frozenset()

@@ -100,9 +100,11 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     """
     from tclearn.fl.model import as_module, from_bytes, read_model_spec
     from tclearn.fl.pipeline import PreprocessingModel
+    from tclearn.fl.training.numerics import choose_kernels
 
     from ..coalition.learning.architecture import build_architecture
 
+    choose_kernels()  # torch would otherwise choose for a later run of this process
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         files = ", ".join(str(file) for file in scenario.data.files.values())

@@ -62,6 +62,11 @@ if TYPE_CHECKING:
 
 Progress = Callable[["RoundRow"], None]
 """Receives each height as the first hospital records it."""
+_LATE_KERNELS = (
+    "torch was used before tclearn, and has chosen its {} kernels. The run records them, but its "
+    "models differ in the last digits from those of a new process. To avoid that, call tclearn.run "
+    "before using torch."
+)
 
 
 class StopSource(Protocol):
@@ -127,6 +132,8 @@ def run(
         StoreError: The directory holds something, cannot be written, or has no room.
     """
     # torch takes seconds to load, and errors in a scenario should be reported before that.
+    from tclearn.fl.training.numerics import choose_kernels
+
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
     from ..coalition.learning.own_code_trial import try_own_code
@@ -135,6 +142,8 @@ def run(
     from .secret_file import write_secret
     from .time_left import timing_rounds
 
+    if (kernels := choose_kernels()) is not None:
+        warn(_LATE_KERNELS.format(kernels))
     made_by = provenance()
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
