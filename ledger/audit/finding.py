@@ -222,6 +222,16 @@ class ConsentCount:
 
 
 @dataclass(frozen=True, slots=True)
+class ModelDistance:
+    """How far a stored model is from the one that the auditor has trained again."""
+
+    height: int
+    """Height of the block with its updates."""
+    share: float
+    """The distance as a share of the round's step; it may be infinite."""
+
+
+@dataclass(frozen=True, slots=True)
 class AuditReport:
     """The result of an audit."""
 
@@ -257,6 +267,10 @@ class AuditReport:
     """The counts of repeated validations and replayed blocks, at levels L4 and L5."""
     gaps: tuple[str, ...] = field(default=(), kw_only=True)
     """Those of `not_ruled_out` that keep a run from being valid."""
+    distances: tuple[ModelDistance, ...] = field(default=(), kw_only=True)
+    """At level L5, one for each model whose bits were not reproduced."""
+    tolerance_ppm: int | None = field(default=None, kw_only=True)
+    """The largest of these distances that the auditor lets pass, in millionths."""
 
     @property
     def incomplete_because(self) -> tuple[str, ...]:

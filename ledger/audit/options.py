@@ -41,3 +41,6 @@ class AuditOptions:
     """The witnesses that must have cosigned the newest checkpoint of each replica."""
     resume: Mapping[str, Resume] = field(default_factory=dict)
     """The end of an earlier audit, by the name of the replica."""
+    tolerance_ppm: int | None = None
+    """At level L5, the largest distance of a stored model from the retrained one that passes, in
+    millionths of the round's step; None if only equal bits do."""

@@ -6,10 +6,14 @@ The page is one file without scripts, and loads nothing.
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from decimal import Decimal
 from importlib.resources import files
+from math import isfinite
 from pathlib import Path
+from statistics import median_low
 from typing import Final
 
+from tclearn.config.units import format_fraction
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting import markup
 from tclearn.formatting.humanize import abbreviate_names, or_dash, plural, short_digest
@@ -135,6 +139,36 @@ def describe_checks(report: AuditReport) -> Iterator[str]:
     if report.replayed is not None:
         words = (f"{count} {name.replace('_', ' ')}" for name, count in report.replayed.items())
         yield f"replay: {', '.join(words)}"
+    if report.distances:
+        yield _describe_distances(report)
+
+
+def _describe_distances(report: AuditReport) -> str:
+    largest = max(report.distances, key=lambda each: each.share)
+    median = median_low(each.share for each in report.distances)
+    sentence = (
+        f"distance of {plural(len(report.distances), 'stored model')} from retrained ones, as a "
+        f"share of the round's step: median {_format_share(median)}, largest "
+        f"{_format_share(largest.share)} at height {largest.height}"
+    )
+    if report.tolerance_ppm is not None:
+        return f"{sentence}; the tolerance is {format_fraction(report.tolerance_ppm)}"
+    is_open = report.judgement is Judgement.INCOMPLETE
+    return f"{sentence}; --tolerance accepts small distances" if is_open else sentence
+
+
+def _format_share(share: float) -> str:
+    """A percentage with two significant digits, and without an exponent."""
+    if not isfinite(share):
+        return "infinite"
+    return f"{Decimal(f'{100 * share:.2g}'):f} %"
+
+
+def state_verdict(report: AuditReport) -> str:
+    """The verdict, with the tolerance under which it is valid."""
+    if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:
+        return report.judgement.value
+    return f"{report.judgement.value} within a tolerance of {format_fraction(report.tolerance_ppm)}"
 
 
 def ignored_files(report: AuditReport) -> Iterator[str]:
@@ -204,7 +238,10 @@ def _sections(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, Se
     if report.incomplete_because:
         yield "Incomplete because", [_list(report.incomplete_because)]
     yield "Not ruled out by this audit", [_list(report.limits)]
-    again = command_line(["tclearn", "audit", str(place.path), "--level", report.level.name])
+    options = ["--level", report.level.name]
+    if report.tolerance_ppm is not None:
+        options += ["--tolerance", format_fraction(report.tolerance_ppm).replace(" ", "")]
+    again = command_line(["tclearn", "audit", str(place.path), *options])
     yield "Repeating this audit", [Span(again, code=True)]
 
 
@@ -216,7 +253,7 @@ def markdown(report: AuditReport, place: ReportPaths) -> str:
     """The report as Markdown."""
     lines = [
         f"# Audit of {markdown_block(str(place.path))}",
-        f"**{report.judgement.value}**: {MEANINGS[report.judgement]}",
+        f"**{state_verdict(report)}**: {MEANINGS[report.judgement]}",
     ]
     for title, parts in _sections(report, place):
         lines += [f"## {title}", *map(markdown_block, parts)]
@@ -232,7 +269,7 @@ def html(report: AuditReport, place: ReportPaths) -> str:
     states = {Judgement.VALID: "good", Judgement.INVALID: "bad"}
     verdict = tag(
         "div",
-        tag("strong", report.judgement.value),
+        tag("strong", state_verdict(report)),
         tag("p", MEANINGS[report.judgement]),
         class_=f"verdict {states.get(report.judgement, 'unsure')}",
     )

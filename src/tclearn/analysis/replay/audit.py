@@ -9,16 +9,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.config.errors import ScenarioError, SimulationError
+from tclearn.config.units import PPM
 from tclearn.crypto.digest import Digest
-from tclearn.fl.errors import FlError
+from tclearn.fl.errors import FlError, WeightsError
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.consent import NEED_DATA
-from tclearn.ledger.audit.finding import Finding, worst
+from tclearn.ledger.audit.finding import Finding, ModelDistance, worst
 from tclearn.ledger.audit.reference import choose_reference
-from tclearn.ledger.audit.target import replica_directories
-from tclearn.ledger.errors import Violation
-from tclearn.ledger.format.block import Block
+from tclearn.ledger.audit.target import BLOBS_FOLDER, replica_directories
+from tclearn.ledger.errors import BlobError, Violation
+from tclearn.ledger.format.block import Block, model_of
+from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.runs.scenario_check import IncomparableError
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
@@ -50,6 +52,7 @@ def audit_by_replay(
     progress: Progress = lambda _task, _done, _total: None,
     data: Path | None = None,
     anchored: Digest | None = None,
+    tolerance_ppm: int | None = None,
 ) -> ReplayReport:
     """Judge every candidate of a run again and, at level L5, train every update again.
 
@@ -62,6 +65,7 @@ def audit_by_replay(
         progress: Receives the current task, the work done, and the total.
         data: The data set of the run, if it has moved.
         anchored: The genesis that an anchor names, if there is one.
+        tolerance_ppm: See `AuditOptions.tolerance_ppm`.
 
     Raises:
         ScenarioError: `data` is not the data set of the run.
@@ -72,11 +76,13 @@ def audit_by_replay(
     chain_ids = {each.name: group.chain_id for group in groups for each in group.replicas}
     scope = ConvictionScope(chain_ids, anchored)
     for group in groups:
-        inputs = rebuild_group_inputs(run, group, tally, data, alone=len(groups) == 1)
+        inputs = rebuild_group_inputs(
+            run, group, tally, data, alone=len(groups) == 1, tolerance_ppm=tolerance_ppm
+        )
         if inputs is None:
             continue
         try:
-            _recompute(run, group.replicas, inputs, level, scope, tally, progress)
+            _recompute(run, group.replicas, inputs, level, scope, tally, progress, tolerance_ppm)
         except (ScenarioError, SimulationError, FlError) as error:  # own code, or unopened inputs
             tally.leave(f"the recomputation stopped: {error}")
     return tally.report()
@@ -90,6 +96,7 @@ def _recompute(
     scope: ConvictionScope,
     tally: ReplayReportBuilder,
     progress: Progress,
+    tolerance_ppm: int | None,
 ) -> None:
     """Follow the ledger; then simulate, if that can tell more."""
     from .differences import Comparisons
@@ -98,7 +105,7 @@ def _recompute(
     from .retrain import retrain
     from .revalidate import revalidate
 
-    work = Recomputation(run, inputs, tally, Comparisons(inputs))
+    work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
     revalidate(work, replicas, scope, progress)
     if level == "L5":
         retrain(work, replicas, scope, progress)
@@ -140,7 +147,13 @@ def main_group(run: Path, tally: ReplayReportBuilder) -> ChainReplicas | None:
 
 
 def rebuild_group_inputs(
-    run: Path, group: ChainReplicas, tally: ReplayReportBuilder, data: Path | None, *, alone: bool
+    run: Path,
+    group: ChainReplicas,
+    tally: ReplayReportBuilder,
+    data: Path | None,
+    *,
+    alone: bool,
+    tolerance_ppm: int | None = None,
 ) -> "RunInputs | None":
     """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
     from tclearn.simulation.runs.inputs import rebuild
@@ -159,9 +172,38 @@ def rebuild_group_inputs(
         tally.leave(f"{names}: not revalidated or replayed: {error}")
         return None
     report(inputs.changed)
+    if tolerance_ppm is not None:
+        inputs = _tolerate_first_model(run, group.genesis, inputs, tolerance_ppm, tally)
     for reason in inputs.unopened:
         tally.leave(f"{names}: an input does not open its commitment: {reason}")
     return inputs
+
+
+def _tolerate_first_model(
+    run: Path, genesis: Block, inputs: "RunInputs", tolerance_ppm: int, tally: ReplayReportBuilder
+) -> "RunInputs":
+    """The inputs without the objection to a first model that is within the tolerance."""
+    from .distance import measure_first_model
+
+    objection, named = inputs.other_first_model, model_of(genesis)
+    if objection is None or named is None:
+        return inputs
+    coalition = inputs.coalition
+    try:
+        stored = BlobStore(run / BLOBS_FOLDER).get(named.file)
+        share = measure_first_model(coalition.plan.model, coalition.first_model.file, stored)
+    except (BlobError, WeightsError):
+        return inputs
+    tally.add_distance(ModelDistance(0, share))
+    if share > tolerance_ppm / PPM:
+        return inputs
+    tally.note_tolerated()
+    return replace(
+        inputs,
+        unopened=tuple(each for each in inputs.unopened if each != objection),
+        # It remains a possible cause of differences, so that a tolerance blames nobody.
+        uncommitted=(*inputs.uncommitted, "a first model that is only within the tolerance"),
+    )
 
 
 def add_replay_findings(
@@ -174,13 +216,13 @@ def add_replay_findings(
     """Repeat the validations and trainings, and merge the findings into the report."""
     level: ReplayLevel = "L5" if options.level >= Level.L5 else "L4"
     anchored = None if options.anchor is None else options.anchor.chain_id
-    replayed = audit_by_replay(run, level, progress, data, anchored)
+    replayed = audit_by_replay(run, level, progress, data, anchored, options.tolerance_ppm)
     judgements = [report.judgement]
     if replayed.unchecked:
         judgements.append(Judgement.INCOMPLETE)
     if replayed.findings:
         judgements.append(Judgement.INVALID)
-    retrained = replayed.counters.trainings and not replayed.unchecked
+    retrained = replayed.counters.trainings and not replayed.unchecked and not replayed.tolerated
     open_points = (each for each in report.not_ruled_out if not retrained or each not in NEED_DATA)
     counts = asdict(replayed.counters)
     for name in ("trainings", "trainings_skipped"):
@@ -191,6 +233,8 @@ def add_replay_findings(
         judgement=worst(judgements),
         findings=(*report.findings, *replayed.findings),
         replayed=counts,
+        distances=replayed.distances,
+        tolerance_ppm=options.tolerance_ppm,
         not_ruled_out=(*open_points, *replayed.limits, *replayed.unchecked),
         gaps=(*report.gaps, *replayed.unchecked),
     )

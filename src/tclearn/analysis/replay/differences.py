@@ -9,7 +9,11 @@ A difference *names* its signer, as this auditor's finding, only if all of these
 
 Any other difference is *not reproduced*, which blames and clears nobody. One other hospital is the
 control, because unanimity would let two liars cover each other, and a majority would protect a
-colluding one. Source: docs/auditing.md.
+colluding one.
+
+An auditor's tolerance never takes back a finding. Of what is not reproduced, it excuses scores that
+differ by rounding, and updates whose model is that close to the stored one. Source:
+docs/auditing.md.
 """
 
 from dataclasses import dataclass, field
@@ -21,10 +25,11 @@ import numpy as np
 from tclearn.config.load import iter_files
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.data import Samples
 from tclearn.formatting.humanize import abbreviate_names
-from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.finding import Finding, ModelDistance
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
 from tclearn.simulation.runs.inputs import RunInputs
 
@@ -42,6 +47,9 @@ _OWN_CODE: Final = (
 )
 _NO_CONTROL: Final = "kernels of this machine, since no other hospital's were all reproduced"
 _ROUNDING: Final = "rounding"
+
+Place = tuple[int, Digest]
+"""The height and core hash of a block."""
 
 
 class Kind(StrEnum):
@@ -103,7 +111,11 @@ class _Differing:
 class Comparisons:
     """Collects the comparisons of one chain, and concludes when all are known."""
 
-    def __init__(self, inputs: RunInputs) -> None:
+    def __init__(self, inputs: RunInputs, tolerance_ppm: int | None = None) -> None:
+        self.distances: dict[Place, float | None] = {}
+        """For each block whose updates or mean differ, the distance of its model as a share of the
+        step; None if it has no model."""
+        self._tolerance_ppm = tolerance_ppm
         self._causes = innocent_causes(inputs)
         self._sources = ["other sources of tclearn"] * inputs.other_sources
         self._reproduced: set[tuple[Kind, NodeId]] = set()
@@ -129,6 +141,10 @@ class Comparisons:
 
     def conclude(self, tally: ReplayReportBuilder) -> None:
         """Report each difference as a finding or as not reproduced."""
+        for (height, _), share in self.distances.items():
+            if share is not None:
+                tally.add_distance(ModelDistance(height, share))
+        close_heights = self._find_close_heights()
         for kind, by_signer in self._differing.items():
             controls = {node for of, node in self._reproduced if of is kind} - by_signer.keys()
             causes = self._causes or ([] if controls else [_NO_CONTROL])
@@ -136,12 +152,27 @@ class Comparisons:
             for signer, differing in by_signer.items():
                 for finding in () if causes else differing.findings:
                     tally.add(finding)
-                if heights := differing.rounded_heights | (differing.heights if causes else set()):
+                heights = set(differing.heights) if causes else set()
+                if self._tolerance_ppm is None:
+                    heights |= differing.rounded_heights
+                elif kind in (Kind.UPDATES, Kind.MEANS):
+                    heights -= close_heights
+                if heights:
                     unexplained[signer] = heights
             if unexplained:
-                rounding = [_ROUNDING] * any(each.rounded_heights for each in by_signer.values())
+                is_rounded = any(each.rounded_heights for each in by_signer.values())
+                rounding = [_ROUNDING] * (is_rounded and self._tolerance_ppm is None)
                 what = _describe(kind, unexplained)
                 tally.not_reproduced(what, [*causes, *rounding, *self._sources])
+        if self._tolerance_ppm is not None and self._differing:
+            tally.note_tolerated()
+
+    def _find_close_heights(self) -> set[int]:
+        """The heights at which the model of every branch is within the tolerance."""
+        most = (self._tolerance_ppm or 0) / _MILLION
+        measured = self.distances.items()
+        far = {height for (height, _), share in measured if share is None or share > most}
+        return {height for height, _ in self.distances} - far
 
 
 def _describe(kind: Kind, heights_by_signer: dict[NodeId, set[int]]) -> str:

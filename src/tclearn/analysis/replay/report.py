@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
 
-from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.audit.finding import Finding, ModelDistance
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
 from tclearn.ledger.errors import Violation
 from tclearn.simulation.runs.walk import ChainStep
@@ -47,6 +47,10 @@ class ReplayReport:
     """What this level does not check in such a run; it leaves the audit complete."""
     reproduced: bool = True
     """False if a value differed that is no finding."""
+    distances: tuple[ModelDistance, ...] = ()
+    """How far the stored models are from retrained ones, where their bits differ."""
+    tolerated: bool = False
+    """Whether values differed under a tolerance, so that they were not compared bit for bit."""
 
 
 def finding_at(
@@ -75,6 +79,8 @@ class ReplayReportBuilder:
     _limits: dict[str, None] = field(default_factory=dict)
     _finding_counts: dict[str | None, int] = field(default_factory=dict)
     _reproduced: bool = True
+    _distances: list[ModelDistance] = field(default_factory=list)
+    _tolerated: bool = False
 
     def add(self, finding: Finding) -> None:
         """Keep a finding; of one replica, only the first ones."""
@@ -94,6 +100,18 @@ class ReplayReportBuilder:
             "clears nobody: a false statement would look the same."
         )
 
+    def add_distance(self, distance: ModelDistance) -> None:
+        """Record how far a stored model is from the retrained one."""
+        self._distances.append(distance)
+
+    def note_tolerated(self) -> None:
+        """Record that values differed under a tolerance."""
+        self._tolerated = True
+        self.limit(
+            "Within the tolerance, models were compared instead of single updates, and scores up "
+            "to rounding. A smaller manipulation would not be detected, even in every round."
+        )
+
     def limit(self, sentence: str) -> None:
         """Record something that the level does not check."""
         self._limits[sentence] = None
@@ -106,4 +124,6 @@ class ReplayReportBuilder:
             counters=self.counters,
             limits=tuple(self._limits),
             reproduced=self._reproduced,
+            distances=tuple(self._distances),
+            tolerated=self._tolerated,
         )

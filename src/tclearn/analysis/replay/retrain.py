@@ -1,12 +1,14 @@
 """Level L5: repeats each signed update from its stored parent, as an honest hospital trains it.
 
 This follows the ledger and needs no simulation, so any later version can do it. An update that
-differs does not show why: withdrawn patients, poisoning and other records look alike.
+differs does not show why: withdrawn patients, poisoning and other records look alike. If
+bits differ, the model of the retrained updates is compared with the stored one (`distance`).
 """
 
+import math
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
@@ -37,12 +39,24 @@ from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.runs.walk import ChainStep
 
-from .differences import Kind
+from .differences import Kind, Place
+from .distance import measure_distance
 from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
 from .signers import Signers
 
 _NO_PROOF: Final = "(this auditor's finding, which no signature proves)"
+
+
+@dataclass(frozen=True, slots=True)
+class _Retrained:
+    """An update as an honest hospital trains it here."""
+
+    update: TrainedUpdate
+    is_equal: bool
+    """Whether it is the signed update, bit for bit."""
+    is_skipped: bool = False
+    """Whether it differs because the scenario declares an attack."""
 
 
 def retrain(
@@ -74,6 +88,8 @@ class _Retraining:
         self._trainers = [make_trainer(*honest, each, self._batch) for each in scenario.instances]
         self._work, self._coalition, self._blobs = work, coalition, work.blobs
         self._lying = lying_hospitals(scenario.faults)
+        self._collected: dict[Digest, tuple[Place, Sequence[_Retrained]]] = {}
+        """By core hash, the collections whose updates differ, until their model comes."""
         self._opened: dict[tuple[NodeId, int], Records] = {}
         for node in () if coalition.data is None else coalition.data.secrets:
             with suppress(StoreError):  # level L3 reports it
@@ -83,18 +99,28 @@ class _Retraining:
     def check_block(self, step: ChainStep, signers: Signers) -> bool:
         """Check the updates of a block; False if this replica does not show whose they are."""
         body, state = step.block.core.body, step.before
-        if state is None or state.collection is not None:
+        if state is None or not isinstance(body, ModelCandidate | CollectionCandidate):
             return True
-        if not isinstance(body, ModelCandidate | CollectionCandidate):
+        if state.collection is not None:
+            collected = self._collected.pop(state.collection.value, None)
+            if collected is not None and isinstance(body, ModelCandidate):
+                self._measure_model(body, *collected, state)
             return True
         if not _are_signed(body, step, state):
             self._work.tally.leave("updates without valid signatures were not trained again")
             return False
         self._load_round(state)
-        updates = [self._check_update(each, step, state, signers) for each in body.entries]
-        reproduced = [each for each in updates if each is not None]
-        if isinstance(body, ModelCandidate) and len(reproduced) == len(updates):
-            self._check_mean(body, reproduced, step, state, signers)
+        retrained = [self._check_update(each, step, state, signers) for each in body.entries]
+        differs = any(not each.is_equal and not each.is_skipped for each in retrained)
+        if isinstance(body, ModelCandidate) and all(each.is_equal for each in retrained):
+            differs = self._check_mean(body, retrained, step, state, signers)
+        if differs:
+            place = step.after.height, step.core_hash
+            self._work.comparisons.distances.setdefault(place, None)
+            if isinstance(body, ModelCandidate):
+                self._measure_model(body, place, retrained, state)
+            else:
+                self._collected[step.core_hash] = place, retrained
         return all(signers.is_on_chain(each.author) for each in body.entries)
 
     def _load_round(self, state: ChainState) -> None:
@@ -108,23 +134,25 @@ class _Retraining:
 
     def _check_update(
         self, entry: UpdateEntry, step: ChainStep, state: ChainState, signers: Signers
-    ) -> TrainedUpdate | None:
-        """Compare an update with honest training; return it if it is reproduced."""
+    ) -> _Retrained:
+        """Compare an update with honest training."""
         work, author, data = self._work, entry.author, self._coalition.data
         answers = signers.is_on_chain(author)
         if data is not None:
             self._check_records(data, entry, step, state, answers=answers)
-        trained = (
+        trained = [
             self._reproduce(each, entry, state)
             for each in self._trainers
             if each.data.node == author  # twins are two instances of one hospital
-        )
-        update = next((each for each in trained if each is not None), None)
-        if update is None and data is None and self._is_declared_attack(author, state):
+        ]
+        if not trained:
+            raise Violation("BAD_AUTHOR", "a hospital of the scenario", author)
+        retrained = next((each for each in trained if each.is_equal), trained[0])
+        if not retrained.is_equal and data is None and self._is_declared_attack(author, state):
             work.tally.counters.trainings_skipped += 1
-            return None
+            return replace(retrained, is_skipped=True)
         work.tally.counters.trainings += 1
-        if update is None:
+        if not retrained.is_equal:
             expected = "updates that follow from the committed records"
             actual = f"{author}: update does not follow from the committed records {_NO_PROOF}"
             violation = Violation("UPDATE_DIFFERS", expected, actual)
@@ -132,16 +160,14 @@ class _Retraining:
             work.add_difference(Kind.UPDATES, author, finding, answers=answers)
         else:
             work.comparisons.add_equal(Kind.UPDATES, author)
-        return update
+        return retrained
 
     def _is_declared_attack(self, node: NodeId, state: ChainState) -> bool:
         poisonings = self._coalition.poisonings.get(node, ())
         return node in self._lying or any(each.active(state.round_count + 1) for each in poisonings)
 
-    def _reproduce(
-        self, trainer: Trainer, entry: UpdateEntry, state: ChainState
-    ) -> TrainedUpdate | None:
-        """The update of an instance in the round after a chain, if it is that of the entry."""
+    def _reproduce(self, trainer: Trainer, entry: UpdateEntry, state: ChainState) -> _Retrained:
+        """Train an instance's update in the round after a chain, and compare it."""
         plan, slot, base = trainer.data.plan, state.height + 1, self._blobs.get(state.model.file)
         rules = plan.round_rules(base, state.search.stage, state.bound_step)
         norm = rules.norm
@@ -150,11 +176,11 @@ class _Retraining:
         update = trainer.train(slot, base, rules, FIRST_THRESHOLD, drawn=drawn)
         integers = update.integers
         if norm is None or integers is None or entry.proof is None:
-            return update if update_digest(update) == entry.update else None
+            return _Retrained(update, update_digest(update) == entry.update)
         secret = proof_randomness(plan.secret, (trainer.data.instance, slot))[0]
         recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
         ours = commit(derive_proof_params(norm.rule), integers, secret).commitment
-        return update if ours == recorded else None
+        return _Retrained(update, ours == recorded)
 
     def _check_records(
         self,
@@ -195,29 +221,53 @@ class _Retraining:
     def _check_mean(
         self,
         candidate: ModelCandidate,
-        updates: Sequence[TrainedUpdate],
+        retrained: Sequence[_Retrained],
         step: ChainStep,
         state: ChainState,
         signers: Signers,
-    ) -> None:
-        """Compare a model with the mean of its updates, which no validator has checked.
+    ) -> bool:
+        """Whether a model differs from the mean of its updates, which no validator has checked.
 
         Level L4 checks a proven sum, and the rules for single updates.
         """
         work, plan, leader = self._work, self._coalition.plan, step.block.core.proposer
         if plan.norm is not None or plan.combination is not None or leader is None:
-            return
-        pairs = zip(updates, candidate.entries, strict=True)
-        weighted = [replace(each, sample_count=entry.sample_count) for each, entry in pairs]
-        mean = build_model(plan, state, self._blobs.get(state.model.file), weighted)
-        if tensor_digest(mean.file) == candidate.model.tensors:
+            return False
+        if tensor_digest(self._build(candidate, retrained, state)) == candidate.model.tensors:
             work.comparisons.add_equal(Kind.MEANS, leader)
-        elif leader not in self._lying:
-            actual = f"another, proposed by {leader} {_NO_PROOF}"
-            violation = Violation("MEAN_DIFFERS", "the model that its updates yield", actual)
-            finding = finding_at("L5", violation, work.run, step, None)
-            answers = signers.answers(leader, Proposal)
-            work.add_difference(Kind.MEANS, leader, finding, answers=answers)
+            return False
+        if leader in self._lying:
+            return False
+        actual = f"another, proposed by {leader} {_NO_PROOF}"
+        violation = Violation("MEAN_DIFFERS", "the model that its updates yield", actual)
+        finding = finding_at("L5", violation, work.run, step, None)
+        answers = signers.answers(leader, Proposal)
+        work.add_difference(Kind.MEANS, leader, finding, answers=answers)
+        return True
+
+    def _build(
+        self, candidate: ModelCandidate, retrained: Sequence[_Retrained], state: ChainState
+    ) -> bytes:
+        """The model that retrained updates yield; empty if none of them is admitted."""
+        pairs = zip(retrained, candidate.entries, strict=True)
+        weighted = [replace(each.update, sample_count=entry.sample_count) for each, entry in pairs]
+        base = self._blobs.get(state.model.file)
+        return build_model(self._coalition.plan, state, base, weighted, candidate.costs).file
+
+    def _measure_model(
+        self,
+        candidate: ModelCandidate,
+        place: Place,
+        retrained: Sequence[_Retrained],
+        state: ChainState,
+    ) -> None:
+        """Compare a stored model with that of the retrained updates of the block at a place."""
+        distance = math.inf
+        if ours := self._build(candidate, retrained, state):
+            base = self._blobs.get(state.model.file)
+            stored = self._blobs.get(candidate.model.file)
+            distance = measure_distance(self._coalition.plan.model, base, ours, stored)
+        self._work.comparisons.distances[place] = distance
 
 
 def _are_signed(

@@ -65,6 +65,14 @@ def audit(
         int, typer.Option(min=1, max=256, help="Threads that verify signatures.")
     ] = 1,
     data: DataOption = None,
+    tolerance: Annotated[
+        str | None,
+        typer.Option(
+            metavar="SHARE",
+            help="At L5, accept models this close to the retrained ones, as a share of the round's"
+            " step, such as 0.1%.",
+        ),
+    ] = None,
 ) -> Output:
     """Check a run's ledgers: chains, signatures, certificates, models.
 
@@ -91,7 +99,10 @@ def audit(
         anchor_source=str(anchor),
         policy=None if policy is None else parse_input(parse_policy, policy),
         resume={} if resume_from is None else resume_points(resume_from),
+        tolerance_ppm=None if tolerance is None else _parse_tolerance(tolerance),
     )
+    if tolerance is not None and options.level < Level.L5:
+        raise LedgerError("--tolerance compares retrained models; add --level L5")
     for path in replica or ():
         if not path.is_dir():
             raise StoreError(f"{path} is not the directory of a replica")
@@ -120,6 +131,21 @@ def audit(
     if report is not None:
         write_report(report, result, place)
     return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
+
+
+def _parse_tolerance(text: str) -> int:
+    """The millionths of a share; a whole step would accept a round without any training."""
+    from tclearn.config.errors import ScenarioError
+    from tclearn.config.units import PPM, parse_fraction
+    from tclearn.ledger.errors import LedgerError
+
+    try:
+        tolerance_ppm = parse_fraction(text)
+    except ScenarioError as error:
+        raise LedgerError(f"--tolerance: {error}") from None
+    if tolerance_ppm == PPM:
+        raise LedgerError("--tolerance: expected less than a whole step; for 1 %, write 1%")
+    return tolerance_ppm
 
 
 @command(commands, "share runs/quickstart --out for-the-auditor")

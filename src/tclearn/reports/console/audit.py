@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
+from math import isfinite
 from pathlib import Path
 from typing import Any
 
+from tclearn.config.units import PPM
 from tclearn.formatting.humanize import plural, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good, unsure
 from tclearn.formatting.shell import command_line, quote_word
@@ -23,6 +25,7 @@ from ..audit_report import (
     ignored_files,
     list_convictions,
     list_exclusions,
+    state_verdict,
 )
 
 
@@ -61,6 +64,11 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         "checked": asdict(report.counters),
         "consent": None if report.consent is None else asdict(report.consent),
         "replayed": report.replayed,
+        "distances": [
+            {"height": each.height, "share": each.share if isfinite(each.share) else None}
+            for each in report.distances
+        ],
+        "tolerance": None if report.tolerance_ppm is None else report.tolerance_ppm / PPM,
         "not_ruled_out": list(report.not_ruled_out),
         "incomplete_because": list(report.incomplete_because),
         "passed_over": list(report.passed_over),
@@ -94,11 +102,12 @@ def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
     ):
         if sentences:
             yield from ("", title, *(f"  - {each}" for each in sentences))
-    yield from ("", _colour_judgement(report.judgement.value))
+    yield from ("", _colour_judgement(report.judgement.value, state_verdict(report)))
 
 
-def _colour_judgement(verdict: str) -> Span:
-    return {Judgement.VALID.value: good, Judgement.INVALID.value: bad}.get(verdict, unsure)(verdict)
+def _colour_judgement(verdict: str, text: str | None = None) -> Span:
+    colour = {Judgement.VALID.value: good, Judgement.INVALID.value: bad}.get(verdict, unsure)
+    return colour(text or verdict)
 
 
 def anchor_output(anchor: Anchor, path: Path, run: Path) -> Output:

@@ -16,6 +16,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.errors import CryptoError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
+from tclearn.fl.training.numerics import adopt_kernels
 from tclearn.ledger import chain
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, core_hash, written_by
@@ -51,6 +52,8 @@ class RunInputs:
     """The libraries and kernels that are not those of the run, in words."""
     other_sources: bool = False
     """Whether other sources of tclearn made the run."""
+    other_first_model: str | None = None
+    """The entry of `unopened` about the first model, which other kernels may round otherwise."""
 
     @property
     def judges(self) -> dict[NodeId, Judge]:
@@ -70,6 +73,7 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
         ScenarioError: `data` is not the data set of the run.
     """
     state = chain.start(block, core_hash(block.core))
+    adopt_kernels(state.environment)
     genesis, here = state.genesis, provenance()
     if genesis.format.number < FIRST_FORMAT:
         raise IncomparableError(f"only its own release recomputes format {genesis.format.number}")
@@ -95,6 +99,7 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
         uncommitted=() if is_bound else (f"{_UNCOMMITTED}{private.suspects}",),
         other_environment=_compare_environments(state.environment, here.environment),
         other_sources=not written_by(block, here.sources),
+        other_first_model=differences.get("MODEL_DIFFERS"),
     )
 
 

@@ -1,0 +1,57 @@
+"""Measures how far a stored model is from the one that retraining gives on this machine.
+
+Other kernels round in another order, and the digests of updates then say nothing. A distance still
+does: it is small after rounding, and large after other training. It is no evidence.
+"""
+
+import math
+from collections.abc import Iterator
+
+import torch
+
+from tclearn.fl.model import (
+    ModelSpec,
+    flatten,
+    read_with_moments,
+    shapes,
+    statistics_mask,
+    to_bytes,
+    zero_moments,
+)
+
+
+def measure_distance(spec: ModelSpec, base: bytes, retrained: bytes, stored: bytes) -> float:
+    """The L2 distance between two model files, as a share of the retrained step from `base`.
+
+    The step is the retrained one, because a cheat could enlarge its own. Weights, running
+    statistics and moments have unlike scales, so each is measured alone and the largest counts.
+    The result is infinite if there was no step or a value is not finite.
+
+    Raises:
+        WeightsError: A file holds no model of ours.
+    """
+    parts = zip(*(_split_model(spec, each) for each in (base, retrained, stored)), strict=True)
+    return max(_share_of_step(*each) for each in parts)
+
+
+def measure_first_model(spec: ModelSpec, rebuilt: bytes, stored: bytes) -> float:
+    """The same for a first model, whose step is the one from zero."""
+    zeros = {name: torch.zeros(shape) for name, shape in shapes(spec).items()}
+    return measure_distance(spec, to_bytes({**zeros, **zero_moments(spec)}), rebuilt, stored)
+
+
+def _split_model(spec: ModelSpec, file: bytes) -> Iterator[torch.Tensor]:
+    weights, moments = read_with_moments(spec, file)
+    values = flatten(weights)
+    is_statistic = statistics_mask(spec)
+    yield values[~is_statistic]
+    yield values[is_statistic]
+    yield from moments.values()
+
+
+def _share_of_step(base: torch.Tensor, retrained: torch.Tensor, stored: torch.Tensor) -> float:
+    distance = float((stored.double() - retrained.double()).norm())
+    step = float((retrained.double() - base.double()).norm())
+    if distance == 0:
+        return 0.0
+    return distance / step if step > 0 and math.isfinite(distance) else math.inf
