@@ -30,13 +30,19 @@ except StudyInterruptedError:
 """
 """A program that stops the measurement when it has a provisional table."""
 
+TO_THE_END: Final = """
+import json, sys, tclearn
+print(json.dumps(tclearn.threshold(sys.argv[1], workers=1).to_json()))
+"""
+"""The whole measurement. The command would end with status 3 if a threshold is undecided."""
+
 
 def time_threshold(scenario: str) -> None:
     """Print when `tclearn threshold` has its first and its last table."""
     source = str(Path(scenario).resolve()) if Path(scenario).is_file() else scenario
     run_s = tclearn(ROOT, "run", source, "--quiet").cpu_s
     first_s = python(ROOT, "-c", UNTIL_FIRST_TABLE, source).cpu_s
-    done = tclearn(ROOT, "threshold", source, "--workers", "1", "--json")
+    done = python(ROOT, "-c", TO_THE_END, source)
     thresholds = json.loads(done.output)["thresholds"]
     agreeing = [name for name, each in thresholds.items() if each["agrees"]]
     print(
