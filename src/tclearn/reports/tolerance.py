@@ -107,7 +107,7 @@ def describe_weakest(result: FaultTolerance) -> str:
     if first.breaks:
         cause = f"with {plural(first.breaks, 'malicious hospital')}"
     doubt = "" if first.decided else ", as far as these runs tell"
-    return f"Weakest point{doubt}: {cause}, {effects}. {advise(result)}".rstrip()
+    return f"Weakest point{doubt}: {cause}, {effects}.\n{advise(result)}".rstrip()
 
 
 def advise(result: FaultTolerance) -> str:
