@@ -39,6 +39,7 @@ CHOICES = {
         "segmentation": Setting(
             """
             task: segmentation
+            training: {batch_size: 4}
             data: {source: images.npz}
             model: {kind: unet, channels: [4]}
             validation: {batch_size: 64}
@@ -113,7 +114,6 @@ CHOICES = {
         "masking": Setting("protection: {aggregation: masking}", ("masking",)),
         "search": Setting("protection: {aggregation: masking, search: {}}", ("masking", "search")),
         "he-threshold": Setting("protection: {aggregation: he-threshold}", ("encryption",)),
-        "he-single-key": Setting("protection: {aggregation: he-single-key}", ("encryption",)),
     },
     "transport": _either("sealed-files", "protection: {transport: hybrid, trust: B}"),
     "privacy": {
@@ -245,6 +245,7 @@ def write_inputs(folder: Path) -> None:
         columns = {"patient": np.arange(count) // 2, "a": a, "b": b, "c": c, "d": d, **outcome}
         rows, header = np.column_stack([*columns.values()]), ",".join(columns)
         np.savetxt(folder / f"{name}.csv", rows, "%.4g", ",", header=header, comments="")
-    masks = (rng.random((300, 4, 4)) < 0.4).astype(np.uint8)
+    upper_half = np.repeat(np.uint8([1, 0]), 8).reshape(4, 4)
+    masks = np.stack([np.rot90(upper_half, turns) for turns in rng.integers(4, size=300)])
     images = masks + 0.2 * rng.normal(size=masks.shape)
     np.savez(folder / "images.npz", features=images, targets=masks, patients=np.arange(300) // 2)

@@ -1,0 +1,1 @@
+"""Every allowed pair of settings, run from the scenario to its audit."""
