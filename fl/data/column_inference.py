@@ -285,7 +285,9 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
     for position, name in enumerate(candidates, 1):
         tried = _infer_classes(table, replace(spec, label=name))
         try:
-            read_classes([drop_incomplete_rows(table, tried)], tried, None, ())
+            complete = drop_incomplete_rows(table, tried)
+            check_length(table.path, len(complete))
+            read_classes([complete], tried, None, ())
         except DataError as error:
             remarks.append(f"{name!r} cannot be the outcome: {state_reason(table, error)}")
             continue

@@ -88,6 +88,7 @@ def build_dataset(name: str, tables: Mapping[str, Table], spec: TableSpec) -> Da
         places,
         site_names,
         whose,
+        has_doubtful_ids=bool(unknown),
         reserved=next(folds, None),
         targets=targets,
         target_names=spec.targets,

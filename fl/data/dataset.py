@@ -142,6 +142,8 @@ class Dataset:
     """One name per site."""
     patients: Labels | None = None
     """int64[n], whose row it is; None where nothing says it, and rows are taken for patients."""
+    has_doubtful_ids: bool = False
+    """Whether a remark doubts the ids of patients, for example because some rows have none."""
     reserved: npt.NDArray[np.int8] | None = None
     """int8[n]: `FREE`, or the set that the file keeps a row for; None where it keeps none."""
 

@@ -36,6 +36,18 @@ _OF_AN_EVENT: Final = _EVENTS | _CENSORED | _CENSOR | _SURVIVAL | _ENDPOINTS.key
 _FILLERS: Final = frozenset(
     {"to", "up", "in", "is", "or", "not", "at", "n", "last", "free", "flag", "indicator", "until"}
 )
+_WHOSE: Final = frozenset({"patient", "s", "demographic", "diagnoses", "ups"})
+"""As in `Patient's Vital Status`; the GDC adds the name of a table: `demographic.vital_status`."""
+_SPELLED_OUT: Final = {
+    "delta": "event",
+    "fstat": "follow-up status",
+    "d.time": "time to death",
+    "rel": "relapse",
+    "edrel": "time to relapse",
+    "ttr": "time to relapse",
+    "ttp": "time to progression",
+}
+"""Whole names that textbooks of survival analysis and their data sets use."""
 _EARLIER: Final = frozenset(
     {"prior", "previous", "history", "hx", "family", "baseline", "risk", "score", "predicted"}
 )
@@ -50,6 +62,7 @@ def _split(name: str) -> tuple[set[str], set[str]]:
     """Return the words of a name, and apart from them abbreviations such as `tx` in `txtime`."""
     words: set[str] = set()
     abbreviations: set[str] = set()
+    name = _SPELLED_OUT.get(name.lower(), name)
     for word in split_words(_NUMBERED_LETTER.sub(" numbered ", name)):
         joined = _JOINED.fullmatch(word)
         start, end = joined.groups() if joined else ("", "")
@@ -68,7 +81,7 @@ def _is_about_survival(words: set[str]) -> bool:
     """Whether all words are those of times and events; `disease` counts in `disease_free`."""
     if "status" in words and words & {"t", "n"}:  # stages of a tumour
         return False
-    others = words - _OF_AN_EVENT - _TIMES - _FOLLOW_UP - _FILLERS
+    others = words - _OF_AN_EVENT - _TIMES - _FOLLOW_UP - _FILLERS - _WHOSE
     return not others or (others == {"disease"} and not words.isdisjoint({"free", *_SURVIVAL}))
 
 
@@ -88,14 +101,20 @@ def names_follow_up(name: str) -> bool:
 
 def names_interval(name: str) -> bool:
     """Whether a column is named like an end of an interval of follow-up, as R's `tstop` is."""
-    return name.lower() in ("start", "stop", "tstart", "tstop")
+    return name.lower() in ("start", "stop", "tstart", "tstop", "exit")
+
+
+def names_date(name: str) -> bool:
+    """Whether a column is named like a date: `date_of_death`, `entry.dt`."""
+    return not split_words(name).isdisjoint({"date", "dt"})
 
 
 def names_survival(name: str) -> bool:
     """Whether a name speaks of survival or an endpoint: `futime`, `cause_of_death`, not `time`."""
     words, _ = _split(name)
     telling = (_OF_AN_EVENT | _FOLLOW_UP) - _EVENTS - _COMMON - {"contact"}
-    return not words.isdisjoint(telling) and words.isdisjoint(_EARLIER)
+    is_telling = not words.isdisjoint(telling) or words >= {"vital", "status"}
+    return is_telling and words.isdisjoint(_EARLIER)
 
 
 def endpoints_of(name: str) -> set[str]:
@@ -117,8 +136,6 @@ def meaning_of_one(name: str) -> Literal["event", "censored", "unclear"]:
 
 def describes_event(text: str) -> bool | None:
     """Whether the words of a cell describe an event or censoring; None if they say neither."""
-    if coded := re.match(r"([01]):\D", text):  # cBioPortal writes `1:DECEASED`
-        return coded[1] == "1"
     words = split_words(text)
     is_event = not words.isdisjoint({"event", *_ENDPOINTS} - _ALIVE - _COMMON)
     if not words.isdisjoint(_CENSORED | _CENSOR | _ALIVE | {"lost"}):

@@ -8,7 +8,7 @@ from ..readers.table import BoolArray, Table
 from .dataset import Dataset, Measurements
 from .endpoint_names import names_event, names_interval, names_survival
 from .spec import TableSpec
-from .target_inference import is_follow_up
+from .target_inference import is_event, is_follow_up
 
 _SAME_TIME_SHARE: Final = 0.25
 """Another endpoint is censored on the same day as the first, in at least this share of rows."""
@@ -20,12 +20,13 @@ _CORRELATION_MIN: Final = 0.7
 def find_named_endpoints(table: Table, spec: TableSpec, task: str) -> dict[str, str]:
     """Return the undeclared columns that are named like an endpoint, each with the reason."""
     times = [name for name in table.names if is_follow_up(table, name, spec)]
-    events = list(filter(names_event, table.names))
+    events = [name for name in table.names if is_event(table, name, spec)]
     # Without such a sign, `duration` and `status` are ordinary features.
     has_endpoint = (
         task == "survival"
         or bool(times and events)
         or not {*times, *events}.isdisjoint(spec.outcomes)
+        or any(map(names_survival, spec.outcomes))
     )
     declared = dict(spec.named())
     reasons = {}
@@ -34,7 +35,7 @@ def find_named_endpoints(table: Table, spec: TableSpec, task: str) -> dict[str, 
             continue
         if name in times or names_interval(name):
             reasons[name] = "a time of follow-up is part of the outcome"
-        elif name in events or names_survival(name):
+        elif name in events or names_event(name) or names_survival(name):
             reasons[name] = "it is named like an endpoint, which is known only later"
     return reasons
 

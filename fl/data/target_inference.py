@@ -3,6 +3,7 @@
 A task that the user named is kept, or refused with the reason. Every guess gets a remark.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
@@ -27,8 +28,10 @@ from .endpoint_names import (
     describes_event,
     endpoints_of,
     meaning_of_one,
+    names_date,
     names_event,
     names_follow_up,
+    names_interval,
     names_survival,
 )
 from .spec import TableSpec
@@ -43,7 +46,12 @@ _CLASS_ROWS_MIN: Final = 5
 """A class with fewer rows cannot be in every set."""
 _UNKNOWN_SHARE_MAX: Final = 0.1
 """If more rows have an empty finding, empty cells mean absent rather than unknown."""
+_CODED: Final = re.compile(r"([01]):\D")
+"""cBioPortal writes `1:DECEASED`."""
 _NAME_TARGETS: Final = "--set 'data.targets=[TIME, EVENT]'"
+_NO_PAIR: Final = (
+    f"no two columns are named like a time and its event; name them with {_NAME_TARGETS}"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +108,9 @@ def offer_regression(table: Table, spec: TableSpec, *, is_guess: bool) -> Iterat
     name = spec.label
     if is_guess and not suggests_outcome(name):
         name = table.names[-1]
-    if name and not spec.positive and (count := _count_numbers(table, name, spec)) > CLASSES_MAX:
+    if not name or spec.positive or _names_censored_time(name):
+        return
+    if (count := _count_numbers(table, name, spec)) > CLASSES_MAX:
         yield (
             f"{name!r} has {count} different numbers: to predict it by regression, name it under "
             "data.targets"
@@ -115,6 +125,18 @@ def has_few_values(table: Table, name: str, spec: TableSpec) -> bool:
 def is_follow_up(table: Table, name: str, spec: TableSpec) -> bool:
     """Whether a column seems to be a time of follow-up. `T` with few values is a tumour's stage."""
     return names_follow_up(name) and not (len(name) == 1 and has_few_values(table, name, spec))
+
+
+def is_event(table: Table, name: str, spec: TableSpec) -> bool:
+    """Whether a column seems to hold an event. `outcome` does if it has words such as `dead`."""
+    if not (names_event(name) or names_outcome(name)) or not has_few_values(table, name, spec):
+        return False
+    return names_event(name) or any(map(describes_event, _texts(table, name, spec)))
+
+
+def _names_censored_time(name: str) -> bool:
+    """Whether a name leaves no doubt that it is a time of follow-up: `os_days`, not `days`."""
+    return names_follow_up(name) and names_survival(name)
 
 
 def _read_numbers(table: Table, name: str, spec: TableSpec) -> Measurements:
@@ -178,7 +200,7 @@ def _complete_targets(table: Table, spec: TableSpec, task: str | None) -> Propos
         spec = _complete_survival(table, spec, remarks)
     elif task == "multi-label":
         spec = _complete_findings(table, spec, remarks)
-    elif any(names_follow_up(name) and names_survival(name) for name in spec.targets):
+    elif any(map(_names_censored_time, spec.targets)):
         remarks.append(f"regression ignores censoring; for survival, {_NAME_TARGETS}")
     return Proposal(_with_complete_rows(table, spec), task, tuple(remarks))
 
@@ -228,13 +250,10 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     names = [name for name in table.names if name not in (*spec.drop, spec.censoring_time)]
     pairs = _rank_pairs(table, names, spec)
     if not pairs:
+        lack = _explain_lack(table, names, spec)
         if is_named:
-            problem = "no two columns are named like a time and its event"
-            raise DataError(f"{table.path}: {problem}; name them with {_NAME_TARGETS}")
-        times = [name for name in names if names_follow_up(name) and names_survival(name)]
-        problem = "is named like a time of follow-up, but no column like its event"
-        lonely = (f"{name!r} {problem}; for survival, {_NAME_TARGETS}" for name in times[:1])
-        return Proposal(spec, remarks=tuple(lonely))
+            raise DataError(f"{table.path}: {lack or _NO_PAIR}")
+        return Proposal(spec, remarks=(lack,) if lack else ())
     not_survival = f"{' and '.join(map(repr, pairs[0]))} are not read as survival"
     if not is_named and (outcomes := list(filter(names_outcome, names))):
         why = f"{outcomes[0]!r} is named as the outcome; --set task=survival prefers them"
@@ -262,10 +281,28 @@ def _find_survival(table: Table, spec: TableSpec, *, is_named: bool) -> Proposal
     return Proposal(_with_complete_rows(table, found), "survival", tuple(remarks))
 
 
+def _explain_lack(table: Table, names: list[str], spec: TableSpec) -> str:
+    """Say what a table with signs of survival lacks; empty if it has no such signs."""
+    if times := list(filter(_names_censored_time, names)):
+        return (
+            f"{times[0]!r} is named like a time of follow-up, but no column like its event; for "
+            f"survival, {_NAME_TARGETS}"
+        )
+    ends = [name for name in names if names_interval(name) or names_date(name)]
+    has_event = any(is_event(table, name, spec) for name in names)
+    if len(ends) > 1 and (has_event or any(map(names_survival, ends))):
+        return (
+            f"the follow-up seems to be given by its start and end, in {format_names(ends)}; "
+            "survival needs one row for each patient, with the time between them and the event; "
+            f"add those columns, and {_NAME_TARGETS}"
+        )
+    return ""
+
+
 def _rank_pairs(table: Table, names: list[str], spec: TableSpec) -> list[tuple[str, str]]:
     """Return the pairs of a time and an event of one endpoint, the likeliest first."""
     like_events = list(filter(names_event, names))
-    events = [name for name in like_events if has_few_values(table, name, spec)]
+    events = [name for name in names if is_event(table, name, spec)]
     # A column named `OS` or `survival` holds the event in some tables, and the time in others.
     times = [name for name in like_events if name not in events and names_survival(name)]
     times = [*(name for name in names if is_follow_up(table, name, spec)), *times]
@@ -312,7 +349,7 @@ def _guess_event(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
     name = spec.targets[1]
     counts = dict(sorted(read_names(table.cells(name), spec.gaps(name)).counts().items()))
     meanings = _guess_meanings(name, list(counts))
-    events = tuple(text for text, is_event in meanings.items() if is_event)
+    events = tuple(text for text in meanings if meanings[text])
     if None in meanings.values() or not events:
         listing = ", ".join(f"{text} ({counts[text]} rows)" for text in [*counts][:CLASSES_MAX])
         raise DataError(
@@ -336,11 +373,18 @@ def _guess_meanings(name: str, texts: list[str]) -> dict[str, bool | None]:
     if set(map(as_number, texts)) == {1, 2}:  # the convention of R's `Surv`
         return {text: as_number(text) == 2 for text in texts}
     one_is_event = meaning_of_one(name) != "censored"
-    meanings = {text: describes_event(text) for text in texts}
-    for text in texts:
-        if meanings[text] is None and (flag := plain_flag(text)) is not None:
-            meanings[text] = bool(flag) == one_is_event
-    return meanings
+    return {text: _guess_meaning(text, one_is_event=one_is_event) for text in texts}
+
+
+def _guess_meaning(text: str, *, one_is_event: bool) -> bool | None:
+    """Whether a value is the event, by its words or its flag; None if its code contradicts them."""
+    coded = _CODED.match(text)
+    flag = plain_flag(coded[1] if coded else text)
+    by_flag = None if flag is None else bool(flag) == one_is_event
+    by_words = describes_event(text)
+    if by_words is None:
+        return by_flag
+    return None if coded and by_words != by_flag else by_words
 
 
 def _has_times(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> bool:

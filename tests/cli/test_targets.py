@@ -82,6 +82,19 @@ def assert_survival(scenario, dataset, events=DEAD, features=("age", "marker")):
         {"time": DAYS, "status": EVENT, "chapter": words(np.resize(["heart", "lung"], ROWS), "")},
         {"time": DAYS, "status": EVENT, "cause_of_death": words("cancer", "no cause")},
         {"rownames": EVERY + 1, "time": DAYS, "status": EVENT},
+        {"time": DAYS, "delta": EVENT},
+        {"rel": EVENT, "edrel": DAYS},
+        {"ttr": DAYS, "relapse": EVENT},
+        {"d.time": DAYS, "death": EVENT},
+        {"lenfol": DAYS, "fstat": EVENT},
+        {"time": DAYS, "censored": words("0:No", "1:Yes")},
+        {"time": DAYS, "event": EVENT, "Patient's Vital Status": words("Died", "Living")},
+        {"time": DAYS, "event": EVENT, "registry_vital_status": words("Died", "Living")},
+        {
+            "demographic.vital_status": words("Dead", "Alive"),
+            "demographic.days_to_death": words(DAYS, "'--"),
+            "diagnoses.days_to_last_follow_up": words("'--", DAYS),
+        },
     ],
     ids=lambda columns: "-".join(columns),
 )
@@ -90,6 +103,62 @@ def test_the_usual_layouts_give_the_right_survival_starter(columns):
     scenario, dataset, remarks = propose()
     assert_survival(scenario, dataset)
     assert "survival is a guess" in remarks
+
+
+def test_a_code_that_contradicts_its_words_is_not_guessed():
+    save(time=DAYS, status=words("0:DEAD", "1:ALIVE"))
+    assert inspect_data_file("data.csv").first_scenario == ""
+    assert_survival(*propose("data.event='0:DEAD'")[:2])
+
+
+def test_an_outcome_in_words_can_be_the_event():
+    save(time=DAYS, outcome=words("dead", "alive"))
+    _, dataset, remarks = propose()
+    assert dataset.feature_names == ("age", "marker")
+    assert "'time' and 'outcome' are not read as survival" in remarks
+    assert_survival(*propose("task=survival")[:2])
+
+
+def test_a_label_that_is_an_endpoint_is_not_predicted_from_its_time():
+    save(days_to_death_by_registry=DAYS, registry_vital_status=words("Dead", "Alive"))
+    assert propose("data.label=registry_vital_status")[1].feature_names == ("age", "marker")
+
+
+START = np.datetime64("2015-01-01") + EVERY
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [
+        {"tstart": 0 * DAYS, "tstop": DAYS, "status": EVENT},
+        {"diagnosis_date": START, "last_contact_date": START + DAYS, "dead": EVENT},
+        {"entry.dt": START, "death.dt": words((START + DAYS).astype(str), ""), "arm": EVERY % 2},
+    ],
+    ids=lambda columns: "-".join(columns),
+)
+def test_follow_up_between_two_columns_says_why_it_is_not_survival(columns):
+    save(**columns)
+    reason = "given by its start and end, in {!r}, {!r}".format(*columns)
+    _, dataset, remarks = propose()
+    assert dataset.feature_names == ("age", "marker")
+    assert reason in remarks
+    with pytest.raises(DataError, match=reason):
+        propose("task=survival")
+
+
+def test_a_nearly_empty_column_is_not_guessed_as_the_outcome():
+    save(arm=EVERY % 2, note=np.where(EVERY < 4, EVERY % 2, ""))
+    scenario, dataset, _ = propose()
+    assert (scenario.data.label, len(dataset)) == ("arm", ROWS)
+
+
+@pytest.mark.parametrize(("unknown", "is_claimed"), [(0, True), (9, False)])
+def test_a_split_claims_to_separate_patients_only_if_all_have_an_id(tmp_path, unknown, is_claimed):
+    save(patient=np.where(unknown > EVERY, "", EVERY + 1), outcome=EVENT)
+    (tmp_path / "mine.yaml").write_text(inspect_data_file("data.csv").first_scenario)
+    out = " ".join(called("data", "split", "mine.yaml")[1].split())
+    assert ("no patient is in two sets" in out) is is_claimed
+    assert ("whose id is missing or unclear may be in several sets" in out) is not is_claimed
 
 
 def test_features_that_only_sound_like_endpoints_are_kept():

@@ -35,12 +35,13 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
 def _describe_separation(dataset: Dataset) -> str:
     """Say what the split keeps apart, and no more than the data let it check."""
     copies = "" if dataset.originals is None else " Exact copies of an image are in one set."
-    if dataset.patients is not None:
+    if dataset.patients is None:
+        doubt = "The data name no patients, so a patient with several rows"
+    elif dataset.has_doubtful_ids:
+        doubt = "Rows are kept together by patient, but a patient whose id is missing or unclear"
+    else:
         return f"No row and no patient is in two sets.{copies}"
-    return (
-        f"No row is in two sets.{copies} The data name no patients, so a patient with several "
-        "rows may be in several sets."
-    )
+    return f"No row is in two sets.{copies} {doubt} may be in several sets."
 
 
 def _remarks(scenario: Scenario, dataset: Dataset) -> str:
