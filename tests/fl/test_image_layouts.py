@@ -40,6 +40,11 @@ IMAGES, MASKS = scans()
         ("volume-{}.png", "segmentation-{}.png"),
         ("case_{}/imaging.png", "case_{}/segmentation.png"),
         ("{}/images/a.png", "{}/masks/a.png"),
+        ("train_{}.png", "train_{}_anno.png"),
+        ("Original/{}.png", "Ground Truth/{}.png"),
+        ("CXR_png/{}.png", "masks/{}_mask.png"),
+        ("raw/train/{}.png", "ManualMask/train/{}.png"),
+        ("Task1-2_Input/ISIC_{}.png", "Task1_GroundTruth/ISIC_{}_segmentation.png"),
     ],
 )
 def test_each_image_gets_its_own_mask(tmp_path, image_name, mask_name):
@@ -94,7 +99,15 @@ def test_a_stray_mask_is_no_image_of_its_class(tmp_path):
 
 def test_masks_that_match_no_image_are_no_class(tmp_path):
     with refused("no image has a mask in it"):
-        read(save_pairs(tmp_path, "image/a{}.png", "label/b{}.png", IMAGES, MASKS))
+        read(save_pairs(tmp_path, "image/a{}.png", "label/b{}.png", IMAGES, 255 - IMAGES))
+
+
+@pytest.mark.parametrize(
+    "names", [("raw/a{}.png", "label/b{}.png"), ("{}/{}_t1.png", "{}/{}_seg.png")]
+)
+def test_files_that_are_evidently_masks_are_never_classified(tmp_path, names):
+    with refused("are masks, but no image has a mask of its name"):
+        read(save_pairs(tmp_path, *names, IMAGES, MASKS))
 
 
 def test_the_usual_folders_are_preferred_and_others_are_not_guessed_between(tmp_path):

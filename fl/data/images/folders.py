@@ -3,7 +3,8 @@
     [site/][train|val|test/]class/*.png      classes; site and set in either order
     [site/][train|val|test/]…                images and masks, as `pairing` finds them
 
-Nothing is decoded here. Hidden files are skipped in silence, other stray files with a remark.
+A few files are decoded only if their names leave open whether they are masks or a class. Hidden
+files are skipped in silence, other stray files with a remark.
 """
 
 import os
@@ -18,7 +19,17 @@ from ...readers.suffixes import IMAGE_SUFFIXES
 from ...text import fold_text, format_names, normalise_text
 from ..dataset import FOR_G, FOR_T, FREE
 from .description import DESCRIPTION
-from .pairing import Found, Pair, expects_masks, pair_by_folders, pair_by_names, pair_neighbours
+from .formats import look_like_masks
+from .pairing import (
+    Found,
+    Pair,
+    expects_masks,
+    is_named_as_mask,
+    pair_by_folders,
+    pair_by_names,
+    pair_neighbours,
+    pair_with_siblings,
+)
 
 ENTRY_COUNT_MAX: Final = 1_000_000
 """Of the files and folders below a source."""
@@ -167,6 +178,13 @@ def _list_images(root: Path, files: Sequence[Found], legacy: bool) -> tuple[Imag
     pairs = pair_by_names(files)
     if len(pairs) >= PAIRED_SHARE_MIN * (len(files) - len(pairs)):
         return _place_pairs(root, _without_case_folders(pairs))
+    if masks := _find_evident_masks(files):
+        if pairs := pair_with_siblings(files):
+            return _place_pairs(root, _without_case_folders(pairs))
+        raise DataError(
+            f"{root}: {_format_paths(root, masks)} are masks, but no image has a mask of its name; "
+            "give each mask the name of its image, or list both in a table"
+        )
     if expects_masks(files):
         raise DataError(
             f"{root}: there is a folder of masks, but no image has a mask in it; give each mask "
@@ -174,6 +192,15 @@ def _list_images(root: Path, files: Sequence[Found], legacy: bool) -> tuple[Imag
         )
     strays = {each.mask for each in pairs}
     return _label_by_folder(root, [each for each in files if each.path not in strays])
+
+
+def _find_evident_masks(files: Sequence[Found]) -> list[Path]:
+    """Return the files that are named as masks, if they are many and only they look like masks."""
+    masks = [each.path for each in files if is_named_as_mask(each)]
+    if not PAIRED_SHARE_MIN * len(files) <= len(masks) < len(files):
+        return []
+    others = [each.path for each in files if not is_named_as_mask(each)]
+    return masks if look_like_masks(masks) and not look_like_masks(others) else []
 
 
 def _without_case_folders(pairs: Sequence[Pair]) -> Sequence[Pair]:

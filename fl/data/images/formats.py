@@ -38,6 +38,10 @@ LOSES_DEPTH: Final = (
     "8 bits"
 )
 
+_MASK_VALUES_MAX: Final = 16
+"""An image with so few values looks like a mask."""
+_FILES_INSPECTED: Final = 3
+"""To tell whether many files are masks."""
 _GREY_MODES: Final = ("1", "L", "LA")
 _DEEP_MODES: Final = ("I", "I;16", "I;16B")
 """Pillow's modes of 16-bit grey."""
@@ -158,14 +162,22 @@ def read_mask(path: Path, *, with_transparency: bool) -> Mask:
     )
 
 
-def count_colours(path: Path, most: int) -> int | None:
-    """Return how many different values an image has; None if it has more than `most`."""
+def look_like_masks(paths: Sequence[Path]) -> bool:
+    """Whether a sample of some images has as few different values as masks have.
+
+    Raises:
+        DataError: One of the sample cannot be read.
+    """
+    return all(map(_has_few_values, paths[:: 1 + len(paths) // _FILES_INSPECTED]))
+
+
+def _has_few_values(path: Path) -> bool:
+    read_header(path)  # refuses a file that is too large to decode
     if is_volume(path):
-        count = len(np.unique(read_volume(path)))
-        return count if count <= most else None
+        return len(np.unique(read_volume(path))) <= _MASK_VALUES_MAX
     with _decoding(path), _open_picture(path) as file:
-        colours = (file.convert("I") if file.mode in _DEEP_MODES else file).getcolors(most)
-    return None if colours is None else len(colours)
+        picture = file.convert("I") if file.mode in _DEEP_MODES else file
+        return picture.getcolors(_MASK_VALUES_MAX) is not None
 
 
 def _read_volume_mask(path: Path) -> npt.NDArray[np.int32]:

@@ -3,6 +3,7 @@
     images/a.png, masks/a.png            a folder says it; also image/, img/, label/, gt/ …
     images/train/a.png, masks/train/a.png   at any level
     train/a.png, train_masks/a.png       or a part of its name
+    Original/a.png, Ground Truth/a.png   only the folder of the masks says it
     a.png, a_mask.png                    the file's name says it; also volume-1, segmentation-1
     imagesTr/a_0000.nii, a_0001.nii, labelsTr/a.nii   nnU-Net's channels
 
@@ -38,7 +39,7 @@ _IMAGE_FOLDER: Final = _any_word(_IMAGES)
 _IMAGE_WORD: Final = _any_word(f"{_IMAGES}|ct|mri")
 """A modality may stand for `images`, but also lie below `masks`."""
 _MASK_WORD: Final = _any_word(
-    "masks?|labels?|annotations?|segs?|segmentations?(?:class)?|gts?|ground[ _-]?truths?"
+    "masks?|labels?|annotations?|anno|segs?|segmentations?(?:class)?|gts?|ground[ _-]?truths?"
 )
 _APPENDED_SETS: Final = {"tr": "", "ts": "test", "va": "val", "val": "val"}
 _CHANNEL: Final = re.compile(r"(.+)_([0-9]{4})")
@@ -92,6 +93,24 @@ def pair_by_names(files: Sequence[Found]) -> list[Pair]:
     masks = [(each.folders, each) for each, says in zip(files, is_mask, strict=True) if says]
     images = [each for each, says in zip(files, is_mask, strict=True) if not says]
     return _pair(images, masks, lambda folders: [folders])
+
+
+def pair_with_siblings(files: Sequence[Found]) -> list[Pair]:
+    """Pair the files in folders of masks with those in folders of any name beside them."""
+    levels = [_mask_level(each.folders) for each in files]
+    masks = [
+        (_drop_level(each.folders, level), each)
+        for each, level in zip(files, levels, strict=True)
+        if level is not None
+    ]
+    images = [each for each, level in zip(files, levels, strict=True) if level is None]
+    mask_levels = sorted({level for level in levels if level is not None})
+    return _pair(images, masks, lambda folders: [_drop_level(folders, at) for at in mask_levels])
+
+
+def is_named_as_mask(file: Found) -> bool:
+    """Whether the name of a file, or of a folder above it, has a word for masks."""
+    return _mask_level(file.folders) is not None or _MASK_WORD.search(file.stem) is not None
 
 
 def pair_neighbours(files: Sequence[Found]) -> list[Pair]:
@@ -169,13 +188,20 @@ def _choose(candidates: Sequence[Found], usual_folders: Sequence[str]) -> Path:
 
 @lru_cache(maxsize=1024)
 def _mask_place(folders: Folders) -> Folders | None:
-    """Return the folders without the word for masks; None if they hold none.
+    """Return the folders without the word for masks; None if they hold none."""
+    level = _mask_level(folders)
+    return None if level is None else _drop_words(folders, level)
+
+
+@lru_cache(maxsize=1024)
+def _mask_level(folders: Folders) -> int | None:
+    """Return which of the folders is named for masks; None if they hold none.
 
     The lowest folder with a telling name decides: `lung_segmentation/images` holds images.
     """
     for level in reversed(range(len(folders))):
         if _MASK_WORD.search(folders[level]):
-            return _drop_words(folders, level)
+            return level
         if _IMAGE_FOLDER.search(folders[level]):
             return None
     return None
@@ -186,6 +212,10 @@ def _image_places(folders: Folders) -> Sequence[Folders]:
     """Return the folders without each word for images in turn, and then as they are."""
     levels = [level for level, name in enumerate(folders) if _IMAGE_WORD.search(name)]
     return (*(_drop_words(folders, level) for level in reversed(levels)), folders)
+
+
+def _drop_level(folders: Folders, level: int) -> Folders:
+    return (*folders[:level], *folders[level + 1 :])
 
 
 def _drop_words(folders: Folders, level: int) -> Folders:

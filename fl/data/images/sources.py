@@ -20,7 +20,7 @@ from ..spec import TableSpec
 from .copies import find_originals, remark_on_copies
 from .description import DESCRIPTION, Description, read_descriptions, read_label_names
 from .folders import ImageFile, list_folder
-from .formats import count_colours
+from .formats import look_like_masks
 from .grids import Size
 from .label_shares import remark_on_labels
 from .masks import with_masks
@@ -29,10 +29,6 @@ from .pixels import read_headers, with_images
 if TYPE_CHECKING:
     from ...readers.table import Table
 
-_MASK_COLOURS_MAX: Final = 16
-"""An image with so few values looks like a mask."""
-_FILES_INSPECTED: Final = 3
-"""To tell whether a folder holds masks."""
 _ROWS_INSPECTED: Final = 100
 """To tell whether a column holds paths."""
 _MASK_COLUMN: Final = re.compile(r"mask|label|seg|truth|annotation|(\b|_)gt(\b|_)", re.IGNORECASE)
@@ -137,17 +133,14 @@ def _remark_on_masks_as_images(images: Sequence[ImageFile]) -> Iterator[str]:
         groups: dict[str, list[Path]] = {}
         for name, image in zip(names, images, strict=True):
             groups.setdefault(name, []).append(image.path)
-        flat = [name for name, paths in groups.items() if len(groups) > 1 and _are_flat(paths)]
+        if len(groups) == 1:
+            continue
+        flat = [name for name, paths in groups.items() if look_like_masks(paths)]
         if 0 < len(flat) < len(groups):
             yield (
                 f"the {what} {format_names(flat)} seems to hold masks, because its images have few "
                 "values; for segmentation, name the folders images/ and masks/"
             )
-
-
-def _are_flat(paths: Sequence[Path]) -> bool:
-    sample = paths[:: 1 + len(paths) // _FILES_INSPECTED]
-    return all(count_colours(path, _MASK_COLOURS_MAX) for path in sample)
 
 
 def with_listed_images(
