@@ -4,12 +4,14 @@ import json
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 
 import tclearn
 from tclearn.config.data_check import inspect_data_file
 from tclearn.config.load import parse
 from tests.support.campaign import tries
+from tests.support.image_files import describe, save_pairs, save_picture, scans
 from tests.support.outcomes import by_cause, earlier_endpoint, patients
 from tests.support.program import called
 
@@ -77,10 +79,73 @@ def flags(settings):
     return [word for each in settings for word in ("--set", each)]
 
 
+def write_classes(rng, images, masks, sites):
+    for row, pixels in enumerate(images):
+        save_picture(Path("scans", sites[row], "ab"[row // 5 % 2], f"{row}.png"), pixels)
+    return ["scans"]
+
+
+def write_pairs(rng, images, masks, sites):
+    names = [("image/{}", "label/{}"), ("{}", "{}_mask"), ("raw/{}", "GT/{}")][rng.integers(3)]
+    for site in np.unique(sites):
+        own = sites == site
+        save_pairs(Path("scans", site), *(f"{n}.png" for n in names), images[own], masks[own])
+    return ["scans"]
+
+
+def write_nnunet(rng, images, masks, sites):
+    images, masks = scans(len(images), (8, 8, rng.integers(7, 10)))
+    masks[:, 0] = 3
+    masks[::2, 3, 3, 3] = 2
+    for channel in range(2):
+        name = f"imagesTr/{{}}_000{channel}.nii"
+        save_pairs(Path("scans"), name, "labelsTr/{}.nii", images + channel, masks)
+    labels = {"background": 0, "organ": [1, 2], "tumour": 2, "ignore": 3}
+    describe(Path("scans"), labels=labels, channel_names={"0": "CT", "1": "PET"})
+    return ["scans"]
+
+
+def write_arrays(rng, images, masks, sites):
+    outcome = {"targets": masks} if rng.random() < 0.5 else {"labels": np.arange(len(images)) % 2}
+    np.savez("scans.npz", features=images, **outcome)
+    return ["scans.npz"]
+
+
+def write_paths(rng, images, masks, sites):
+    count = len(images)
+    save_pairs(Path(), "a/{}.png", "b/{}.png", images, masks)
+    with_masks = ({"mask": [f"b/{row:02}.png" for row in range(count)]}, [])
+    kinds = [with_masks, *outcomes(*patients(rng.integers(100), count)[1:])]
+    columns, settings = kinds[rng.integers(len(kinds))]
+    columns = {"file": [f"a/{row:02}.png" for row in range(count)], "site": sites, **columns}
+    if rng.random() < 0.5:
+        columns["split"] = rng.choice(["train", "val", "test"], count, p=[0.7, 0.1, 0.2])
+    pd.DataFrame(columns).to_csv("scans.csv", index=False)
+    return ["scans.csv", *flags(settings)]
+
+
+IMAGE_WRITERS = (write_classes, write_pairs, write_nnunet, write_arrays, write_paths, write_paths)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(tries(2 * len(IMAGE_WRITERS), 20 * len(IMAGE_WRITERS))))
+def test_a_printed_starter_for_images_runs_one_round(seed):
+    rng = np.random.default_rng(seed)
+    images, masks = scans(rng.choice([24, 60, 130]), tuple(rng.integers(7, 13, 2)))
+    images[-2:] = images[:2]  # copies, which may lie at another site or in another set
+    sites = np.resize(SITES[: rng.integers(1, len(SITES))], len(images))
+    run_starter(*IMAGE_WRITERS[seed % len(IMAGE_WRITERS)](rng, images, masks, sites))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(tries(2 * KINDS, 20 * KINDS)))
 def test_a_printed_starter_runs_one_round(seed):
-    status, out, err = called("data", "check", "data.csv", *flags(write_table(seed)))
+    run_starter("data.csv", *flags(write_table(seed)))
+
+
+def run_starter(*words):
+    """Check some data, and run the starter unless the check says that they are too few."""
+    status, out, err = called("data", "check", *words)
     assert status == 0, err
     _, instruction, starter = out.partition("and run it:")
     if not instruction:
