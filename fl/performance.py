@@ -8,10 +8,11 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
+from .cut_off import CutOff
 from .data import Cohort, Samples
 from .errors import DataError
 from .model import ModelSpec, Weights
-from .resampling import draw_resamples, percentile_interval
+from .resampling import draw_resamples, percentile_interval, wilson_interval
 from .scoring import Score, predict
 from .tasks import CLASSIFICATION, MILLION, Tallies, Task
 from .tasks.segmentation import Segmentation
@@ -29,6 +30,8 @@ class Metric:
     name: str
     score: Score
     label: int | None = None
+    at_cut_off: bool = False
+    """Whether it counts the right answers at `Evaluation.cut_off` instead of at one half."""
 
     def select(self, samples: Samples, rows: NDArray[np.intp]) -> NDArray[np.bool_]:
         """Which of some rows count."""
@@ -46,12 +49,14 @@ class Evaluation:
     tallies: Mapping[Score, Tallies]
     predictions: NDArray[np.float64] | None
     """[n, k], as `Task.predict` gives them; None if they are too large for a table."""
+    cut_off: CutOff | None = None
+    """The model's cut-off, which was chosen on other rows."""
 
     def score(self, metric: Metric, rows: NDArray[np.intp]) -> int | None:
         """Return a metric of some rows, in millionths; None if they do not define it."""
         rows = rows[metric.select(self.samples, rows)]
-        tallies = self.tallies[metric.score][rows]
-        return self.task.score(metric.score, tallies) if len(rows) else None
+        tallies = self._tally(metric, rows)
+        return None if tallies is None else self.task.score(metric.score, tallies)
 
     def score_all(self, metric: Metric) -> int:
         """Return a metric of the whole set, in millionths.
@@ -72,15 +77,47 @@ class Evaluation:
         resample_count: int,
         rng: np.random.Generator,
     ) -> list[tuple[int, int] | None]:
-        """Return the 95 % interval of each metric on some rows, all from the same resamples."""
-        patients = rows if self.samples.patients is None else self.samples.patients[rows]
-        scores: list[list[NDArray[np.float64]]] = [[] for _ in metrics]
-        for counts in draw_resamples(patients, resample_count, rng):
-            for metric, own in zip(metrics, scores, strict=True):
-                chosen = metric.select(self.samples, rows)
-                tallies = self.tallies[metric.score][rows[chosen]]
-                own.append(self.task.score_resamples(metric.score, tallies, counts[:, chosen]))
-        return [percentile_interval(np.concatenate(own)) for own in scores]
+        """Return the 95 % interval of each metric on some rows; all share their resamples."""
+        intervals: dict[Metric, tuple[int, int] | None] = {}
+        resampled: dict[Metric, tuple[NDArray[np.bool_], Tallies]] = {}
+        for metric in metrics:
+            chosen = metric.select(self.samples, rows)
+            tallies = self._tally(metric, rows[chosen])
+            if tallies is None:
+                intervals[metric] = None
+            elif self._is_binomial(metric, rows[chosen]):
+                intervals[metric] = wilson_interval(int(tallies[:, 1].sum()), len(tallies))
+            else:
+                resampled[metric] = chosen, tallies
+        scores: dict[Metric, list[NDArray[np.float64]]] = {metric: [] for metric in resampled}
+        for counts in draw_resamples(self._patients(rows), resample_count, rng):
+            for metric, (chosen, tallies) in resampled.items():
+                own = self.task.score_resamples(metric.score, tallies, counts[:, chosen])
+                scores[metric].append(own)
+        for metric, parts in scores.items():
+            intervals[metric] = percentile_interval(np.concatenate(parts))
+        return [intervals[metric] for metric in metrics]
+
+    def _patients(self, rows: NDArray[np.intp]) -> NDArray[np.int64]:
+        return rows if self.samples.patients is None else self.samples.patients[rows]
+
+    def _is_binomial(self, metric: Metric, rows: NDArray[np.intp]) -> bool:
+        """Whether a metric is a proportion of patients who have one row each."""
+        is_proportion = self.task is CLASSIFICATION and metric.score == "accuracy"
+        return is_proportion and len(np.unique(self._patients(rows))) == len(rows)
+
+    def _tally(self, metric: Metric, rows: NDArray[np.intp]) -> Tallies | None:
+        """What a metric needs of some rows; None without rows, or without its cut-off."""
+        if not len(rows):
+            return None
+        if not metric.at_cut_off:
+            return self.tallies[metric.score][rows]
+        if self.cut_off is None:
+            return None
+        labels, log_negative, log_positive = self.tallies["auroc"][rows].T
+        log_odds = log_positive - log_negative
+        is_right = ((log_odds > self.cut_off.log_odds) == labels) & np.isfinite(log_odds)
+        return np.column_stack((labels, is_right))
 
 
 def list_metrics(spec: ModelSpec, reported: Score, label_names: Sequence[str] = ()) -> list[Metric]:
@@ -97,7 +134,12 @@ def list_metrics(spec: ModelSpec, reported: Score, label_names: Sequence[str] = 
         return [Metric(reported, reported)]
     metrics = [Metric(name, name) for name in dict.fromkeys((reported, "auroc"))]
     if spec.class_count == 2:
-        metrics += [Metric("sensitivity", "accuracy", 1), Metric("specificity", "accuracy", 0)]
+        metrics += [
+            Metric("sensitivity", "accuracy", 1),
+            Metric("specificity", "accuracy", 0),
+            Metric("sensitivity at cut-off", "accuracy", 1, at_cut_off=True),
+            Metric("specificity at cut-off", "accuracy", 0, at_cut_off=True),
+        ]
     return metrics
 
 

@@ -6,6 +6,7 @@ from itertools import count, islice
 
 import numpy as np
 import torch
+from torch.nn.functional import cross_entropy
 from torch.utils.data import Dataset
 
 from ..data import Samples
@@ -36,6 +37,7 @@ class LocalRound:
         self._samples = samples
         self._training = training
         self._key = key
+        self._class_weights = _weigh_classes(training, samples, spec.class_count)
 
     @property
     def dataset(self) -> Dataset[Batch]:
@@ -49,8 +51,12 @@ class LocalRound:
             yield inputs.to(self.device), targets.to(self.device)
 
     def loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
-        """Return the task's mean loss of a batch."""
-        return self._spec.task.loss(outputs, targets)
+        """Return the task's mean loss of a batch, with the class weights if there are any."""
+        if self._class_weights is None:
+            return self._spec.task.loss(outputs, targets)
+        # torch's own mean divides by the batch's weights, which cancels them in small batches.
+        weights = self._class_weights.to(outputs)
+        return cross_entropy(outputs, targets, weights, reduction="none").mean()
 
     def take(self, rows: torch.Tensor) -> Batch:
         """Return a copy of some rows, int64[n], with inputs in the shape that the model takes."""
@@ -67,6 +73,17 @@ class LocalRound:
         for epoch in range(self.epochs) if training.steps is None else count():
             order = row_orders(keys, sizes, epoch, size)[0]
             yield from torch.split(order[:-1] if drops_last else order, self.batch_size)
+
+
+def _weigh_classes(training: TrainingSpec, samples: Samples, count: int) -> torch.Tensor | None:
+    """The weight of each class. The mean row weighs 1, so the learning rate keeps its meaning."""
+    if training.class_weights is None:
+        return None
+    if training.class_weights == "balanced":
+        weights = 1 / np.bincount(samples.labels, minlength=count).clip(min=1)
+    else:
+        weights = np.array(training.class_weights)
+    return torch.tensor(weights / weights[samples.labels].mean(), dtype=torch.float32)
 
 
 @dataclass(frozen=True)

@@ -73,6 +73,7 @@ CHOICES = {
         "adamw": Setting(
             "training: {optimizer: adamw, learning_rate: 0.1, steps: 6}", ("adam", "steps")
         ),
+        "class-weights": Setting("training: {class_weights: balanced}", ("class weights",)),
         "own-loop": Setting("training: {loop: loop.py}", ("loop",)),
     },
     "server": _either("fedadam", "training: {server: {learning_rate: 0.2}}", "fedadam"),

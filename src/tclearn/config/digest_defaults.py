@@ -58,6 +58,7 @@ _LATER: Final = later_keys(
         ColumnsSection: {"dates": {}, "limits": [], "units": {}},
         TrainingSection: {
             "baselines": "all",
+            "class_weights": None,
             "device": "cpu",
             "fraction": 1_000_000,
             "loop": None,

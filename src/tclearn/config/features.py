@@ -110,6 +110,9 @@ FEATURES: Final[Mapping[str, Feature]] = {
     "weight decay": _section("training.weight_decay", "built-in optimiser", "predictions"),
     "momentum": _section("training.momentum", "built-in optimiser", "sgd"),
     "prox": _section("training.prox", "built-in optimiser"),
+    "class weights": _section(
+        "training.class_weights", "classes", "ordinary training", "predictions"
+    ),
     "loop": Feature(
         "`training.loop`",
         "training.loop",

@@ -4,8 +4,9 @@ import re
 from collections.abc import Mapping
 from typing import Annotated, Final, Literal, TypeAlias, get_args
 
-from pydantic import AfterValidator, Field, WithJsonSchema
+from pydantic import AfterValidator, Discriminator, Field, Tag, WithJsonSchema
 
+from .data_section import Word
 from .errors import sanitise_input
 from .fields import (
     NAME_PATTERN,
@@ -87,6 +88,13 @@ class ServerSection(Section):
     """Added to the root of the second moment; a larger one adapts less."""
 
 
+ClassWeights: TypeAlias = Annotated[
+    Annotated[Literal["balanced"], Tag("(one)")]
+    | Annotated[dict[Word, Annotated[float, Field(ge=1e-6, le=1e6)]], Tag("(several)")],
+    Discriminator(lambda value: "(several)" if isinstance(value, Mapping) else "(one)"),
+]
+
+
 class TrainingSection(Section):
     """Local training."""
 
@@ -128,6 +136,10 @@ class TrainingSection(Section):
 
     prox: Annotated[float, Field(ge=0, le=1e6)] = 0.0
     """The weight of the proximal term of FedProx."""
+
+    class_weights: ClassWeights | None = None
+    """The weights of the classes in the training loss: `balanced`, or by name, as in `{ill: 5}`;
+    other classes weigh 1."""
 
     loop: Annotated[str, AfterValidator(reference_validator)] | None = None
     """A Python file with your own `train(model, round)`, which replaces the built-in loop."""

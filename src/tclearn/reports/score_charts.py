@@ -6,7 +6,13 @@ from typing import Final
 
 from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
-from tclearn.simulation.runs.performance import SCORES_FILE, SiteScore, describe_score, name_metric
+from tclearn.simulation.runs.performance import (
+    SCORES_FILE,
+    SiteScore,
+    describe_cut_off,
+    describe_score,
+    name_metric,
+)
 from tclearn.simulation.runs.results import RunResult
 
 from .chart import BarChart, Bars, ChartAxis
@@ -72,7 +78,9 @@ def score_table(run: RunResult) -> Iterator[Table]:
         (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
         for site in dict.fromkeys(each.site for each in stated)
     ]
-    about = "With 95 % bootstrap intervals, where the rows allow one."
+    about = "With 95 % intervals, where the rows allow one."
+    if run.facts.performance and (cut_off := run.facts.performance.cut_off) is not None:
+        about += f" The cut-off is the {describe_cut_off(cut_off)}."
     if len(shown) < len(stated):
         about += f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}."
     columns = ("site", *map(name_metric, metrics))

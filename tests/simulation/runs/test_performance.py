@@ -1,6 +1,7 @@
 """Scores by site, predictions on T, and the model of a run, against scikit-learn."""
 
 import json
+from base64 import b64decode
 from pathlib import Path
 
 import numpy as np
@@ -85,11 +86,49 @@ def test_a_classifier_is_scored_by_site_as_scikit_learn_scores_its_predictions(f
             assert own.coalition_score_fraction == pytest.approx(value, abs=2e-6)
             assert own.low_score < own.coalition_score <= own.high_score
         assert scores.row_count[site, "sensitivity"] == truth.sum()
-    assert scores.coalition_score["=west"].isna().tolist() == [False, True, False, True]
+    assert scores.coalition_score["=west"].isna().tolist() == [False, True] * 3
     first = run.facts.performance.scores[0]
     assert {"coalition": first.score, **first.baselines} == run.facts.test_score
     assert "'=west" in Path("run/test-set/predictions.csv").read_text()
     assert f"sensitivity for {positive}" in " ".join(str(run).split())
+
+
+def test_the_cut_off_of_g_scores_t_and_is_on_the_card():
+    run = tclearn.run(scenario(["state"], label={"column": "state", "positive": ["ill"]}), "run")
+    table, performance = run.predictions, run.facts.performance
+    truth = table.label == performance.positive
+    predicted = table[f"probability_{performance.positive}"] > performance.cut_off
+    assert (predicted != (table.predicted == performance.positive)).any()
+    scores = run.test_scores.set_index(["site", "metric"]).coalition_score_fraction[""]
+    expected = recall_score(truth, predicted), recall_score(~truth, ~predicted)
+    found = scores["sensitivity at cut-off"], scores["specificity at cut-off"]
+    assert found == pytest.approx(expected, abs=2e-6)
+    assert "chosen on G: sensitivity" in " ".join(str(run).split())
+    assert "chosen on G" in " ".join(called("export-model", "run")[1].split())
+    envelope = json.loads(Path("run.safetensors.card.json").read_text())
+    stated = json.loads(b64decode(envelope["payload"]))["predicate"]["cut_off"]
+    assert stated["probability"] == performance.cut_off
+    assert stated["positive"] == performance.positive
+
+
+def test_the_quickstart_has_an_interval_at_100_percent():
+    assert called("run", "quickstart", "--set", "training.baselines=none", "--out", "run")[0] == 0
+    scores = tclearn.load_run("run").test_scores.set_index("metric")
+    assert scores.coalition_score["specificity"] == 1_000_000
+    assert scores.low_score["specificity"] < 975_000
+    assert scores.low_score["sensitivity"] < 900_000
+
+
+def test_a_heavier_class_is_predicted_more_often():
+    def sensitivity(weights):
+        training = BASE["training"] | {"class_weights": weights, "baselines": "none"}
+        keys = scenario(["state"], label="state") | {"training": training}
+        scores = tclearn.run(keys | {"validation": {"score": "auroc"}}).test_scores
+        return scores.set_index(["site", "metric"]).coalition_score_fraction["", "sensitivity"]
+
+    assert sensitivity({"well": 5}) > sensitivity({"ill": 5}) + 0.3
+    with pytest.raises(tclearn.ScenarioError, match=r"class_weights: expected .* found 'sick'"):
+        sensitivity({"sick": 5})
 
 
 def test_results_repeat_with_cached_baselines_and_stay_out_of_a_shared_copy():
@@ -97,7 +136,7 @@ def test_results_repeat_with_cached_baselines_and_stay_out_of_a_shared_copy():
     first = json.loads(called("run", "clinic.yaml", "--out", "a", "--json")[1])
     assert "by site" in called("run", "clinic.yaml", "--out", "b")[1]
     assert first["performance"] == tclearn.load_run("b").summary["performance"]
-    assert len(first["performance"]["scores"][-4]["baselines"]) == 4
+    assert len(first["performance"]["scores"][-6]["baselines"]) == 4
     assert Path("a/test-set/predictions.csv").stat().st_mode & 0o077 == 0
     tclearn.share("a", "copy")
     assert not Path("copy/test-set").exists()

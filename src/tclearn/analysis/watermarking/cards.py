@@ -57,6 +57,7 @@ def sign_model_card(
     node: NodeId,
     key: PrivateKey,
     preprocessing: Mapping[str, Any] | None,
+    cut_off: Mapping[str, Any] | None,
 ) -> bytes:
     """Return the card of an exported model, signed with the voting key of `node`.
 
@@ -64,6 +65,7 @@ def sign_model_card(
         files: The exported files by name: the weights first, then the same model in other formats.
         member: The recipient of the copy; None for the recorded model itself.
         preprocessing: The result of `fl.pipeline.preprocessing`; None if unknown.
+        cut_off: The result of `serving.find_cut_off`.
     """
     weights = next(iter(files.values()))
     predicate = {
@@ -73,6 +75,7 @@ def sign_model_card(
         "tensors": tensor_digest(weights).hex(),
         "member": member,
         "preprocessing": preprocessing,
+        "cut_off": cut_off,
     }
     digests = {name: sha256(file).hex() for name, file in files.items()}
     return sign_statement(CARD_KIND, digests, predicate, node, key)

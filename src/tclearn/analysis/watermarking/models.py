@@ -37,7 +37,7 @@ from .register import (
     read_registrations,
     register,
 )
-from .serving import as_onnx, fit_run_preprocessing, frozen_caveat
+from .serving import as_onnx, find_cut_off, fit_run_preprocessing, frozen_caveat
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +56,8 @@ class Export:
     """Columns, classes and scaling; None if the data of the run were not found."""
     frozen_caveat: str | None = None
     """Why the model's frozen weights were not compared with their commitment, if they were not."""
+    cut_off: Mapping[str, Any] | None = None
+    """The cut-off between two classes, chosen on G; None if there is none or it is unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,7 +103,8 @@ def export_model(
     if onnx:
         files[path.with_suffix(".onnx")] = as_onnx(scenario, run, file, fitted)
     described = preprocessing(fitted) if fitted else None
-    _write(files, source, copy_for, node, signer, described)
+    cut_off = find_cut_off(scenario, run, file)
+    _write(files, source, copy_for, node, signer, described, cut_off)
     if entry is not None:
         entry = register(run, source, entry, node, signer)
     return Export(
@@ -111,6 +114,7 @@ def export_model(
         registration=None if entry is None else entry.number,
         preprocessing=described,
         frozen_caveat=caveat,
+        cut_off=cut_off,
     )
 
 
@@ -138,7 +142,8 @@ def embed_mark(
     note_bit_count(key, bits, is_new=is_new)
     signer = _signing_key(run, scenario, source, node)
     fitted = fit_run_preprocessing(scenario, run)
-    _write({path: file}, source, None, node, signer, preprocessing(fitted) if fitted else None)
+    described = preprocessing(fitted) if fitted else None
+    _write({path: file}, source, None, node, signer, described, find_cut_off(scenario, run, file))
     return register(
         run,
         source,
@@ -238,10 +243,11 @@ def _write(
     node: NodeId,
     key: PrivateKey,
     described: Mapping[str, Any] | None,
+    cut_off: Mapping[str, Any] | None,
 ) -> None:
     """Write a model, the weights first, and its card."""
     named = {path.name: file for path, file in files.items()}
-    signed_card = sign_model_card(named, source, member, node, key, described)
+    signed_card = sign_model_card(named, source, member, node, key, described, cut_off)
     write_new({**files, card_path(next(iter(files))): signed_card})
 
 

@@ -1,14 +1,18 @@
 """Prepares the model of a run for use without this program."""
 
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from tclearn.config.data import fit_scenario_preprocessing, split_cohort
+from tclearn.config.errors import ScenarioError
 from tclearn.config.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
+from tclearn.fl.cut_off import choose_cut_off
 from tclearn.fl.data import FittedPreprocessing
-from tclearn.fl.errors import SpecError
+from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.model import ModelSpec, as_module, from_bytes, read_model_spec
 from tclearn.fl.onnx import to_onnx
 from tclearn.fl.pipeline import PreprocessingModel
@@ -24,6 +28,32 @@ def fit_run_preprocessing(scenario: Scenario, run: Path) -> FittedPreprocessing 
     """Return the preprocessing of a run; None if its data were not found."""
     with_files = locate_run_data(scenario, run, None)
     return None if with_files is None else fit_scenario_preprocessing(with_files)
+
+
+def find_cut_off(scenario: Scenario, run: Path, file: bytes) -> dict[str, Any] | None:
+    """Return the cut-off of a model of two classes, as its card states it.
+
+    It is None if the model has none, or cannot be run on G: an export needs neither the data nor
+    the permission to run a user's model.
+    """
+    with_files = locate_run_data(scenario, run, None)
+    if with_files is None or scenario.validation.score == "return":
+        return None
+    pin()
+    try:
+        cohort = split_cohort(with_files)
+        spec = build_architecture(scenario.model, cohort)
+        spec = replace(spec, evaluation_batch=scenario.validation.batch_size)
+        cut_off = choose_cut_off(spec, from_bytes(spec, file), cohort.global_set)
+    except (ScenarioError, FlError):
+        return None
+    if cut_off is None:
+        return None
+    return {
+        "positive": cohort.class_names[1],
+        "probability": cut_off.probability,
+        "log_odds": cut_off.log_odds,
+    }
 
 
 def frozen_caveat(scenario: Scenario, run: Path, source: RecordedModel) -> str | None:

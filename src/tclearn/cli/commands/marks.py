@@ -49,7 +49,7 @@ def export_model(
     """Export the model of a run with a signed provenance statement (its card)."""
     from tclearn.analysis.watermarking import models
     from tclearn.analysis.watermarking.cards import card_path
-    from tclearn.reports.console.marks import input_facts
+    from tclearn.reports.console.marks import cut_off_facts, input_facts
 
     name = run.resolve().name.removesuffix(ARCHIVE_SUFFIX)
     path = out or Path(f"{name}{f'-{member}' if member else ''}.safetensors")
@@ -62,6 +62,7 @@ def export_model(
         "for": member,
         "registration": export.registration,
         "sha256": export.sha256,
+        "cut_off": export.cut_off,
         "preprocessing": export.preprocessing,
     }
     facts = [("model", f"{path}: accepted at height {export.height}")]
@@ -71,6 +72,7 @@ def export_model(
     if export.frozen_caveat is not None:
         facts.append(("frozen weights", export.frozen_caveat))
     facts += input_facts(export.preprocessing)
+    facts += cut_off_facts(export.cut_off, export.preprocessing)
     facts.append(("card", f"{card_path(path)}: signed by {export.signer}"))
     if export.registration is not None:
         facts += [

@@ -7,6 +7,7 @@ from typing import Any
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.fl.watermarking.signs import Match, significant_matches
 from tclearn.formatting.parts import Output, Table
+from tclearn.simulation.runs.performance import describe_cut_off
 
 
 def data_trace_output(matches: tuple[Match, ...]) -> Output:
@@ -53,6 +54,18 @@ def _matches(matches: tuple[Match, ...], key: str, verdict: str) -> Output:
 
 def _scores(match: Match) -> tuple[str, str]:
     return f"{match.deviations:.1f}", f"{match.p_value:.1e}"
+
+
+def cut_off_facts(
+    cut_off: Mapping[str, Any] | None, preprocessing: Mapping[str, Any] | None
+) -> list[tuple[str, str]]:
+    """Describe the cut-off of an exported model of two classes."""
+    if cut_off is not None:
+        above = describe_cut_off(cut_off["probability"])
+        return [("cut-off", f"{cut_off['positive']} above the {above}")]
+    if preprocessing is not None and len(preprocessing["classes"]) == 2:
+        return [("cut-off", "none was chosen on G; a model of your own needs --allow-code for it")]
+    return []
 
 
 def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]]:

@@ -1,9 +1,10 @@
 """Scores a model on the test set T, in one pass that serves the summary and the tables."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
+from tclearn.fl.cut_off import choose_cut_off
 from tclearn.fl.model import Weights
 from tclearn.fl.performance import Evaluation, Metric, evaluate_rows, list_metrics
 from tclearn.fl.scoring import evaluate
@@ -45,5 +46,6 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
     metrics = list_metrics(spec, reported)
     by_class = [Metric(name, "accuracy", label) for name, label in classes.items()]
     rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class])
+    rows = replace(rows, cut_off=choose_cut_off(spec, weights, coalition.cohort.global_set))
     recalls = {metric.name: rows.score_all(metric) for metric in by_class}
     return HeldOutModel(rows.score_all(metrics[0]), recalls, rows)

@@ -1,5 +1,6 @@
 """The scores on T by site with their intervals, as a run's summary and its terminal show them."""
 
+import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
@@ -28,6 +29,8 @@ PREDICTION_COLUMNS: Final[Mapping[str, Kind]] = {
 """The columns of the predictions that are no real numbers."""
 
 _SHOWN_SITES_MAX: Final = 8
+_AT_CUT_OFF: Final = " at cut-off"
+"""The end of the name of a metric that does not cut at one half."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,7 +45,7 @@ class SiteScore:
     score: int | None
     """Of the coalition's model; None if these rows do not define it."""
     interval: tuple[int, int] | None
-    """Its 95 % bootstrap interval; None if the rows are too few or too alike."""
+    """Its 95 % interval; None if the rows are too few or too alike."""
     baselines: Mapping[str, int]
     """Of the baselines, on the same rows."""
 
@@ -62,6 +65,8 @@ class Performance:
     resamples: int
     scores: tuple[SiteScore, ...]
     """All of T first, then each site; the run's reported score leads each group."""
+    cut_off: float | None = None
+    """The probability of the positive class that separates two classes best on G."""
 
 
 def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
@@ -69,14 +74,28 @@ def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
     pooled = [each for each in performance.scores if each.site is None]
     names = {each.metric: name_metric(each.metric) for each in pooled}
     names["sensitivity"] = f"sensitivity for {performance.positive}"
-    metrics = (f"{names[each.metric]} {describe_score(each)}" for each in pooled)
-    if pooled:
-        yield "95 % CI", ", ".join(metrics)
+    usual = [each for each in pooled if not each.metric.endswith(_AT_CUT_OFF)]
+    if usual:
+        yield "95 % CI", ", ".join(f"{names[each.metric]} {describe_score(each)}" for each in usual)
+    if performance.cut_off is not None:
+        scores = ", ".join(
+            f"{each.metric.removesuffix(_AT_CUT_OFF)} {describe_score(each)}"
+            for each in pooled
+            if each.metric.endswith(_AT_CUT_OFF)
+        )
+        yield "cut-off", f"{describe_cut_off(performance.cut_off)}: {scores}"
     first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
     if sites := [f"{each.site} {describe_score(each)}" for each in first if each.site is not None]:
         hidden = len(sites) - _SHOWN_SITES_MAX
         more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
         yield "by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more
+
+
+def describe_cut_off(probability: float) -> str:
+    """A cut-off with its origin; one near certainty keeps the digits that tell it from 1."""
+    is_near_one = 0.99 < probability < 1
+    digits = 2 - math.floor(math.log10(1 - probability)) if is_near_one else 3
+    return f"probability {probability:.{digits}g}, chosen on G"
 
 
 def name_metric(metric: str) -> str:

@@ -95,7 +95,12 @@ def write_performance(
             write_private(directory.path / name, text.encode())
     is_binary = any(metric.label is not None for metric in metrics)
     positive = cohort.class_names[1] if is_binary else None
-    return Performance(positive=positive, resamples=resamples, scores=tuple(scores))
+    return Performance(
+        positive=positive,
+        resamples=resamples,
+        scores=tuple(scores),
+        cut_off=None if own.cut_off is None else own.cut_off.probability,
+    )
 
 
 def _group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:

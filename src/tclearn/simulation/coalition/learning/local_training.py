@@ -1,26 +1,28 @@
 """From the section `training` of a scenario to the hospitals' training, tried before the run."""
 
 from dataclasses import replace
+from typing import Literal
 
 import numpy as np
 import torch
 
-from tclearn.config.errors import MisfitError
+from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.learning_sections import TrainingSection
 from tclearn.config.plugins import Plugin, load_plugin
-from tclearn.fl.data import Samples
+from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.text import format_names
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.spec import TrainingSpec
 
 _TRIAL_BATCHES = 2
 
 
-def make_training_spec(section: TrainingSection, model: ModelSpec, rows: Samples) -> TrainingSpec:
-    """Return the settings of local training; a user's loop is tried on some of `rows`.
+def make_training_spec(section: TrainingSection, model: ModelSpec, cohort: Cohort) -> TrainingSpec:
+    """Return the settings of local training; a user's loop is tried on some rows.
 
     Raises:
-        MisfitError: The batches are too small for the model.
+        MisfitError: The batches are too small for the model, or a weighted class does not exist.
         PluginError: The loop fails, does not repeat, or does not train.
     """
     net = model.net
@@ -39,10 +41,26 @@ def make_training_spec(section: TrainingSection, model: ModelSpec, rows: Samples
         section.steps,
         loop,
         section.device,
+        class_weights=_list_class_weights(section, cohort.class_names),
     )
     if loop is not None:
+        rows = cohort.shares[0].train
         _try_loop(loop, model, replace(training, epochs=1, steps=None, device="cpu"), rows)
     return training
+
+
+def _list_class_weights(
+    section: TrainingSection, classes: tuple[str, ...]
+) -> Literal["balanced"] | tuple[float, ...] | None:
+    """The class weights in the order of the model's outputs."""
+    weights = section.class_weights
+    if not isinstance(weights, dict):
+        return weights
+    if unknown := weights.keys() - set(classes):
+        expected = f"expected the classes {format_names(classes)}"
+        what = f"{expected}, found '{sanitise_input(min(unknown))}'"
+        raise MisfitError(("training", "class_weights"), what)
+    return tuple(weights.get(name, 1.0) for name in classes)
 
 
 def check_device(section: TrainingSection) -> None:

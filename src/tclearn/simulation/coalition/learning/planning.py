@@ -60,7 +60,7 @@ def make_training_plan(
     thresholds = _thresholds(validation)
     check_public_sets(model, thresholds, cohort)
     norm = make_norm(scenario, model, recorded)
-    how = make_training_spec(training, model, cohort.shares[0].train)
+    how = make_training_spec(training, model, cohort)
     return TrainingPlan(
         scenario.seed,
         model,
