@@ -40,8 +40,16 @@ from .notices import ANSWER_SUFFIXES
 from .optional_proofs import drop_proofs
 from .permission import code_is_allowed
 from .plugin_refs import SUFFIX, file_part, is_plugin
-from .plugins import describe_refusal, load_plugin, read_content, read_sources, read_string_literals
+from .plugins import (
+    content_digest,
+    describe_refusal,
+    load_plugin,
+    read_content,
+    read_sources,
+    read_string_literals,
+)
 from .scenario import BY_SITE, Scenario, SchemaWithoutNull
+from .semantics import SECOND_SEMANTICS
 from .site_names import name_hospitals_by_site
 from .source import open_document
 from .task_checks import problems_in_targets
@@ -240,8 +248,10 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):
-        if not is_data(path):
+        if not is_data(path) and scenario.data.semantics <= SECOND_SEMANTICS:  # before siblings
             file_digest = sha256(read_content(file, FILE_SIZE_MAX))
+        elif not is_data(path):
+            file_digest = content_digest(file, FILE_SIZE_MAX)
         elif stated := scenario.data.digests.get(site_of(path)):
             file_digest = Digest(bytes.fromhex(stated))
         else:

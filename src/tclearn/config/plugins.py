@@ -2,11 +2,12 @@
 
 A scenario may name such a file as its protocol, adversary, rule, attack or check. Each kind has a
 conventional name, so one file may contain several. A file runs only with the user's permission
-(`permission`), and in the version that was read first. It can import installed packages, but not
-neighbouring files. Errors are reported with their line.
+(`permission`), and in the version that was read first. It can import installed packages, and
+the files of its folder (`plugin_siblings`). Errors are reported with their line.
 """
 
 import ast
+import builtins
 import signal
 import sys
 import threading
@@ -15,10 +16,11 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
+from traceback import walk_tb
 from types import FrameType, ModuleType
 from typing import Any, Final, Never
 
-from tclearn.crypto.digest import sha256
+from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.errors import raise_if_out_of_memory
 
 from .document import read_bytes
@@ -26,6 +28,7 @@ from .errors import ScenarioError, sanitise_input
 from .permission import code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference
+from .plugin_siblings import SiblingImporter, Siblings, find_siblings
 
 SOURCE_SIZE_MAX: Final = 2**20
 """The most bytes of such a file."""
@@ -75,6 +78,8 @@ class Plugin:
     """The class or function."""
     line: int
     """The line of its definition."""
+    siblings: tuple[str, ...] = ()
+    """The files that it imports, by their paths from its folder."""
 
     @property
     def place(self) -> str:
@@ -82,15 +87,14 @@ class Plugin:
         return f"{Path(self.file).name}:{self.line}"
 
     def place_of(self, error: BaseException) -> str:
-        """The line of the file that raised an error, or else the line of the definition."""
-        line, trace = self.line, error.__traceback__
-        if isinstance(error, SyntaxError) and error.filename == self.file:
-            line = error.lineno or line
-        while trace is not None:
-            if trace.tb_frame.f_code.co_filename == self.file:
-                line = trace.tb_lineno
-            trace = trace.tb_next
-        return f"{Path(self.file).name}:{line}"
+        """The line of the user's files that raised an error, or else the line of the definition."""
+        file = Path(self.file)
+        names = {self.file: file.name} | {str(file.parent / each): each for each in self.siblings}
+        lines = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
+        if isinstance(error, SyntaxError) and error.filename and error.lineno:
+            lines.append((error.filename, error.lineno))
+        places = [f"{names[path]}:{line}" for path, line in lines if path in names]
+        return places[-1] if places else self.place
 
     def __call__(self, *arguments: Any) -> Any:
         """Call it.
@@ -160,13 +164,15 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
     source = read_content(Path(plugin_ref.file))
     if not code_is_allowed():
         raise PluginError(describe_refusal(plugin_ref.file, source))
-    module, lines = (_run.__wrapped__ if fresh else _run)(plugin_ref.file, source, repeatable)
+    siblings = read_siblings(Path(plugin_ref.file))
+    execute = _run.__wrapped__ if fresh else _run
+    module, lines = execute(plugin_ref.file, source, tuple(siblings.items()), repeatable)
     # pickle finds classes by this name, which a copy of the file may have taken since.
     sys.modules[module.__name__] = module
     names = vars(module)
     for name in (plugin_ref.name,) if plugin_ref.name else agreed:
         if name in names:
-            return Plugin(plugin_ref.file, name, names[name], lines.get(name, 1))
+            return Plugin(plugin_ref.file, name, names[name], lines.get(name, 1), tuple(siblings))
     raise PluginError(_describe_missing(plugin_ref, agreed, lines))
 
 
@@ -190,9 +196,11 @@ def read_string_literals(name: str) -> frozenset[str]:
 
 def describe_refusal(file: str, source: bytes) -> str:
     """The message for a file that is not allowed to run, with the remedy."""
+    siblings = ", ".join(read_siblings(Path(file)))
+    also = f" and what it imports ({siblings})" if siblings else ""
     return (
         f"{Path(file).name} (SHA-256 {sha256(source).hex()}) is code, which would run with your "
-        "permissions; read it, and allow it with --allow-code"
+        f"permissions; read it{also}, and allow it with --allow-code"
     )
 
 
@@ -210,18 +218,46 @@ def read_content(file: Path, size_max: int = SOURCE_SIZE_MAX) -> bytes:
     return read[key]
 
 
+def read_siblings(file: Path) -> Siblings:
+    """The files of its folder that a user's file imports; none if it is no Python file.
+
+    Raises:
+        ScenarioError: One cannot be read, or there are too many.
+    """
+    return find_siblings(file, read_content) if is_plugin(file.name) else {}
+
+
+def content_digest(file: Path, size_max: int) -> Digest:
+    """The SHA-256 of a scenario's file; if it has siblings, a digest of all their SHA-256.
+
+    Raises:
+        ScenarioError: A file cannot be read.
+    """
+    own = sha256(read_content(file, size_max))
+    siblings = {path: sha256(content) for path, content in read_siblings(file).items()}
+    return digest("tclearn/own-files/v1", [own, siblings]) if siblings else own
+
+
 def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
-    """The content of users' files by path, for worker processes."""
-    plugin_refs = (parse_reference(each) for each in names)
-    return {each.file: read_content(Path(each.file)) for each in plugin_refs if each is not None}
+    """The content of users' files and their siblings by path, for worker processes."""
+    sources = {}
+    for plugin_ref in filter(None, map(parse_reference, names)):
+        file = Path(plugin_ref.file)
+        sources[plugin_ref.file] = read_content(file)
+        sources |= {str(file.parent / path): each for path, each in read_siblings(file).items()}
+    return sources
 
 
 @lru_cache(FILES_MAX)
-def _run(file: str, source: bytes, repeatable: bool) -> tuple[ModuleType, Mapping[str, int]]:
+def _run(
+    file: str, source: bytes, siblings: tuple[tuple[str, bytes], ...], repeatable: bool
+) -> tuple[ModuleType, Mapping[str, int]]:
     """Execute a file; return its module, and the line of each class and function."""
     module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}")
-    if repeatable:
-        module.__dict__["__builtins__"] = repeatable_builtins()
+    built_in = repeatable_builtins() if repeatable else vars(builtins)
+    if siblings:
+        built_in = SiblingImporter(module, Path(file), dict(siblings), built_in).built_in
+    module.__dict__["__builtins__"] = built_in
     sys.modules[module.__name__] = module  # dataclasses and pickle look there
 
     def run() -> dict[str, int]:
@@ -229,7 +265,7 @@ def _run(file: str, source: bytes, repeatable: bool) -> tuple[ModuleType, Mappin
         exec(compile(tree, file, "exec"), module.__dict__)  # noqa: S102 (a person allowed it)
         return {each.name: each.lineno for each in tree.body if isinstance(each, _DEFINITIONS)}
 
-    ran = Plugin(file, Path(file).name, None, 1)
+    ran = Plugin(file, Path(file).name, None, 1, tuple(path for path, _ in siblings))
     running = threading.get_ident(), file
     if running in _RUNNING:
         ran.fail("starts a run when it is imported; put that under if __name__ == '__main__':")

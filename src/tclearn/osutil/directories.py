@@ -65,10 +65,10 @@ class ResultDirectory:
         return StoreError(f"{self.path} contains other files ({entry}); {REMEDY}, or remove it")
 
     def write(self, name: str, content: bytes) -> None:
-        """Replace a file atomically. The name may include one subfolder."""
+        """Replace a file atomically. The name may include subfolders."""
         with self.writing():
-            if "/" in name:
-                (self.path / name).parent.mkdir(exist_ok=True)
+            for folder in reversed(Path(name).parents[:-1]):
+                (self.path / folder).mkdir(exist_ok=True)
             replace_file(self.path / name, content)
 
     @contextmanager

@@ -24,7 +24,7 @@ from tclearn.config.load import (
     validate_document,
 )
 from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import read_content
+from tclearn.config.plugins import read_content, read_siblings
 from tclearn.config.scenario import Scenario
 from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.config.yaml_loader import as_yaml, dotted
@@ -54,9 +54,8 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
             digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
             digests[site or "sha256"] = sha256
         else:
-            copy = read_content(file, FILE_SIZE_MAX)
-            name, (_, meant) = _free_name(file.name, copy, files), file_part(section[path[-1]])
-            files[name] = copy
+            name = _add_copy(file, files)
+            _, meant = file_part(section[path[-1]])
             section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
     for index, each in enumerate(scenario.withdraw):
         if each.fraction_ppm is None:
@@ -190,6 +189,22 @@ def _relative_path(run: Path, file: Path) -> str:
     """The way from a run to a file; links are followed, as the system does on the way up."""
     folder = os.path.relpath(os.path.realpath(file.parent), os.path.realpath(run))
     return str(Path(folder) / file.name)
+
+
+def _add_copy(file: Path, files: dict[str, bytes]) -> str:
+    """Add a file and its siblings to those of `inputs/`, and return its name there."""
+    content, siblings = read_content(file, FILE_SIZE_MAX), read_siblings(file)
+    if not siblings:
+        name = _free_name(file.name, content, files)
+        files[name] = content
+        return name
+    # Imports need the original names, so files that would collide go to a folder of their own.
+    copies, folder, number = {file.name: content, **siblings}, "", 1
+    while any(files.get(folder + name, each) != each for name, each in copies.items()):
+        number += 1
+        folder = f"{number}/"
+    files |= {folder + name: each for name, each in copies.items()}
+    return folder + file.name
 
 
 def _free_name(name: str, content: bytes, taken: Mapping[str, bytes]) -> str:
