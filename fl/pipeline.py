@@ -155,7 +155,9 @@ class PreprocessingModel(nn.Module):
             DataError: The number of columns is wrong.
         """
         shape = self.preprocessing["image_shape"]
-        if measured.ndim == len(shape) + 1 >= 4 and list(measured.shape[1:]) != shape:
+        if measured.ndim == len(shape) + 1 == 3:
+            measured = measured.movedim(-1, 1)  # time series are [n, steps, channels]
+        elif measured.ndim == len(shape) + 1 >= 4 and list(measured.shape[1:]) != shape:
             measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
         if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):
             input_shape = list(measured.shape)

@@ -78,7 +78,11 @@ class _Part(NamedTuple):
 
 
 def read_npz(
-    files: Mapping[str, Path], name: str, merge: Mapping[str, Sequence[str]] | None = None
+    files: Mapping[str, Path],
+    name: str,
+    merge: Mapping[str, Sequence[str]] | None = None,
+    *,
+    time_series: bool = False,
 ) -> Dataset:
     """Read an `.npz` file, or one of each site.
 
@@ -86,6 +90,7 @@ def read_npz(
         files: By site; of a single file the key says nothing.
         name: The name of the data set.
         merge: Sites that are one, by the name that they get.
+        time_series: Whether three axes are [n, steps, channels], and not grey images.
 
     Raises:
         DataError: One sentence with the file, the member and the remedy.
@@ -95,7 +100,7 @@ def read_npz(
     remarks = []
     for site, path in files.items():
         arrays = read_arrays(path)
-        file_parts = _take_parts(path, arrays)
+        file_parts = _take_parts(path, arrays, time_series)
         if arrays:
             remarks.append(
                 f"{path.name}: the arrays {format_names(sorted(arrays))} are not used; sites and "
@@ -187,7 +192,7 @@ def _read_blocks(file: IO[bytes], left: int) -> Iterator[_Array]:
         yield np.frombuffer(block, np.uint8)
 
 
-def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
+def _take_parts(path: Path, arrays: dict[str, _Array], time_series: bool) -> list[_Part]:
     """Take the sets of a file out of its arrays; unused arrays remain."""
     with_labels = {
         rows: about
@@ -208,7 +213,10 @@ def _take_parts(path: Path, arrays: dict[str, _Array]) -> list[_Part]:
             targets = arrays.pop(f"{start}targets")
         elif _are_targets(arrays[f"{start}labels"]):
             targets = arrays.pop(f"{start}labels")
-        values, shape = _rows(path, name, arrays.pop(name), targets)
+        if time_series:
+            values, shape = _series(path, name, arrays.pop(name))
+        else:
+            values, shape = _rows(path, name, arrays.pop(name), targets)
         beside = {
             each: _column(path, f"{start}{each}", arrays.pop(f"{start}{each}"), len(values))
             for each in ("labels", "sites", "patients")
@@ -291,6 +299,17 @@ def _rows(
     return values, values.shape[1:]
 
 
+def _series(path: Path, name: str, values: _Array) -> tuple[_Array, tuple[int, ...]]:
+    """Return time series as [n, channels, steps], the order of `nn.Conv1d`, and their shape."""
+    if values.dtype.kind not in "iubf" or values.ndim != 3 or not values.size:
+        raise DataError(
+            f"{path}: {name} are {values.dtype}{list(values.shape)}; data.time_series needs "
+            "numbers [n, steps, channels]"
+        )
+    values = np.moveaxis(values, -1, 1)
+    return values, values.shape[1:]
+
+
 def _blocks(values: _Array) -> Iterator[_Array]:
     return (values[rows] for rows in row_blocks(len(values), values[:1].nbytes))
 
@@ -349,7 +368,7 @@ def _join_parts(
         reserved=reserved if reserved.any() else None,
         image_shape=first.shape,
         pixel_max=first.pixel_max,
-        normalisation="channel" if has_masks or len(first.shape) > 3 else None,
+        normalisation="channel" if has_masks or len(first.shape) not in (0, 3) else None,
         targets=targets,
         target_names=() if targets is None else _name_targets(targets),
     )

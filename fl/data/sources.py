@@ -29,6 +29,7 @@ def read_described(
     image_size: tuple[int, ...] | None = None,
     *,
     legacy_images: bool = False,
+    time_series: bool = False,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     """Read a data set with the tables that it is made of, and what is known of their columns.
 
@@ -37,11 +38,12 @@ def read_described(
         spec: The roles of the columns; None for arrays and known data sets.
         image_size: The size that image files are brought to; by default it follows from them.
         legacy_images: Whether images and masks are read as in release 0.3.0, and not compared.
+        time_series: Whether arrays are [n, steps, channels].
 
     Raises:
         DataError: One sentence with the file, the line and the column of the first problem.
     """
-    dataset, tables, spec = _read_by_suffix(files, spec, image_size, legacy_images)
+    dataset, tables, spec = _read_by_suffix(files, spec, image_size, legacy_images, time_series)
     return dataset if legacy_images else with_comparisons(dataset), tables, spec
 
 
@@ -50,6 +52,7 @@ def _read_by_suffix(
     spec: TableSpec | None,
     image_size: tuple[int, ...] | None,
     legacy: bool,
+    time_series: bool,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     paths = list(files.values())
     name = paths[0].stem if len(paths) == 1 else paths[0].parent.name or "data"
@@ -58,7 +61,7 @@ def _read_by_suffix(
     if all(map(os.path.isdir, paths)) and not (spec and spec.label):
         return read_folders(files, name, merge, image_size, legacy=legacy), (), None
     if ARRAYS_SUFFIX in suffixes:
-        return read_npz(files, name, merge), (), None
+        return read_npz(files, name, merge, time_series=time_series), (), None
     if suffixes == {HEART_SUFFIX}:
         spec = HEART if spec is None else replace(HEART, merge=spec.merge)
     if spec is None:

@@ -189,7 +189,11 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
         for file in data.files.values():
             check_signed(file, data.signer)
     return files_described(
-        data.files, optional_table_spec(data), data.image_size, legacy_images=data.legacy_images
+        data.files,
+        optional_table_spec(data),
+        data.image_size,
+        legacy_images=data.legacy_images,
+        time_series=data.time_series,
     )
 
 

@@ -211,6 +211,8 @@ def _inspect_source(
     """Describe a source whose columns need no guess, with a scenario that has these data keys."""
     if size := data.image_size or (propose_size(images) if images else None):
         data, keys = data.model_copy(update={"image_size": size}), {**keys, "image_size": [*size]}
+    if data.time_series:
+        keys = {**keys, "time_series": True}
     if prepare := data.prepare.model_dump(exclude_unset=True):
         keys = {**keys, "prepare": prepare}
     dataset, tables, spec = read_described(data)

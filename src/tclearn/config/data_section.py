@@ -9,6 +9,7 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 from tclearn.fl.readers.encodings import is_encoding
 from tclearn.fl.readers.rules import DateOrder, DecimalSeparator
 from tclearn.fl.readers.suffixes import (
+    ARRAYS_SUFFIX,
     DATA_SUFFIXES,
     FOLDER_SUFFIX,
     IMAGE_SUFFIXES,
@@ -268,6 +269,10 @@ class DataSection(Section):
     patient: Column | None = None
     """The column with the patient's id; all rows of a patient stay in one set."""
 
+    time_series: bool = False
+    """Whether an `.npz` file holds time series, `[n, steps, channels]`; otherwise three axes are
+    grey images."""
+
     image: Column | None = None
     """The column with the path of each row's image, from the table's folder. The image is then the
     only feature."""
@@ -438,6 +443,8 @@ def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str
 
 def _problems_in_images(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
     """Check that the keys for image files are used with them, and only those."""
+    if data.time_series and set(map(suffix_of, data.files.values())) != {ARRAYS_SUFFIX}:
+        yield ("data", "time_series"), f"applies to {ARRAYS_SUFFIX} files; remove it"
     if data.image_size is not None and not data.has_image_files:
         yield ("data", "image_size"), "applies to a folder of images or to data.image; remove it"
     if data.signer is not None and data.has_image_files:

@@ -51,6 +51,7 @@ _LATER: Final = later_keys(
             "sheet": None,
             "targets": [],
             "test": {},
+            "time_series": False,
         },
         PrepareSection: {"normalise": None},
         LabelSection: {"negative": []},

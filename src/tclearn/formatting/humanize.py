@@ -85,3 +85,10 @@ def describe_threshold(interval: Sequence[int | None], *, provisional: bool = Fa
         return "never broken"
     holds = "no failure yet" if provisional else "holds"
     return f"broken with {broken}" if held is None else f"{holds} with {held}, broken with {broken}"
+
+
+def describe_sides(sides: Sequence[int]) -> str:
+    """Name inputs by their axes after the channels, as in `images of 28 x 28`."""
+    if len(sides) == 1:
+        return f"time series of {plural(sides[0], 'step')}"
+    return f"{'volumes' if len(sides) == 3 else 'images'} of {' x '.join(map(str, sides))}"

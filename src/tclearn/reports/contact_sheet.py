@@ -65,7 +65,7 @@ def render_contact_sheet(check: DataCheck) -> str:
         DataError: The data have no images, or Pillow is not installed.
     """
     dataset = check.dataset
-    if not dataset.image_shape:
+    if len(dataset.image_shape) < 3:
         raise DataError(f"--html shows images, and {dataset.name} has none; omit it")
     if find_spec("PIL") is None:
         raise DataError(f"--html needs another package: {pip_install('pillow')}")

@@ -24,7 +24,7 @@ from tclearn.fl.data.patient_groups import repeat_count
 from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
 from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.text import format_names
-from tclearn.formatting.humanize import plural
+from tclearn.formatting.humanize import describe_sides, plural
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part, Span, Table, Verbatim
 
@@ -208,7 +208,7 @@ def describe_dataset(dataset: Dataset) -> str:
     columns = f"{len(dataset.feature_names)} features"
     if dataset.image_shape:
         channels, *sides = dataset.image_shape
-        columns = f"{'volumes' if len(sides) == 3 else 'images'} of {' x '.join(map(str, sides))}"
+        columns = describe_sides(sides)
         columns += f" with {channels} channels" * (channels > 1)
         if dataset.has_masks:
             columns += f", masks of {format_names(dataset.target_names)}"

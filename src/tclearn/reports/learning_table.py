@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import abbreviate_names, percent, plural
+from tclearn.formatting.humanize import abbreviate_names, describe_sides, percent, plural
 from tclearn.formatting.parts import Table
 from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.summary import Dimensions
@@ -58,7 +58,7 @@ def _describe_data(scenario: Scenario, sizes: Dimensions | None) -> str:
     words = [abbreviate_names(names, _NAMES_MAX)]
     if sizes is not None and len(sizes.input_shape) > 1:
         channels, *extents = sizes.input_shape
-        words.append(f"images of {' x '.join(map(str, extents))}, {plural(channels, 'channel')}")
+        words.append(f"{describe_sides(extents)}, {plural(channels, 'channel')}")
     elif sizes is not None:
         words += [plural(each, "feature") for each in sizes.input_shape]
     hospitals = plural(len(scenario.hospitals), "hospital")

@@ -74,7 +74,8 @@ def input_facts(preprocessing: Mapping[str, Any] | None) -> list[tuple[str, str]
         return [("input", "unknown: the data of the run were not found, so nothing is scaled")]
     shape, count = preprocessing["image_shape"], len(preprocessing["columns"])
     columns = (
-        f"images of {' x '.join(map(str, shape))}, channels first, flattened"
+        f"{'time series' if len(shape) == 2 else 'images'} of {' x '.join(map(str, shape))}, "
+        "channels first, flattened"
         if shape
         else f"{count} columns"
     )
