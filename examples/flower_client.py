@@ -1,52 +1,23 @@
-"""One hospital's model and training."""
-
-import random
+"""A client for Flower's Message API, which its quickstart uses. flower_ported.py replaces it."""
 
 import torch
-from flwr.client import NumPyClient
-from torch import nn
-from torch.utils.data import DataLoader
+from flower_task import Net, train
+from flwr.app import ArrayRecord, Context, Message, MetricRecord, RecordDict
+from flwr.clientapp import ClientApp
+from torch.utils.data import DataLoader, TensorDataset
+
+app = ClientApp()
 
 
-class Net(nn.Sequential):
-    """A small CNN for grey images of 28 by 28 pixels."""
-
-    def __init__(self, classes=2):
-        super().__init__(
-            nn.Conv2d(1, 8, 3, stride=2, padding=1),
-            nn.BatchNorm2d(8),
-            nn.ReLU(),
-            nn.Conv2d(8, 8, 3, stride=2, padding=1),
-            nn.BatchNorm2d(8),
-            nn.ReLU(),
-            nn.Flatten(),
-            nn.Dropout(0.1),
-            nn.Linear(8 * 7 * 7, classes),
-        )
-
-
-def train(net, loader, epochs, learning_rate, device):
-    """Train with AdamW, a cosine schedule, and random flips."""
-    net.to(device).train()
-    criterion = nn.CrossEntropyLoss()
-    optimizer = torch.optim.AdamW(net.parameters(), learning_rate, weight_decay=0.01)
-    schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, epochs * len(loader))
-    for _ in range(epochs):
-        for images, labels in loader:
-            augmented = images.flip(-1) if random.random() < 0.5 else images
-            optimizer.zero_grad()
-            criterion(net(augmented.to(device)), labels.to(device)).backward()
-            optimizer.step()
-            schedule.step()
-
-
-class Client(NumPyClient):
-    def __init__(self, dataset):
-        self.net, self.dataset = Net(), dataset
-
-    def fit(self, parameters, config):
-        state = zip(self.net.state_dict(), map(torch.tensor, parameters), strict=True)
-        self.net.load_state_dict(dict(state))
-        loader = DataLoader(self.dataset, config["batch_size"], shuffle=True)
-        train(self.net, loader, config["epochs"], config["lr"] * 0.9 ** config["round"], "cpu")
-        return [each.numpy() for each in self.net.state_dict().values()], len(self.dataset), {}
+@app.train()
+def fit(request: Message, context: Context) -> Message:
+    net = Net()
+    net.load_state_dict(request.content["arrays"].to_torch_state_dict())
+    dataset = TensorDataset(*torch.load(f"hospital-{context.node_config['partition-id']}.pt"))
+    loader = DataLoader(dataset, context.run_config["batch-size"], shuffle=True)
+    config = request.content["config"]
+    learning_rate = config["lr"] * 0.9 ** config["server-round"]
+    train(net, loader, context.run_config["local-epochs"], learning_rate, "cpu")
+    weight = MetricRecord({"num-examples": len(dataset)})
+    reply = RecordDict({"arrays": ArrayRecord(net.state_dict()), "metrics": weight})
+    return Message(reply, reply_to=request)

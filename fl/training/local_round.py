@@ -13,6 +13,7 @@ from ..data import Samples
 from ..model import ModelSpec
 from ..net import Net
 from .kernel import row_orders
+from .loop_memory import LoopMemory, copy_state
 from .spec import TrainingSpec
 
 Batch = tuple[torch.Tensor, torch.Tensor]
@@ -23,7 +24,13 @@ class LocalRound:
     """The argument `round` of a user's `train(model, round)`."""
 
     def __init__(
-        self, spec: ModelSpec, net: Net, samples: Samples, training: TrainingSpec, key: int
+        self,
+        spec: ModelSpec,
+        net: Net,
+        samples: Samples,
+        training: TrainingSpec,
+        key: int,
+        memory: LoopMemory,
     ) -> None:
         self.number = training.round_number
         """The round, from 1."""
@@ -32,6 +39,12 @@ class LocalRound:
         self.batch_size = training.batch_size
         self.device = torch.device(training.device)
         """The device of the model and of `batches`."""
+        self.seed = key % 2**32
+        """A seed of this hospital and round, for generators other than the global ones."""
+        self.hospital = memory.hospital
+        """The name of the hospital."""
+        self.state = copy_state(memory.state, self.device)
+        """The tensors that the hospital keeps from round to round, on the device."""
         self._spec = spec
         self._net = net
         self._samples = samples

@@ -2,7 +2,6 @@
 
 import json
 import re
-from difflib import ndiff
 from textwrap import dedent
 
 import pytest
@@ -127,6 +126,7 @@ def test_a_drawn_fraction_of_hospitals_trains(tmp_path, pipeline):
     assert audit(tmp_path) == "VALID"
 
 
+LATER = "calls.append(1) or len(calls) * (round.number - 1)"
 OWN_LOOP = {"training": {"loop": "mine.py"}}
 OWN_MODEL = {"model": {"kind": "module", "file": "mine.py"}}
 MASKED = {"proof": {"norm_bound": 1}, "protection": {"aggregation": "masking"}}
@@ -137,6 +137,13 @@ MASKED = {"proof": {"norm_bound": 1}, "protection": {"aggregation": "masking"}}
     [
         (LOOP.format("np.random.default_rng().random()"), OWN_LOOP, "py:8: train gave two results"),
         (LOOP.format("calls.append(1) or len(calls)"), OWN_LOOP, "py:8: train gave two results"),
+        (LOOP.format(LATER), OWN_LOOP, "set_random_state(round.seed)"),
+        (LOOP.format("0") + "    round.state['n'] = 1", OWN_LOOP, "found int under 'n'"),
+        (
+            LOOP.format("0") + "    round.state['n'] = torch.ones(1)",
+            {"training": {"loop": "mine.py", "pipeline": True}},
+            "round.state does not work with training.pipeline",
+        ),
         (LOOP.format("1 / 0"), OWN_LOOP, "mine.py:12: ZeroDivisionError"),
         ("def train(model, round): pass", OWN_LOOP, "train did not change the model"),
         ("", {"training": {"loop": "mine.py", "optimizer": "adam"}}, "makes its own optimiser"),
@@ -189,15 +196,13 @@ def test_baselines_call_a_loop_once_in_each_round(tmp_path):
     code = LOOP.format("0") + logging
     training = FEDAVG | {"loop": "mine.py", "steps": 1}
     assert run(tmp_path, code, model=LOGISTIC, training=training, rounds=2)[0] == 0
-    trial, coalition, baselines = "11", "11112222", "12" * 10
+    trial, coalition, baselines = "11212", "11112222", "12" * 10
     assert "".join(log.read_text().split()) == trial + coalition + baselines
 
 
-def test_the_flower_client_is_ported_in_fifteen_lines(tmp_path):
-    before, after = ((EXAMPLES / f"flower_{each}.py").read_text() for each in ("client", "ported"))
-    changes = ndiff(before.splitlines(), after.splitlines())
-    assert sum(line[0] in "+-" and bool(line[1:].strip()) for line in changes) <= 15
+def test_the_flower_port_trains_with_the_apps_own_task_file(tmp_path):
     shorter = ("--set", "rounds=1", "--set", "training.epochs=1", "--out", tmp_path / "run")
     status, out, _ = called("run", EXAMPLES / "flower.yaml", "--allow-code", *shorter)
     assert status == 0
     assert "1 accepted, 0 rejected" in out
+    assert (tmp_path / "run/inputs/flower_task.py").exists()

@@ -130,7 +130,7 @@ def _found_coalition(scenario: Scenario) -> "Coalition":
     from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
 
     coalition = bootstrap(scenario)
-    try_own_code(scenario, coalition.plan.model, coalition.cohort)
+    try_own_code(scenario, coalition.plan, coalition.cohort)
     return coalition
 
 

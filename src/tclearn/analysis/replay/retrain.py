@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from tclearn.config.faults import hospital_of
 from tclearn.consensus.statements import Proposal
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
@@ -74,6 +75,9 @@ def retrain(
                 except (BlobError, WeightsError, Violation):
                     reason = "a model or a proof cannot be read"
                     work.tally.leave(f"some trainings were not repeated: {reason}")
+        for name, step, _ in steps:
+            if isinstance(step, ChainStep):
+                retraining.follow(name, step)
     if work.tally.counters.trainings_skipped:
         work.tally.limit("Updates that the scenario declares to be attacks were not repeated.")
 
@@ -123,10 +127,17 @@ class _Retraining:
                 self._collected[step.core_hash] = place, retrained
         return all(signers.is_on_chain(each.author) for each in body.entries)
 
+    def follow(self, replica: str, step: ChainStep) -> None:
+        """Carry the states of a user's loop over a block; replicas may be on different chains."""
+        if step.before is not None:
+            reader = f"replica {replica}"
+            self._batch.states.follow(reader, step.before, step.block.core, step.after)
+
     def _load_round(self, state: ChainState) -> None:
         """Give every hospital the records that a chain allows it; they train in one batch."""
         self._batch.round_numbers.opened(state.height + 1, state.round_count + 1)
         for local in (each.data for each in self._trainers):
+            self._batch.states.place(local.instance, state.head)
             if self._coalition.data is not None:
                 local.load_round(self._coalition.data, state)
             elif (count := state.consented.get(local.node)) not in (None, local.train_count):
@@ -164,7 +175,11 @@ class _Retraining:
 
     def _is_declared_attack(self, node: NodeId, state: ChainState) -> bool:
         poisonings = self._coalition.poisonings.get(node, ())
-        return node in self._lying or any(each.active(state.round_count + 1) for each in poisonings)
+        number = state.round_count + 1
+        # The state of a user's loop carries an attack into later rounds.
+        has_state = node in map(hospital_of, self._batch.states.at(state.head).current)
+        rounds = range(1 if has_state else number, number + 1)
+        return node in self._lying or any(each.active(n) for each in poisonings for n in rounds)
 
     def _reproduce(self, trainer: Trainer, entry: UpdateEntry, state: ChainState) -> _Retrained:
         """Train an instance's update in the round after a chain, and compare it."""

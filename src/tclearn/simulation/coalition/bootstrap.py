@@ -63,6 +63,7 @@ from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
 from .learning.local_data import LocalData
+from .learning.loop_states import LoopStates
 from .learning.plan import TrainingPlan
 from .learning.planning import for_one_hospital, make_first_model, make_training_plan
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
@@ -334,8 +335,9 @@ def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
     if section is None:
         return None
     _, *sides = cohort.image_shape or (0,)
-    if len(set(sides)) > 1 or len(sides) > 2:
-        actual = f"'{cohort.dataset}' has images of {' x '.join(map(str, sides))}"
+    if sides and sides != [sides[0]] * 2:
+        kind = "time series" if len(sides) == 1 else "images"
+        actual = f"'{cohort.dataset}' has {kind} of {' x '.join(map(str, sides))}"
         raise MisfitError(("review",), f"expected a table or square images; {actual}")
     if sides and scenario.withdraw and section.images == "records":
         reason = "reviewers would see whose images are withdrawn"
@@ -361,7 +363,8 @@ def make_batch_training(
     poisonings = (each for job in jobs.values() for each in job.poisonings)
     needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
     together = scenario.training.scheme == "fedavg" and needs_all
-    return BatchTraining(coalition.plan, jobs, rounds or RoundNumbers(), together=together)
+    states = LoopStates(coalition.chain_id, coalition.data)
+    return BatchTraining(coalition.plan, jobs, rounds or RoundNumbers(), states, together=together)
 
 
 def make_trainer(

@@ -92,6 +92,7 @@ class _Run:
         self.model = coalition.first_model.file
         self._rounds = RoundNumbers()
         batch = make_batch_training(scenario, coalition, self._rounds)
+        self._loop_states = batch.states
         self._trainers = {
             node: make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals
         }
@@ -229,7 +230,10 @@ class _Run:
 
     def _append(self, block: Block) -> None:
         value = core_hash(block.core)
-        self.state = chain.extend(self.state, block, value)
+        before = self.state
+        self.state = chain.extend(before, block, value)
+        for node in self._trainers:
+            self._loop_states.follow(node, before, block.core, self.state)
         if self._first:
             self.checker.said(self._first, Vote(block.core.slot, value))
             self.checker.appended(self._first, block, block.core.time_us)

@@ -12,6 +12,7 @@ from tclearn.consensus.messages import Input, Node, Output
 from tclearn.consensus.protocols.scp import clear_slot_caches
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.training.loop_memory import LoopState
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.stores import Blobs
@@ -20,7 +21,7 @@ from ..adversaries import expand_faults
 from ..engine.adversary_plugin import AdversaryPlugin
 from ..engine.clock import Scheduler
 from ..engine.context import RunContext
-from ..engine.directory import RunStore
+from ..engine.directory import BARRIER_STATE_FILE, LOOP_STATE_FILE, RunStore
 from ..engine.findings import Ending
 from ..engine.host import Host
 from ..engine.instances import InstanceConfig
@@ -36,6 +37,7 @@ from .collect_results import StopReason, conclude
 from .hospital.hospital import Hospital
 from .learning.plan import TrainingPlan
 from .learning.round_numbers import RoundNumbers
+from .loop_state_files import load_states, save_states
 from .monitor.checker import InvariantChecker
 from .monitor.lost_rounds import Outages
 from .monitor.recorder import Recorder
@@ -94,6 +96,8 @@ def simulate(
     kept_bytes = None if barrier is None else barrier.trace_bytes
     with TraceWriter(directory.trace, hear, kept_bytes) as trace, ExitStack() as ledgers:
         run.open_hosts(trace, ledgers)
+        if barrier is not None:
+            run.restore_loop_states(barrier)
         run.start(resumed=barrier is not None)
         end = run.play(trace, stopped)
     return run.outcome(trace, end)
@@ -114,6 +118,7 @@ class _Simulation:
         self._scenario, self._coalition, self._directory = scenario, coalition, directory
         self._follower = follower
         self._rounds = RoundNumbers()
+        self._batch = make_batch_training(scenario, coalition, self._rounds)
         self._restarts = Restarts(coalition.genesis, coalition.witness_keys)
         self._verifier = Verifier(coalition.launch_id, self._restarts.nonce_of)
         self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
@@ -167,7 +172,7 @@ class _Simulation:
             scenario=scenario,
             coalition=coalition,
             directory=self._directory,
-            batch=make_batch_training(scenario, coalition, self._rounds),
+            batch=self._batch,
             rounds=self._rounds,
             verifier=self._verifier,
             restarts=self._restarts,
@@ -234,6 +239,10 @@ class _Simulation:
         self._verifier.forget()
         clear_slot_caches()
         barrier = Barrier(self._segment.until or 0, self._clock.now_us, trace.mark())
+        if self._scenario.training.loop is not None:
+            states = self._newest_loop_states()
+            everybody = {each: states.get(each, {}) for each in self._scenario.instances}
+            save_states(self._directory, BARRIER_STATE_FILE.format(barrier.height), everybody)
         self._directory.keep_barrier(barrier)
         self._meter.switch_to(open_network(self._clock, reseed_links(self._plan.links, barrier)))
         self._segment.advance()
@@ -241,8 +250,25 @@ class _Simulation:
         for host, _ in self._hosts:
             host.begin_again()
 
+    def _newest_loop_states(self) -> Mapping[str, LoopState]:
+        """The states of a user's loop at the end of the longest chain."""
+        host, _ = max(self._hosts, key=lambda pair: pair[1].replica.state.height)
+        return self._batch.states.seen_by(host.instance).current
+
+    def restore_loop_states(self, barrier: Barrier) -> None:
+        """Give a user's loop the states that it had at a barrier."""
+        if self._scenario.training.loop is None or not barrier.height:
+            return
+        name = BARRIER_STATE_FILE.format(barrier.height)
+        states = dict(load_states(self._directory, name, self._scenario.instances))
+        for host, hospital in self._hosts:
+            if (state := hospital.replica.state).height == barrier.height:
+                self._batch.states.restore(host.instance, state.head, states)
+
     def outcome(self, trace: TraceWriter, end: StopReason) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""
+        if end.ending is Ending.FINISHED:
+            save_states(self._directory, LOOP_STATE_FILE, self._newest_loop_states())
         hospitals = []
         for host, hospital in self._hosts:
             state = hospital.replica.state

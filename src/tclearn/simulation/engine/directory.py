@@ -19,8 +19,8 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.verify import Evidence, encode_evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.storage.barrier import read_barrier
-from tclearn.ledger.storage.blobs import BlobStore, encrypt_store
-from tclearn.ledger.storage.durability import flush_tree
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore, encrypt_store
+from tclearn.ledger.storage.durability import flush_tree, read_regular
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 from tclearn.osutil.directories import REMEDY, ResultDirectory
@@ -30,6 +30,10 @@ from .resume_point import Barrier, forget_barriers, keep_barrier, remove_ledger,
 
 SCENARIO_FILE = "scenario.yaml"
 """The resolved scenario, every default spelled out."""
+LOOP_STATE_FILE = "loop-state.safetensors"
+"""In a hospital's private folder: the last `round.state` of a user's training loop."""
+BARRIER_STATE_FILE = "loop-state-{}.safetensors"
+"""The same at the height of the last barrier."""
 INPUTS_FOLDER = "inputs"
 """Copies of the files that the scenario names, except the data."""
 TRACE_FILE = "trace.jsonl"
@@ -67,6 +71,10 @@ class RunStore(Protocol):
         self, instance: str, name: str, content: bytes, *, durable: bool = False
     ) -> None:
         """Replace a file in an instance's own folder, which may name patients."""
+        ...
+
+    def read_private(self, instance: str, name: str) -> bytes:
+        """Return what `keep_private` has kept, or raise `StoreError`."""
         ...
 
     def keep_barrier(self, barrier: Barrier) -> None:
@@ -109,6 +117,10 @@ class MemoryRun:
         self, instance: str, name: str, content: bytes, *, durable: bool = False
     ) -> None:
         """Keep nothing: only an auditor reads these files."""
+
+    def read_private(self, instance: str, name: str) -> bytes:
+        """Raise `StoreError`: nothing was kept."""
+        raise StoreError(f"a run in memory has no {name} of {instance}")
 
     def keep_barrier(self, barrier: Barrier) -> None:
         """Save nothing: a run in memory cannot be resumed."""
@@ -161,6 +173,13 @@ class RunDirectory(ResultDirectory):
         with self.writing():
             flush_tree(self.path / HOSPITALS_FOLDER)
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
+        self._forget_loop_states(kept=BARRIER_STATE_FILE.format(barrier.height))
+
+    def _forget_loop_states(self, kept: str = "") -> None:
+        with self.writing():
+            for file in self.path.glob(f"{HOSPITALS_FOLDER}/*/{BARRIER_STATE_FILE.format('*')}"):
+                if file.name != kept:
+                    file.unlink()
 
     def keep_private(
         self, instance: str, name: str, content: bytes, *, durable: bool = False
@@ -170,6 +189,14 @@ class RunDirectory(ResultDirectory):
             folder = self.path / HOSPITALS_FOLDER / replica_name(instance)
             write_private(folder / name, content, durable=durable)
 
+    def read_private(self, instance: str, name: str) -> bytes:
+        """Return what `keep_private` has kept, or raise `StoreError`."""
+        file = self.path / HOSPITALS_FOLDER / replica_name(instance) / name
+        try:
+            return read_regular(file, BLOB_SIZE_MAX)
+        except OSError as error:
+            raise StoreError(f"cannot read {file}: {error.strerror}") from None
+
     def flush(self) -> None:
         """Put every file of the run on the disk."""
         with self.writing():
@@ -178,6 +205,7 @@ class RunDirectory(ResultDirectory):
     def forget_barriers(self) -> None:
         """Remove the saved barriers of a finished run."""
         forget_barriers(self.path)
+        self._forget_loop_states()
 
     def last_barrier(self) -> Barrier:
         """The barrier that `go_back` restores; it raises the same if there is none."""

@@ -148,7 +148,7 @@ def run(
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
     plan = coalition.plan
-    try_own_code(scenario, plan.model, coalition.cohort)
+    try_own_code(scenario, plan, coalition.cohort)
     needs = estimate_run(scenario, coalition)
     if sentence := check_room(needs, out or RUNS_FOLDER):
         warn(sentence)

@@ -11,6 +11,7 @@ from typing import Any, Final
 import numpy as np
 import torch
 
+from tclearn.config.faults import hospital_of
 from tclearn.config.rng import stream, stream_seed
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
@@ -18,10 +19,12 @@ from tclearn.fl.data import Samples
 from tclearn.fl.dp import clip_and_noise, train_privately
 from tclearn.fl.learning import learn
 from tclearn.fl.model import flatten, from_bytes
+from tclearn.fl.training.loop_memory import LoopMemory
 from tclearn.fl.update import subtract_base
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from .colluders import ObservedRound, VoteLimits
+from .loop_states import LoopStates, StatesAtHead
 from .norms import Norm
 from .plan import TrainingPlan, first_weights
 from .poisoning import Poisoning
@@ -45,6 +48,15 @@ class TrainingJob:
         return tuple(each.attack_in(number) for each in self.poisonings if each.active(number))
 
 
+@dataclass(frozen=True, slots=True)
+class _Trained:
+    """The results of one batch, by instance."""
+
+    deltas: Mapping[str, torch.Tensor]
+    """With all attacks applied that need no collusion."""
+    memories: Mapping[str, LoopMemory]
+
+
 class BatchTraining:
     """The trainings of a run."""
 
@@ -53,6 +65,7 @@ class BatchTraining:
         plan: TrainingPlan,
         jobs: Mapping[str, TrainingJob],
         rounds: RoundNumbers,
+        states: LoopStates,
         *,
         together: bool,
     ) -> None:
@@ -61,9 +74,11 @@ class BatchTraining:
         self._jobs = jobs
         self.round_numbers = rounds
         """The round of each slot."""
+        self.states = states
+        """What a user's loop keeps from round to round."""
         self._together = together
         self._global_sets = dict.fromkeys(jobs, plan.global_set)
-        self._rounds: dict[tuple[int, Digest, tuple[str, ...], bool], dict[str, Any]] = {}
+        self._rounds: dict[tuple[object, ...], _Trained] = {}
         self._joint: dict[tuple[int, Digest, Attack, VoteLimits], torch.Tensor] = {}
 
     def restrict(self, instance: str, samples: Samples) -> None:
@@ -80,7 +95,9 @@ class BatchTraining:
     def without_attacks(self, instance: str) -> "BatchTraining":
         """The training of a poisoner in a round in which it does not attack."""
         job = replace(self._jobs[instance], poisonings=())
-        return BatchTraining(self._plan, {instance: job}, self.round_numbers, together=False)
+        return BatchTraining(
+            self._plan, {instance: job}, self.round_numbers, self.states, together=False
+        )
 
     def delta(
         self,
@@ -101,7 +118,10 @@ class BatchTraining:
             WeightsError: The base holds no model of ours.
         """
         everybody = tuple(self._jobs) if self._together else (instance,)
-        trained = self._get_or_train(slot, base_file, everybody, drawn=drawn)
+        states = self.states.seen_by(instance)
+        batch = self._get_or_train(slot, base_file, everybody, states, drawn=drawn)
+        states.proposed[instance] = batch.memories[instance].state
+        trained = batch.deltas
         shared = [each for each in self._attacks(instance, slot) if each.colludes]
         if not shared:
             return trained[instance]
@@ -131,18 +151,29 @@ class BatchTraining:
         return self._joint[key]
 
     def _get_or_train(
-        self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool
-    ) -> Mapping[str, torch.Tensor]:
-        """The updates by instance, with all attacks applied that need no collusion."""
-        key = slot, sha256(base_file), instances, drawn
+        self,
+        slot: int,
+        base_file: bytes,
+        instances: tuple[str, ...],
+        states: StatesAtHead,
+        *,
+        drawn: bool,
+    ) -> _Trained:
+        key = slot, sha256(base_file), instances, drawn, states if states.current else None
         if key not in self._rounds:
             _make_room(self._rounds)
-            self._rounds[key] = self._train(slot, base_file, instances, drawn=drawn)
+            memories = {
+                each: LoopMemory(hospital_of(each), states.current.get(each, {}))
+                for each in instances
+            }
+            deltas = self._train(slot, base_file, memories, drawn=drawn)
+            self._rounds[key] = _Trained(deltas, memories)
         return self._rounds[key]
 
     def _train(
-        self, slot: int, base_file: bytes, instances: tuple[str, ...], *, drawn: bool
+        self, slot: int, base_file: bytes, memories: Mapping[str, LoopMemory], *, drawn: bool
     ) -> dict[str, torch.Tensor]:
+        instances = tuple(memories)
         plan, privacy = self._plan, self._plan.privacy
         base = flatten(from_bytes(plan.model, base_file))
         sets = [self.samples(each, slot) for each in instances]
@@ -152,13 +183,13 @@ class BatchTraining:
                     self._draw_half(each, slot, one)
                     for each, one in zip(instances, sets, strict=True)
                 ]
-            deltas = self._compute_deltas(slot, base, instances, sets)
+            deltas = self._compute_deltas(slot, base, memories, sets)
         else:
             # New noise for every base: the difference of two updates would show what is under it.
             labels = "privacy", slot, sha256(base_file).hex()
             chances = [stream(plan.secret, each, *labels) for each in instances]
             if privacy.level == "hospital":
-                bare = self._compute_deltas(slot, base, instances, sets)
+                bare = self._compute_deltas(slot, base, memories, sets)
                 pairs = zip(bare, chances, strict=True)
                 deltas = [clip_and_noise(delta, privacy, rng) for delta, rng in pairs]
             else:
@@ -173,14 +204,20 @@ class BatchTraining:
         }
 
     def _compute_deltas(
-        self, slot: int, base: torch.Tensor, instances: Sequence[str], sets: Sequence[Samples]
+        self,
+        slot: int,
+        base: torch.Tensor,
+        memories: Mapping[str, LoopMemory],
+        sets: Sequence[Samples],
     ) -> Sequence[torch.Tensor]:
         """The delta of each instance, without noise."""
-        plan = self._plan
+        plan, instances = self._plan, tuple(memories)
         seeds = [stream_seed(plan.seed, each, "train", slot) for each in instances]
         keys, every = np.array(seeds, dtype=np.uint64), self._starts(slot, base, instances)
         training = replace(plan.training, round_number=self.round_numbers.of(slot))
-        trained = learn(plan.model, every, sets, keys, training, plan.thresholds.score)
+        trained = learn(
+            plan.model, every, sets, keys, training, plan.thresholds.score, [*memories.values()]
+        )
         return list(subtract_base(plan.model, trained, base))
 
     def _starts(self, slot: int, base: torch.Tensor, instances: Sequence[str]) -> torch.Tensor:

@@ -88,6 +88,12 @@ class CommittedData:
         train = self._train[node].at(count, number if consent else 0)
         return Share(train, self._local[node].at(count, number))
 
+    def has_withdrawal(self, node: NodeId, before: ChainState, after: ChainState) -> bool:
+        """Whether patients whom a hospital could train on before a block withdraw after it."""
+        count, number = _position(node, before)
+        train = self._train[node]
+        return len(train.rows(count, after.round_count + 1)) < len(train.rows(count, number))
+
     def global_set(self, state: ChainState) -> Samples:
         """The blocks of G that the members have voted for, without withdrawn patients."""
         count = len(_holdings(state).global_set)

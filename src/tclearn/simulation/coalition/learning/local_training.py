@@ -1,36 +1,38 @@
-"""From the section `training` of a scenario to the hospitals' training, tried before the run."""
+"""From the section `training` of a scenario to the hospitals' training."""
 
-from dataclasses import replace
+from functools import partial
 from typing import Literal
 
-import numpy as np
 import torch
+from torch import nn
 
 from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.learning_sections import TrainingSection
 from tclearn.config.plugins import Plugin, load_plugin
-from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.data import Cohort
+from tclearn.fl.model import ModelSpec
 from tclearn.fl.text import format_names
-from tclearn.fl.training.by_autograd import train_module
+from tclearn.fl.training.local_round import LocalRound
+from tclearn.fl.training.loop_memory import find_state_fault
 from tclearn.fl.training.spec import TrainingSpec
-
-_TRIAL_BATCHES = 2
 
 
 def make_training_spec(section: TrainingSection, model: ModelSpec, cohort: Cohort) -> TrainingSpec:
-    """Return the settings of local training; a user's loop is tried on some rows.
+    """Return the settings of local training.
 
     Raises:
         MisfitError: The batches are too small for the model, or a weighted class does not exist.
-        PluginError: The loop fails, does not repeat, or does not train.
+        PluginError: A user's loop cannot be loaded.
     """
     net = model.net
     if section.batch_size == 1 and net is not None and net.statistics and not net.takes_one_row:
         why = "the batch normalisation of this model needs at least 2 rows"
         raise MisfitError(("training", "batch_size"), f"{why}, found 1")
-    loop = None if section.loop is None else load_plugin(section.loop, "train", repeatable=False)
-    training = TrainingSpec(
+    loop = None
+    if section.loop is not None:
+        plugin = load_plugin(section.loop, "train", repeatable=False)
+        loop = partial(_run_loop, plugin, pipeline=section.pipeline)
+    return TrainingSpec(
         section.epochs,
         section.batch_size,
         section.learning_rate,
@@ -43,10 +45,6 @@ def make_training_spec(section: TrainingSection, model: ModelSpec, cohort: Cohor
         section.device,
         class_weights=_list_class_weights(section, cohort.class_names),
     )
-    if loop is not None:
-        rows = cohort.shares[0].train
-        _try_loop(loop, model, replace(training, epochs=1, steps=None, device="cpu"), rows)
-    return training
 
 
 def _list_class_weights(
@@ -75,18 +73,11 @@ def check_device(section: TrainingSection) -> None:
         raise MisfitError(("training", "device"), what)
 
 
-def _try_loop(loop: Plugin, model: ModelSpec, training: TrainingSpec, rows: Samples) -> None:
-    """Train twice from the same seed, as a hospital and its auditor will."""
-    base = flatten(initial_weights(model, 0))
-    few = rows.take(np.arange(min(len(rows), _TRIAL_BATCHES * training.batch_size)))
-    for samples in (few, rows):  # few rows may have no gradient: censored patients, say
-        first, second = (train_module(model, base, samples, training, 0) for _ in range(2))
-        if first.numpy().tobytes() != second.numpy().tobytes():
-            loop.fail(
-                f"{loop.name} gave two results for the same model, rows and seed, so nobody could "
-                f"repeat it; keep no state between calls, and draw only from the global "
-                f"generators of torch, numpy and random"
-            )
-        if not first.equal(base):
-            return
-    loop.fail(f"{loop.name} did not change the model; train the one that it is given, in place")
+def _run_loop(loop: Plugin, model: nn.Module, local_round: LocalRound, *, pipeline: bool) -> None:
+    """Call a user's loop, and check the state that it leaves."""
+    loop(model, local_round)
+    if fault := find_state_fault(local_round.state):
+        loop.fail(f"expected tensors by name in round.state, found {fault}")
+    if pipeline and local_round.state:
+        why = "the next round would begin before the ledger has recorded this one"
+        loop.fail(f"round.state does not work with training.pipeline: {why}; turn it off")

@@ -1,4 +1,4 @@
-"""Tries a user's model, rules and checks before a run: each must repeat its results.
+"""Tries a user's model, loop, rules and checks before a run: each must repeat its results.
 
 Otherwise honest hospitals would reject each other's candidates, and no audit could repeat the run.
 A trial shows faults, not their absence. Stored runs are not tried, so that they always open.
@@ -6,9 +6,11 @@ A trial shows faults, not their absence. Stored runs are not tried, so that they
 
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar
 
+import numpy as np
 import torch
 
 from tclearn.config.models import ModuleModel
@@ -17,33 +19,59 @@ from tclearn.config.plugins import PluginError, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.aggregation.rules import RuleInputs
 from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.model import ModelSpec, Weights, initial_weights, parameter_count, scores, to_bytes
+from tclearn.fl.model import (
+    ModelSpec,
+    Weights,
+    flatten,
+    initial_weights,
+    parameter_count,
+    scores,
+    to_bytes,
+)
+from tclearn.fl.training.by_autograd import train_module
+from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory, LoopState
 
+from .plan import TrainingPlan
 from .plugins import load_check, load_rule
 
 _ROWS: Final = 8
 """The rows of G that a model scores."""
+_BATCHES: Final = 2
+"""The batches on which a loop is tried first."""
 _ROUNDING: Final = 1e-3
 """The share of the largest output by which kernels for other batch sizes may differ."""
 _REMEMBERS: Final = (
     "gives two results for one input, so hospitals would disagree; does it keep a value between "
     "calls, such as a global variable?"
 )
+_LOOP_DIFFERS: Final = (
+    "gave two results for the same model, rows and seed, so nobody could repeat it; keep values "
+    "between calls only in round.state, and seed generators other than the global ones with "
+    "round.seed, as in MONAI's transform.set_random_state(round.seed)"
+)
 
 _Input = TypeVar("_Input")
+_Trained = tuple[torch.Tensor, LoopState]
+"""The weights and the state after a training."""
 
 
-def try_own_code(scenario: Scenario, model: ModelSpec, cohort: Cohort) -> None:
+def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> None:
     """Try the files that a scenario names.
 
     Raises:
         PluginError: One does not repeat its results; the message names it and the likely cause.
     """
+    model = plan.model
     with torch.random.fork_rng(devices=[]):
         if isinstance(section := scenario.model, ModuleModel):
             fault = _find_model_fault(model, cohort.global_set)
             if fault is not None:
                 plugin = load_plugin(f"{section.file}:{section.name}", repeatable=False)
+                plugin.fail(f"{plugin.name} {fault}")
+        if scenario.training.loop is not None:
+            fault = _find_loop_fault(scenario, plan, cohort.shares[0].train)
+            if fault is not None:
+                plugin = load_plugin(scenario.training.loop, "train", repeatable=False)
                 plugin.fail(f"{plugin.name} {fault}")
         if scenario.combination is not None:
             rules, faulty = scenario.combination.rules, scenario.combination.declared_faulty
@@ -72,6 +100,40 @@ def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
             "across rows, as batch normalisation with track_running_stats=False does?"
         )
     return None
+
+
+def _find_loop_fault(scenario: Scenario, plan: TrainingPlan, rows: Samples) -> str | None:
+    """Repeat the first two rounds, as a hospital and its auditor will."""
+    # A loop that cannot train a baseline should fail now, and not after the last round.
+    hospital = NO_HOSPITAL if scenario.training.baselines == "all" else scenario.hospitals[0]
+    training = replace(plan.training, epochs=1, steps=None, device="cpu")
+    base = flatten(initial_weights(plan.model, 0))
+
+    def train(samples: Samples, number: int, start: torch.Tensor, state: LoopState) -> _Trained:
+        memory = LoopMemory(hospital, state)
+        settings = replace(training, round_number=number)
+        return train_module(plan.model, start, samples, settings, 0, memory), memory.state
+
+    few = rows.take(np.arange(min(len(rows), _BATCHES * training.batch_size)))
+    for samples in (few, rows):  # few rows may have no gradient: censored patients, say
+        first = train(samples, 1, base, {})
+        if not _are_same(first, train(samples, 1, base, {})):
+            return _LOOP_DIFFERS
+        if not first[0].equal(base):
+            break
+    else:
+        return "did not change the model; train the one that it is given, in place"
+    if scenario.rounds == 1:
+        return None
+    second = train(samples, 2, *first)
+    train(samples, 1, second[0], {})  # as another hospital would, this overwrites global variables
+    return None if _are_same(second, train(samples, 2, *first)) else _LOOP_DIFFERS
+
+
+def _are_same(one: _Trained, other: _Trained) -> bool:
+    return one[0].numpy().tobytes() == other[0].numpy().tobytes() and (
+        to_bytes(one[1]) == to_bytes(other[1])
+    )
 
 
 def _try_rule(name: str, shape: tuple[int, int], faulty: int, *, last: bool) -> None:

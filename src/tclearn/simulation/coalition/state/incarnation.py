@@ -168,6 +168,9 @@ class Incarnation:
         before, tried = self.replica.state, len(self.replica.tried)
         self.shared.directory.check_repeated(self.config.instance, block)
         self.replica.append(block, files)
+        self.shared.batch.states.follow(
+            self.config.instance, before, block.core, self.replica.state
+        )
         for _, candidate in self.replica.tried[tried:]:
             self.validator.record_candidate(self.replica.file_of(candidate))
         if before.holdings is not None:

@@ -1,0 +1,40 @@
+"""What a user's training loop knows of its hospital: the name, and the state of earlier rounds."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Final, TypeAlias
+
+import torch
+
+LoopState: TypeAlias = Mapping[str, torch.Tensor]
+
+NO_HOSPITAL: Final = "baseline"
+"""The name under which baselines and the root set are trained."""
+
+
+@dataclass(slots=True)
+class LoopMemory:
+    """A training reads `state`, and replaces it without changing its tensors."""
+
+    hospital: str = NO_HOSPITAL
+    state: LoopState = field(default_factory=dict)
+
+
+def copy_state(state: LoopState, device: torch.device | str) -> dict[str, torch.Tensor]:
+    """Return a copy as a file would give it back: plain, dense tensors, sorted by name."""
+    plain = ((name, state[name].detach().as_subclass(torch.Tensor)) for name in sorted(state))
+    return {name: each.to(device, copy=True).contiguous() for name, each in plain}
+
+
+def find_state_fault(state: object) -> str | None:
+    """Describe what keeps a loop's `round.state` from being saved; None if nothing does."""
+    if not isinstance(state, Mapping):
+        return f"{type(state).__name__}"
+    for name, value in state.items():
+        if not isinstance(name, str) or name == "__metadata__":  # safetensors reserves it
+            return f"the key {name!r:.60}"
+        if not isinstance(value, torch.Tensor):
+            return f"{type(value).__name__} under {name!r:.60}"
+        if value.layout != torch.strided or value.is_complex() or value.is_quantized:
+            return f"a sparse, complex or quantised tensor under {name!r:.60}"
+    return None

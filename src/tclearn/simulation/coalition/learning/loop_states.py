@@ -1,0 +1,90 @@
+"""The `round.state` of every hospital's own training loop, as a function of the chain.
+
+A training only proposes a state. It counts once a block lists the update, so a hospital, a run
+without consensus and an auditor all arrive at the same states. They stand for files on the
+hospitals' disks, and so outlast a simulated crash.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.training.loop_memory import LoopState
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.state import ChainState
+
+if TYPE_CHECKING:
+    from .committed_data import CommittedData
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class StatesAtHead:
+    """The states after one block, by instance; an empty one has no entry."""
+
+    current: Mapping[str, LoopState] = field(default_factory=dict)
+    proposed: dict[str, LoopState] = field(default_factory=dict)
+    """The results of the trainings for the next block."""
+
+
+class LoopStates:
+    """The states at every head of the chain where an instance stands.
+
+    The first instance to append a block derives the states after it. One that lags may pass heads
+    that are forgotten, and then has outdated states; but those slots are already decided.
+    """
+
+    def __init__(self, genesis_hash: Digest, data: "CommittedData | None") -> None:
+        self._data = data
+        self._first = genesis_hash
+        self._heads: dict[str, Digest] = {}
+        self._states: dict[Digest, StatesAtHead] = {}
+
+    def seen_by(self, instance: str) -> StatesAtHead:
+        """The states of all instances at the head where this one stands."""
+        return self.at(self._heads.setdefault(instance, self._first))
+
+    def place(self, instance: str, head: Digest) -> None:
+        """Let an instance stand at a head, and forget the heads where none stands."""
+        self._heads[instance] = head
+        in_use = set(self._heads.values())
+        self._states = {key: each for key, each in self._states.items() if key in in_use}
+
+    def restore(self, instance: str, head: Digest, states: Mapping[str, LoopState]) -> None:
+        """Take the saved states of a head, at which an instance stands."""
+        self._heads[instance] = head
+        self._states[head] = StatesAtHead({name: each for name, each in states.items() if each})
+
+    def follow(self, instance: str, before: ChainState, core: Core, after: ChainState) -> None:
+        """Move an instance over a block."""
+        if after.head not in self._states:
+            self._states[after.head] = StatesAtHead(self._derive(before, core, after))
+        self.place(instance, after.head)
+
+    def at(self, head: Digest) -> StatesAtHead:
+        """The states at a head; empty if it is the genesis, or forgotten."""
+        return self._states.setdefault(head, StatesAtHead())
+
+    def _derive(self, before: ChainState, core: Core, after: ChainState) -> dict[str, LoopState]:
+        if core.type is RecordType.ROLL_BACK:
+            return {}
+        parent, body = self.at(before.head), core.body
+        entries = body.entries if isinstance(body, ModelCandidate | CollectionCandidate) else ()
+        authors = {entry.author for entry in entries}
+        recorded = {
+            name: each for name, each in parent.proposed.items() if hospital_of(name) in authors
+        }
+        return {
+            name: each
+            for name, each in {**parent.current, **recorded}.items()
+            if each and not self._has_withdrawal(NodeId(hospital_of(name)), before, after)
+        }
+
+    def _has_withdrawal(self, node: NodeId, before: ChainState, after: ChainState) -> bool:
+        if self._data is not None:
+            return self._data.has_withdrawal(node, before, after)
+        return after.consented.get(node, 0) < before.consented.get(node, 0)
