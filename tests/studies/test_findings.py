@@ -12,11 +12,12 @@ from tclearn.studies.claims import Expectation
 from tclearn.studies.engines.local import LocalEngine
 from tclearn.studies.family import Family
 from tclearn.studies.findings import judge_expectations
+from tclearn.studies.job import Job
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.statistics import rate_interval
 from tclearn.studies.store import RESULTS_FILE, as_json
 from tclearn.studies.thresholds import ProbeCounts, threshold_result
-from tclearn.studies.work import FixedCell, Job, Search, start_job
+from tclearn.studies.work import FixedCell, Search, start_job
 from tests.support.studies import RATES, SMALL, planned, run
 
 

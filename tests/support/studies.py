@@ -12,13 +12,14 @@ from tclearn.studies.cell import BatchResult, replications
 from tclearn.studies.engines.engine import Engine
 from tclearn.studies.family import Cell
 from tclearn.studies.identity import compute_identity
+from tclearn.studies.job import Job
 from tclearn.studies.plan import StudyPlan, plan
 from tclearn.studies.scheduler import execute_plan
 from tclearn.studies.source import parse
 from tclearn.studies.store import StudyDirectory
 from tclearn.studies.summary import summarise
 from tclearn.studies.task import Task
-from tclearn.studies.work import Job, Source
+from tclearn.studies.work import Source
 
 SMALL = """
 study: small

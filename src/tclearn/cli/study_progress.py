@@ -4,6 +4,7 @@ from time import monotonic
 
 from tclearn.studies.axes import name_cell
 from tclearn.studies.family import Cell, Family
+from tclearn.studies.job import Job
 from tclearn.studies.passes import PASSES, QUICK_PASSES
 from tclearn.studies.plan import StudyPlan
 from tclearn.studies.results_schema import StudyFacts
@@ -11,7 +12,7 @@ from tclearn.studies.scheduler import Progress
 from tclearn.studies.statistics import probes_max
 from tclearn.studies.stopping import choose_stopping_rule
 from tclearn.studies.tables import ROW_COUNT_MAX, threshold_table
-from tclearn.studies.work import Job, SafetyThresholdSearch, Search, Source
+from tclearn.studies.work import SafetyThresholdSearch, Search, Source
 
 from .bar import Bar
 

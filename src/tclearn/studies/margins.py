@@ -8,15 +8,12 @@ share the control and take turns at each number, until one of them breaks the ma
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from statistics import fmean
-from typing import TYPE_CHECKING
 
 from .estimates import Rows, difference, estimate_rate_interval, with_interval
 from .family import Cell, Family, Question
+from .job import Job
 from .results_schema import ProbeResult, ThresholdResult
 from .statistics import Decision
-
-if TYPE_CHECKING:
-    from .work import Job
 
 
 def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
@@ -61,7 +58,7 @@ class MarginSearch:
             return None
         return self._cells[self._done_count]
 
-    def learn(self, job: "Job") -> None:
+    def learn(self, job: Job) -> None:
         """Take a cell that is done."""
         rows = job.rows()
         self._control = self._control or rows

@@ -10,13 +10,13 @@ from typing import Final
 from .engines.engine import Engine
 from .estimates import Rows
 from .family import Cell
+from .job import Job
 from .plan import StudyPlan
 from .results_schema import StudyFacts
 from .scheduler import Progress, execute_plan
 from .stopping import choose_stopping_rule
 from .store import StudyDirectory
 from .summary import summarise_rows
-from .work import Job
 
 QUICK_PASSES: Final = (1, 2)
 """The most runs of a probe in each pass of a quick study."""

@@ -15,10 +15,11 @@ from .cell import BatchResult, check_versions, versions
 from .engines.engine import Engine
 from .errors import StudyError
 from .family import Cell
+from .job import Batch, Job
 from .plan import StudyPlan
 from .results_schema import StudyFacts
 from .store import StudyDirectory
-from .work import Batch, Job, Source, list_sources, start_job
+from .work import Source, list_sources, start_job
 
 
 class Progress:

@@ -1,108 +1,18 @@
 """Plans the remaining work of a study: batches of cells, and probes of thresholds.
 
-It is pure: it issues batches and receives their results, without processes, files or clocks. It
-evaluates results in the order of replications, not of arrival.
+It is pure: it issues jobs and receives their results, without processes, files or clocks.
 """
 
-import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import takewhile
 from typing import Protocol
 
-from .estimates import Rows
 from .family import Cell, Family
+from .job import Job
 from .margins import MarginSearch, group_rivals
 from .statistics import Decision, Probe, next_probe
-from .stopping import CONTROL_ATTACKS, Rule, choose_stopping_rule, count_hits, decision, limit_rule
+from .stopping import CONTROL_ATTACKS, choose_stopping_rule, decision, limit_rule
 from .theory import family_theory
-
-
-@dataclass(frozen=True, slots=True)
-class Batch:
-    """Some replications of a cell, to be computed at once."""
-
-    number: int
-    """Its place in the cell, from 0."""
-    first: int
-    """The first replication."""
-    count: int
-    stored_count: int = 0
-    """The first ones of them that are computed already."""
-
-
-class Job:
-    """One cell: batches that are computed, and whether they are enough."""
-
-    def __init__(self, cell: Cell, rule: Rule, size: int, skipped: int | None = None) -> None:
-        """Start a cell that is computed in batches of `size`, without the batch `skipped`."""
-        self.cell = cell
-        self.rule = rule
-        """When it has enough replications."""
-        self.hits = 0
-        """In how many replications, of those looked at, the measure is what is counted."""
-        self.count = 0
-        """The number of replications examined."""
-        self.done = False
-        """Whether they are enough."""
-        self._size = size
-        self._skipped = skipped
-        self._stored: dict[int, tuple[bytes, ...]] = {}
-        self._given = 0
-        self._looked = 0
-        self._results: dict[int, tuple[bytes, ...]] = {}
-
-    def take(self, *, ahead: bool) -> Batch | None:
-        """Return the next batch; with `ahead`, even one that may turn out to be unnecessary."""
-        while True:
-            batch = self._batch(self._given)
-            if self.done or batch is None:
-                return None
-            if batch.number not in self._results:
-                break
-            self._given += 1  # it was kept from an earlier run
-        sure = batch.number == self._looked or batch.number * self._size < self.rule.least
-        if not (sure or ahead):
-            return None
-        self._given += 1
-        return batch
-
-    def give(self, number: int, lines: tuple[bytes, ...]) -> None:
-        """Take the result of a batch; look at all whose predecessors are there."""
-        self._results[number] = (*self._stored.pop(number, ()), *lines)
-        while not self.done and self._looked in self._results:
-            rows = [json.loads(line) for line in self._results[self._looked]]
-            self._looked += 1
-            self.count += len(rows)
-            self.hits += count_hits(rows, self.cell.question)
-            self.done = self.rule.enough(self.hits, self.count)
-
-    def recover(self, stored: Mapping[int, bytes]) -> int:
-        """Take what is kept of an earlier run; return the replications of its whole batches."""
-        number = recovered = 0
-        while (batch := self._batch(number)) is not None:
-            lines = [stored.get(index) for index in range(batch.first, batch.first + batch.count)]
-            present = tuple(filter(None, takewhile(bool, lines)))
-            if len(present) == batch.count:
-                self.give(number, present)
-                recovered += batch.count
-            elif present:
-                self._stored[number] = present
-            number += 1
-        return recovered
-
-    def lines(self) -> tuple[bytes, ...]:
-        """The replications that were looked at, in order; later ones do not count."""
-        return tuple(line for number in range(self._looked) for line in self._results[number])
-
-    def rows(self) -> Rows:
-        """The same replications, parsed."""
-        return [json.loads(line) for line in self.lines()]
-
-    def _batch(self, number: int) -> Batch | None:
-        count = min(self._size, self.rule.most - number * self._size)
-        first = (number + (self._skipped is not None and number >= self._skipped)) * self._size
-        return Batch(number, first, count, len(self._stored.get(number, ()))) if count > 0 else None
 
 
 class Source(Protocol):
