@@ -27,7 +27,7 @@ from .fields import describe_value
 from .kind_changes import KIND_KEYS, find_stale_keys
 from .plugin_refs import file_part
 from .withdrawals import without_ids
-from .yaml_loader import DEPTH_MAX, Tree, dotted, read_yaml
+from .yaml_loader import DEPTH_MAX, Tree, advise_on_null, dotted, read_yaml
 
 DOCUMENT_SIZE_MAX: Final = 4 * 2**20
 """The largest YAML file, in bytes."""
@@ -200,7 +200,7 @@ def override(
             raise ScenarioError(f"{place}: expected a path and a value, such as {example}")
         value = read_yaml(text, lambda _, place=place: place, {}, (key,))  # type: ignore[misc]  # a default binds it now
         if value is None:
-            raise ScenarioError(f"{place}: {key}: no value; give one")
+            raise ScenarioError(f"{place}: {key}: no value; {advise_on_null(key, 'give one')}")
         if key in grammar["properties"]:
             document.replaced.setdefault(key, document.tree.get(key))
         put(document, key, value, place, grammar, has_dots)

@@ -68,6 +68,7 @@ from .task_checks import (
     with_task_defaults,
 )
 from .withdrawals import Withdrawals
+from .yaml_loader import REMOVABLE
 
 HOSPITALS_MAX: Final = 1000
 
@@ -80,10 +81,6 @@ SEED_MAX: Final = 2**63 - 1
 
 BY_SITE: Final = "by-site"
 """The keyword for one hospital per site; loading a file replaces it with their names."""
-
-
-REMOVABLE: Final = ("admission", "combination", "proof", "selection")
-"""The sections that the value `none` removes, so that an override or a sweep can turn them off."""
 
 
 def _without_removed(tree: object) -> object:

@@ -79,6 +79,15 @@ _LINE_SEARCHED_MAX: Final = 500
 Tree: TypeAlias = "str | int | float | bool | list[Tree] | dict[str, Tree]"
 """The value of a YAML text."""
 
+REMOVABLE: Final = ("admission", "combination", "proof", "selection")
+"""The sections that the value `none` removes, so that an override or a sweep can turn them off."""
+
+
+def advise_on_null(key: str, otherwise: str) -> str:
+    """Say what to write instead of `null`, by which people mean to turn a section off."""
+    is_removable = key.rpartition(".")[2] in REMOVABLE
+    return "write 'none' to turn it off, or give its keys" if is_removable else otherwise
+
 
 def dotted(path: Path) -> str:
     """Write a path as it is written on the command line: ``faults.0.factor``."""
@@ -202,7 +211,8 @@ class _Reader:
         if isinstance(event, SequenceStartEvent):
             return self._sequence(path)
         if not isinstance(event, ScalarEvent) or _is_null(event):
-            where = f"{dotted(path)}: no value; give one or remove the key"
+            advice = advise_on_null(dotted(path), "give one or remove the key")
+            where = f"{dotted(path)}: no value; {advice}"
             line = self._lines.get(path, _line(event))
             raise self._typing_fault(line) or self._fault(line, where)
         is_text = event.style or _is_code((*self._root, *path))
