@@ -323,7 +323,7 @@ class Study(Section):
     `quickstart`, are not inherited."""
 
     scenario: Mapping[str, Any] = Field(default={})
-    """Scenario keys shared by all cells."""
+    """Scenario keys shared by all cells, nested or dotted as in `training.epochs`."""
 
     sweep: Mapping[str, Any] = Field(default={})
     """The axes of the parameter grid, in order."""
@@ -387,6 +387,7 @@ def json_schema() -> dict[str, Any]:
         "default": {},
         "additionalProperties": False,
         "properties": keys,
+        "patternProperties": {r"\.": {}},
     }
     schema["$defs"] = {**definitions, **schema.get("$defs", {})}
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", **schema}

@@ -39,7 +39,7 @@ from tclearn.config.optional_proofs import has_optional_proofs
 from tclearn.config.plugin_refs import SUFFIX
 from tclearn.config.scenario import Scenario
 from tclearn.config.source import open_document
-from tclearn.config.yaml_loader import Tree, as_yaml, dotted
+from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
 
 from .axes import Axis, read_axes
 from .schema import SCENARIO_KEYS, Study
@@ -95,6 +95,7 @@ def parse(
 def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     """Apply overrides to a document, make its paths absolute, and check it."""
     folder = document.folder
+    _nest_dotted_keys(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
@@ -143,6 +144,27 @@ def resolved_yaml(file: StudyFile) -> str:
 def grammar() -> dict[str, Any]:
     """Return the shipped JSON Schema, which guides error messages and overrides."""
     return read_schema(STUDY_SCHEMA)
+
+
+def _nest_dotted_keys(document: Document) -> None:
+    """Read `training.epochs: 2` under `scenario` as `training: {epochs: 2}`."""
+    scenario = document.tree.get("scenario")
+    if not isinstance(scenario, dict):
+        return
+    for key in [each for each in scenario if "." in each]:
+        written: YamlPath = ("scenario", key)
+        value = scenario.pop(key)
+        *above, last = key.split(".", DEPTH_MAX)
+        section: Tree = scenario
+        for step in above:
+            section = section.setdefault(step, {}) if isinstance(section, dict) else section
+        if not isinstance(section, dict) or last in section:
+            problem = "another key under 'scenario' sets this too; write it there"
+            raise ScenarioError(f"{document.place(written)}: {dotted(written)}: {problem}")
+        section[last] = value
+        for path, line in list(document.lines.items()):
+            if path[:2] == written:
+                document.lines[("scenario", *above, last, *path[2:])] = line
 
 
 def _of_study(setting: str, sweep: object) -> str:
@@ -236,6 +258,10 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
 
 def _merge(below: Tree, above: Tree) -> Tree:
     """Lay a tree over another: keys of both from above, unless they make it another kind."""
+    if isinstance(below, list) and isinstance(above, dict):  # as from `faults.0.factor`
+        entries = {str(index): entry for index, entry in enumerate(below)}
+        if above and above.keys() <= entries.keys():
+            return [_merge(entry, above.get(key, entry)) for key, entry in entries.items()]
     if not isinstance(below, dict) or not isinstance(above, dict):
         return above
     if any(key in above and above[key] != below.get(key) for key in KIND_KEYS):
