@@ -12,6 +12,7 @@ from tclearn.osutil.unpacked import ARCHIVE_SUFFIX
 
 from ..archives import MAY_BE_PACKED
 from ..command import command, group
+from ..newest import newer_run_note
 from ..options import GenesisOption, RunArgument
 
 commands = typer.Typer()
@@ -79,7 +80,7 @@ def export_model(
             ("mark", f"for {member}, entry {export.registration} of the register; if it leaks:"),
             ("", f"tclearn watermark trace FILE --run {quote_word(str(run))}"),
         ]
-    return Output([Facts(facts)], data)
+    return Output([Facts(facts)], data, notes=newer_run_note(run))
 
 
 @command(
