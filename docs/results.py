@@ -133,7 +133,7 @@ def _trim_cell(cell: Tree, wanted: set[str], directory: Path) -> Tree:
         for of, estimate in cell["measures"].items()
         if of in wanted or of == cell["estimate"]["of"]
     }
-    return {**_without(cell, "id", "violations"), "measures": measures}
+    return {**_without(cell, "id", "violations", "curve"), "measures": measures}
 
 
 def _rate_of_updates(of: str, rows: Sequence[Tree]) -> Tree:

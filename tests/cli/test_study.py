@@ -212,8 +212,8 @@ def test_a_directory_of_another_study_or_version_is_refused(
     for override, difference in (
         ("seed=7", "seed is 42 there, and 7 here"),
         (
-            "sweep.network.loss=[0 %]",
-            "sweep.network.loss is ['0 %', '50 %'] there, and ['0 %'] here",
+            "sweep.network.loss=[9 %]",
+            "sweep.network.loss is ['0 %', '50 %'] there, and ['9 %'] here",
         ),
     ):
         with pytest.raises(StudyError) as raised:
@@ -225,6 +225,7 @@ def test_a_directory_of_another_study_or_version_is_refused(
         assert said.endswith(" --out s-2")
     found = summary(Path("s"))
     found["identity"] = "0" * 64
+    found["tasks"] = []
     for name in ("numpy", "sources"):
         environment = {**found["environment"], name: "1.0"}
         Path("s/study.json").write_text(json.dumps({**found, "environment": environment}))

@@ -64,6 +64,11 @@ class Table:
     filtered: bool = False
     """Whether a page offers a field that filters the rows."""
 
+    @property
+    def caption(self) -> str:
+        """Its title and what it is about, in one line."""
+        return "; ".join(filter(None, (self.title, self.about)))
+
 
 @dataclass(frozen=True, slots=True)
 class Facts:

@@ -117,6 +117,8 @@ def _header(page: Page) -> Markup:
             opening = join(story, *words)
         case ChainTree():
             opening = join(story, draw_chain(page.picture), *words)
+        case Table():
+            opening = join(story, _table(page.picture), *words)
         case _:
             opening = tag("div", story, _part(page.picture), tag("div", *words), class_="finding")
     facts = (tag("div", tag("dt", name), tag("dd", _typeset(value))) for name, value in page.facts)

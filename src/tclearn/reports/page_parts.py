@@ -83,8 +83,8 @@ class Page:
     """The rest, in order."""
     repeat: tuple[tuple[str, str], ...]
     """The commands, digests and versions that reproduce it."""
-    picture: ChainTree | Chart | Choice | None = None
-    """The figure of the first screen."""
+    picture: ChainTree | Chart | Choice | Table | None = None
+    """The figure or table of the first screen."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:

@@ -6,21 +6,34 @@ from dataclasses import replace
 from tclearn.formatting.humanize import describe_threshold, or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 from tclearn.ledger.errors import StoreError
+from tclearn.studies.overview import has_overview, mean_table, overview_tables
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.store import SUMMARY_FILE, read_json
-from tclearn.studies.tables import Notation, cell_table, threshold_table
+from tclearn.studies.tables import ROW_COUNT_MAX, Notation, cell_table, threshold_table
 
 from .chart import Chart
 from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
 from .sequence.replications import failure_sections
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from .study_curves import curve_parts
 from .study_finding import describe_finding
 from .study_measures import scale_of, words_of
 from .study_thresholds import threshold_parts
 
 CELLS_MAX = 2000
 """The most cells that the page lists one by one."""
+
+_COMPARED = (
+    "test_score",
+    "test_auroc",
+    "test_recall",
+    "trigger_rate",
+    "detection_rate",
+    "false_alarm_rate",
+    "epsilon",
+)
+"""The measures that the page of a comparison of scores shows; ``results.csv`` has all."""
 
 
 def study_page(study: StudyResults) -> Page:
@@ -32,9 +45,21 @@ def study_page(study: StudyResults) -> Page:
     results = study.facts
     thresholds = list(threshold_parts(results)) if results.thresholds else []
     curves = list(rate_parts(results))
-    estimates = [*estimate_parts(results), *heat_map_parts(results)]
-    picture = _take_figure(thresholds or curves or estimates)
+    tables = list(overview_tables(results)) if _leads_with_table(results) else []
+    # Where scores are compared, tables say what a heat map and dozens of charts would.
+    compares_scores = bool(tables) and scale_of(results.question.of, "mean").axis.percent
+    estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
+    picture = tables.pop(0) if tables else _take_figure(thresholds or curves or estimates)
     sections = []
+    if compares_scores and (learning := tuple(curve_parts(results))):
+        words = (
+            "The score of the accepted model on the validation set G. Hospitals decide by G, so "
+            "it can be higher than the score on the test set T."
+        )
+        sections.append(PageSection("learning-curves", "Learning curves", words, learning))
+    if tables:
+        words = "What the means are compared with."
+        sections.append(PageSection("comparisons", "Comparisons", words, tuple(tables)))
     if results.thresholds:
         words = (
             "The greatest number of faulty hospitals with which the property still holds, as "
@@ -57,7 +82,7 @@ def study_page(study: StudyResults) -> Page:
         PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
     )
     sections += failure_sections(study)
-    others = tuple(other_parts(results))
+    others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
     if others:
         words = "Further measures: means with confidence intervals, and rates."
         sections.append(PageSection("measures", "Other measures", words, others))
@@ -77,6 +102,18 @@ def study_page(study: StudyResults) -> Page:
         tuple(_read_provenance(study)),
         picture,
     )
+
+
+def _leads_with_table(results: StudyFacts) -> bool:
+    return has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
+
+
+def _tabulate_others(results: StudyFacts) -> Iterator[Part]:
+    """A table for each further measure of a comparison that has a value."""
+    for of in _COMPARED:
+        is_measured = any(cell.estimate_measure(of).value is not None for cell in results.cells)
+        if is_measured and of != results.question.of:
+            yield mean_table(results, of)
 
 
 def _take_figure(parts: list[Part]) -> Chart | Choice | None:

@@ -49,9 +49,16 @@ class BatchResult:
 
 
 def replications(task: Task, first: int, count: int) -> BatchResult:
-    """Compute `count` replications of a cell, from index `first`: one worker's batch."""
+    """Compute `count` replications of a cell, from index `first`: one worker's batch.
+
+    A batch of no replications only checks that replication `first` can start.
+    """
     if task.code:  # it was allowed where the task was made
         allow_code(True, task.code)
+    if not count and task.fidelity != "protocol":
+        from .replication import found_coalition
+
+        found_coalition(build_scenario(task, replication_seed(task.seed, first)))
     rows = _ROWS[task.fidelity]
     lines = []
     for index, (seed, row) in enumerate(rows(task, first, count), first):

@@ -9,8 +9,8 @@ from typing import Any
 from tclearn.config.units import PPM
 
 from .family import Cell, Family, Question
-from .measures import MEASURES, SAFETY, upper_bound
-from .results_schema import CellEstimate, CellResult, Estimate, MeasureSummary, Violations
+from .measures import CURVE, MEASURES, METRIC, SAFETY, upper_bound
+from .results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
 from .schema import PrecisionSection
 from .statistics import (
     Interval,
@@ -217,10 +217,24 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         measures=summarise_measures(rows, cell, sequential=stops_early(family)),
         violations=count_violations(rows, family.question),
     )
+    if cell.question.kind == "mean" and rows and CURVE in rows[0]:
+        details = {"metric": rows[0].get(METRIC), "curve": _estimate_curve(cell, rows)}
+        result = result.model_copy(update=details)
     if cell.question.kind == "mean" and cell.question.against:
         gap = with_interval(*difference(cell.question.of, cell, rows, others))
         return result.model_copy(update={"difference": gap})
     return result
+
+
+def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
+    """The mean score on G after each round that all replications reached."""
+    by_round = zip(*(row[CURVE] for row in rows), strict=False)
+    means = [estimate_mean("final_score", cell, scores) for scores in by_round]
+    return {
+        "mean": [each["value"] for each in means],
+        "low": [each["low"] for each in means],
+        "high": [each["high"] for each in means],
+    }
 
 
 def _summarise_number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:

@@ -3,7 +3,9 @@
 Studies with the same identity have the same cells. Expectations and descriptions do not affect it.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import fields
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,6 +22,7 @@ from .plan import StudyPlan
 from .source import CALIBRATION_SUFFIXES, resolved
 
 _LABEL: Final = "tclearn/study/v1"
+_TASK_LABEL: Final = "tclearn/study-task/v1"
 
 _APART: Final = ("description", "expect")
 """The keys that change no cell."""
@@ -36,8 +39,26 @@ def compute_identity(plan: StudyPlan) -> str:
         ScenarioError: A file of the study cannot be read.
     """
     tree = {key: value for key, value in resolved(plan.file).items() if key not in _APART}
-    fields = canonical(_by_content(tree))
-    return digest(_LABEL, [fields, versions(plan.study.fidelity)]).hex()
+    content = canonical(_by_content(tree, cache(_digest_file)))
+    return digest(_LABEL, [content, versions(plan.study.fidelity)]).hex()
+
+
+def digest_tasks(plan: StudyPlan) -> list[str]:
+    """Return for each family a digest of all that its replications depend on.
+
+    Raises:
+        ScenarioError: A file of the study cannot be read.
+    """
+    digest_file = cache(_digest_file)
+    environment = versions(plan.study.fidelity)
+    digests = []
+    for task in (family.task for family in plan.families):
+        settings = {field.name: getattr(task, field.name) for field in fields(task)}
+        settings["scenario"] = task.scenario.model_dump(mode="json")
+        settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
+        content = repr(_by_content(settings, digest_file))
+        digests.append(digest(_TASK_LABEL, [content, environment]).hex())
+    return digests
 
 
 def differences(
@@ -55,18 +76,23 @@ def differences(
             yield here, one, other
 
 
-def _by_content(value: Any) -> Any:
+def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:
     """Replace the paths of files by what is in them."""
     if isinstance(value, Mapping):
-        return {str(key): _by_content(each) for key, each in value.items()}
+        return {str(key): _by_content(each, digest_file) for key, each in value.items()}
     if isinstance(value, (list, tuple)):
-        return [_by_content(each) for each in value]
+        return [_by_content(each, digest_file) for each in value]
     path, name = file_part(value) if isinstance(value, str) else ("", "")
-    if path.lower().endswith(_SUFFIXES):
-        file = Path(path)
-        if file.is_absolute() and path.endswith(FOLDER_SUFFIX) and is_folder(file):
-            return ["sha256", folder_digest(file)]
-        if file.is_absolute() and is_file(file):
-            file_digest = sha256(read_content(file, FILE_SIZE_MAX))
-            return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]
+    if path.lower().endswith(_SUFFIXES) and (file_digest := digest_file(path)) is not None:
+        return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]
     return value
+
+
+def _digest_file(path: str) -> bytes | None:
+    """The digest of a file or a folder; None if the text is not the absolute path of one."""
+    file = Path(path)
+    if not file.is_absolute():
+        return None
+    if path.endswith(FOLDER_SUFFIX) and is_folder(file):
+        return folder_digest(file)
+    return sha256(read_content(file, FILE_SIZE_MAX)) if is_file(file) else None

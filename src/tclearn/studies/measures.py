@@ -9,11 +9,16 @@ from tclearn.config.units import PPM
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.engine.payload import Work
 
-Value = int | float | str | None
-"""The value of a measure in a row: a number, a status, or null."""
+Value = int | float | str | list[int] | None
+"""A value in a row: a number, a status or name, the learning curve, or null."""
+
+METRIC: Final = "test_metric"
+"""The key under which a row names the metric of `test_score`."""
+CURVE: Final = "scores_by_round"
+"""The key of a row's learning curve: the score on G at the start and after each round."""
 
 Row = Mapping[str, Value]
-"""The measures of one replication, in the order of `MEASURES`."""
+"""The measures of one replication, in the order of `MEASURES`, and then further details."""
 
 Fidelity = Literal["protocol", "learning", "full"]
 """Agreement alone, learning alone, or everything: training, cryptography, ledger."""
@@ -123,6 +128,7 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         "accepted": _number("", _LEARNING, "models accepted"),
         "rejected": _number("", _LEARNING, "rounds whose candidate was rejected or never came"),
         "test_score": _number("ppm", _LEARNING, "final score on the held-out test set T"),
+        "test_auroc": _number("ppm", _LEARNING, "AUROC of the final model on T"),
         "test_recall": _number("ppm", _LEARNING, "lowest recall of any class on T"),
         "trigger_rate": _number("ppm", _LEARNING, "success rate of the backdoor on T"),
         "test_global": _number(

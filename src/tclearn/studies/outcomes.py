@@ -4,14 +4,20 @@ from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from math import isfinite
 
+import numpy as np
+
+from tclearn.fl.performance import Evaluation, Metric
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.wire import Purpose
+from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.evaluation import HeldOutScores
+from tclearn.simulation.coalition.learning.scorable import reported_score
 from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.engine.payload import Work
+from tclearn.simulation.runs.performance_files import group_by_site
 
-from .measures import Row, Value, stage_measure
+from .measures import CURVE, METRIC, Row, Value, stage_measure
 
 
 def measure_run(outcome: Outcome) -> Row:
@@ -64,6 +70,7 @@ def _measure_test_scores(test_scores: HeldOutScores | None) -> Row:
         return dict.fromkeys(
             (
                 "test_score",
+                "test_auroc",
                 "test_recall",
                 "trigger_rate",
                 *(f"test_{each}" for each in (*_WITHOUT, "gain")),
@@ -72,11 +79,38 @@ def _measure_test_scores(test_scores: HeldOutScores | None) -> Row:
     alone = test_scores.without.get("local_with_global")
     return {
         "test_score": test_scores.coalition,
-        "test_recall": min(test_scores.recalls.values()),
+        "test_auroc": _score_auroc(test_scores.rows),
+        "test_recall": min(test_scores.recalls.values(), default=None),
         "trigger_rate": test_scores.triggered,
         **{f"test_{each}": test_scores.without.get(each) for each in _WITHOUT},
         "test_gain": None if alone is None else test_scores.coalition - alone,
     }
+
+
+def _score_auroc(evaluation: Evaluation | None) -> int | None:
+    if evaluation is None or "auroc" not in evaluation.tallies:
+        return None
+    return evaluation.score(Metric("auroc", "auroc"), np.arange(len(evaluation.samples)))
+
+
+def measure_details(outcome: Outcome, coalition: Coalition) -> Row:
+    """The learning curve, and the scores on each site's rows of T, such as `test_auroc.north`."""
+    in_force = _list_scores_in_force(outcome.rounds, outcome.first_score)
+    details: dict[str, Value] = {CURVE: [outcome.first_score, *(score for _, score in in_force)]}
+    evaluation = None if outcome.on_test is None else outcome.on_test.rows
+    if evaluation is None:
+        return details
+    plan = coalition.plan
+    reported = reported_score(plan.model.task, plan.thresholds.score)
+    details[METRIC] = reported
+    metrics = {"test_score": Metric(reported, reported)}
+    if "auroc" in evaluation.tallies:
+        metrics["test_auroc"] = Metric("auroc", "auroc")
+    for name, metric in metrics.items():
+        for site, rows in group_by_site(coalition.cohort):
+            if site is not None:
+                details[f"{name}.{site}"] = evaluation.score(metric, rows)
+    return details
 
 
 _WITHOUT = ("global", "local", "local_with_global", "pooled")

@@ -7,6 +7,7 @@ from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.formatting.parts import Span, Table, Text, strip_styles
+from tclearn.simulation.runs.performance import name_metric
 
 from .axes import FAULTY_AXIS, format_label, name_cell, shorten_axis
 from .measures import BESIDE, MEASURES
@@ -53,7 +54,7 @@ def lay_out(results: StudyFacts) -> Layout:
     attack = _choose_attack_axis(varying, results.question.worst_over)
     methods = tuple(name for name in varying if name != attack)
     if attack is None:
-        return Layout(methods, None, (results.question.of or "mean",))
+        return Layout(methods, None, ("mean",))
     is_attacked: dict[str, bool] = {}
     for cell in results.cells:
         label = format_label(cell.axes[attack])
@@ -73,14 +74,20 @@ def _choose_attack_axis(varying: Sequence[str], worst_over: str | None) -> str |
 def overview_tables(results: StudyFacts) -> Iterator[Table]:
     """Yield the table of the means, then those of paired differences and baselines, if any."""
     of = results.question.of or ""
-    means = _tabulate(results, lambda cell: _read_mean(cell, of))
-    yield replace(means, key="means", title=_name_measure(of), about=_describe_intervals(results))
+    yield mean_table(results, of)
     if any(cell.difference for cell in results.cells):
-        differences = _tabulate(results, lambda cell: cell.difference)
+        differences = _tabulate(results, of, lambda cell: cell.difference)
         title = f"minus {name_cell(results.question.against)}, paired by seed"
         yield replace(differences, key="differences", title=title)
     if baselines := _tabulate_baselines(results):
         yield baselines
+
+
+def mean_table(results: StudyFacts, of: str) -> Table:
+    """The table of the means of one measure."""
+    table = _tabulate(results, of, lambda cell: _read_mean(cell, of))
+    title = _name_measure(results, of)
+    return replace(table, key=f"mean-{of}", title=title, about=_describe_intervals(results))
 
 
 def split_columns(table: Table) -> Iterator[Table]:
@@ -99,12 +106,11 @@ def split_columns(table: Table) -> Iterator[Table]:
         yield Table([table.columns[at] for at in block], rows)
 
 
-def _tabulate(results: StudyFacts, read: Callable[[CellResult], Estimate | None]) -> Table:
+def _tabulate(results: StudyFacts, of: str, read: Callable[[CellResult], Estimate | None]) -> Table:
     layout = lay_out(results)
     by_row: dict[tuple[str, ...], dict[str, Estimate | None]] = {}
     for cell in results.cells:
         by_row.setdefault(layout.row_of(cell), {})[layout.column_of(cell)] = read(cell)
-    of = results.question.of or ""
     rows: list[list[Text]] = [
         [*labels, *(_format_estimate(estimates.get(column), of) for column in layout.columns)]
         for labels, estimates in by_row.items()
@@ -184,8 +190,11 @@ def _count_decimals(value: float) -> int:
     return max(0, 3 - floor(log10(abs(value)))) if value else 0
 
 
-def _name_measure(of: str) -> str:
+def _name_measure(results: StudyFacts, of: str) -> str:
     meaning = MEASURES[of].meaning if of in MEASURES else ""
+    metric, *others = {cell.metric for cell in results.cells}
+    if of == "test_score" and metric is not None and not others:
+        meaning = f"{name_metric(metric)} of the final model on the test set T"
     unit, _ = _find_unit(of)
     name = f"{of} in {unit}" if unit else of
     return f"{name}: {meaning}" if meaning else name

@@ -87,10 +87,11 @@ def full_row(scenario: Scenario) -> Row:
         SimulationError: A split cannot be computed.
         StoreError: The directory cannot be made or written.
     """
-    outcome = full_outcome(scenario)
-    from .outcomes import measure_run
+    from .outcomes import measure_details, measure_run
 
-    return measure_run(outcome)
+    coalition = found_coalition(scenario)
+    outcome = _simulate(scenario, coalition)
+    return {**measure_run(outcome), **measure_details(outcome, coalition)}
 
 
 def learning_row(scenario: Scenario) -> Row:
@@ -102,10 +103,13 @@ def learning_row(scenario: Scenario) -> Row:
     """
     from tclearn.simulation.coalition.fl_only import learn
 
-    from .outcomes import measure_run
+    from .outcomes import measure_details, measure_run
 
-    row = measure_run(learn(scenario, _found_coalition(scenario)))
-    return {name: row[name] for name in measures_of("learning")}
+    coalition = found_coalition(scenario)
+    outcome = learn(scenario, coalition)
+    row = measure_run(outcome)
+    measures = {name: row[name] for name in measures_of("learning")}
+    return {**measures, **measure_details(outcome, coalition)}
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":
@@ -117,14 +121,17 @@ def full_outcome(scenario: Scenario) -> "Outcome":
         SimulationError: A split cannot be computed.
         StoreError: The directory cannot be made or written.
     """
+    return _simulate(scenario, found_coalition(scenario))
+
+
+def _simulate(scenario: Scenario, coalition: "Coalition") -> "Outcome":
     # torch takes seconds to load: replications of agreement alone do without.
     from tclearn.simulation.coalition.run import simulate
 
-    coalition = _found_coalition(scenario)
     return simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
 
 
-def _found_coalition(scenario: Scenario) -> "Coalition":
+def found_coalition(scenario: Scenario) -> "Coalition":
     """Found a coalition, and try the user's code on it."""
     from tclearn.simulation.coalition.bootstrap import bootstrap
     from tclearn.simulation.coalition.learning.own_code_trial import try_own_code

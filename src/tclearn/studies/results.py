@@ -12,6 +12,7 @@ from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
+from .measures import CURVE
 from .results_schema import CellResult, StudyFacts, parse_study_facts
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
@@ -122,9 +123,15 @@ class StudyResults(Displayable):
             ReportError: A cell is missing or damaged.
         """
         if self._replications is None:
-            rows = [row for cell in self.facts.cells for row in self.read_rows(cell)]
-            self._replications = _frame(rows)
+            self._replications = _frame(list(self.iter_replications()))
         return self._replications
+
+    def iter_replications(self) -> Iterator[dict[str, Any]]:
+        """Yield the rows of `replications`, as dictionaries."""
+        for cell in self.facts.cells:
+            for row in self.read_rows(cell):
+                row.pop(CURVE, None)  # a list does not fit in a table
+                yield row
 
     @property
     def replicas(self) -> "pd.DataFrame":

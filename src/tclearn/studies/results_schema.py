@@ -95,6 +95,14 @@ class Violations(TypedDict):
     """The first replications that violated it."""
 
 
+class Curve(TypedDict):
+    """The mean score on G at the start and after each round, with its confidence intervals."""
+
+    mean: list[_Number | None]
+    low: list[_Number | None]
+    high: list[_Number | None]
+
+
 class CellResult(_Shape):
     """One point of the grid."""
 
@@ -106,6 +114,10 @@ class CellResult(_Shape):
     violations: dict[str, Violations] = {}
     difference: Estimate | None = None
     """The mean minus that of the cell named by the question's `against`, paired by seed."""
+    metric: str | None = None
+    """What `test_score` measures, such as the accuracy; only for a mean with training."""
+    curve: Curve | None = None
+    """The learning curve; only for a mean with training."""
 
     def estimate_measure(self, of: str) -> CellEstimate:
         """Return the mean of a number, or the rate at which a status holds."""

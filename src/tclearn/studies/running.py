@@ -5,8 +5,8 @@ results = run_study(plan(load("two-thirds")), Path("studies/first"), workers=4)
 
 import json
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, nullcontext, suppress
-from dataclasses import asdict, dataclass
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -19,14 +19,17 @@ from tclearn.ledger.errors import StoreError
 from tclearn.osutil.directories import iter_numbered_paths
 
 from .cell import versions
+from .checking import check_cells
 from .engines.choice import choose
 from .engines.engine import Engine, EngineName, WorkersLost
 from .errors import StudyError
-from .identity import compute_identity, differences
+from .exports import write_exports
+from .identity import compute_identity, differences, digest_tasks
 from .passes import list_passes, run_pass
 from .plan import StudyPlan
 from .results import StudyResults
 from .results_schema import StudyFacts
+from .revision import read_task_digests, revise
 from .scheduler import Progress, execute_plan
 from .source import parse, resolved, resolved_yaml
 from .store import (
@@ -64,6 +67,8 @@ class StudyRecord:
     """UTC, in ISO 8601."""
     repeat: str
     """The command that reproduces the study."""
+    tasks: list[str] = field(default_factory=list)
+    """A digest for each family of cells, by which a corrected study finds those it can keep."""
 
     def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
         """Replace ``study.json``."""
@@ -88,7 +93,7 @@ def run_study(
     Args:
         planned: The study.
         out: Its directory; by default a new one in `STUDIES_FOLDER`.
-        resume: Continue in a directory that holds the same study.
+        resume: Continue in a directory that holds this study, or a version with some of its cells.
         quick: Stop after the first passes, with provisional thresholds.
         engine: Local processes or Dask by name, or a running engine, which is left open.
         workers: The number of local processes; by default one per CPU.
@@ -116,21 +121,30 @@ def run_study(
         environment=dict(versions(study.fidelity)),
         started=datetime.now(UTC).isoformat(timespec="seconds"),
         repeat=repeat,
+        tasks=digest_tasks(planned),
     )
-    with (
-        closing(choose(engine, workers, scheduler, study.fidelity))
-        if isinstance(engine, str)
-        else nullcontext(engine) as pool,
-        _resumed(out, planned, record)
-        if resume
-        else new_directory(out, STUDIES_FOLDER, study.name) as directory,
-    ):
+    with ExitStack() as stack:
+        if isinstance(engine, str):
+            engine = stack.enter_context(
+                closing(choose(engine, workers, scheduler, study.fidelity))
+            )
+        # The directory is found first and changed last, so that a refused study leaves no trace.
+        stored = stack.enter_context(_resumed(out, planned, record)) if resume else None
+        if stored is None and out is not None:
+            StudyDirectory(out).check_free()
+        is_same = stored is not None and (stored.summary() or {}).get("identity") == identity
+        if not is_same and not check_cells(planned, engine, stopped):
+            raise StudyInterruptedError("stopped before the first replication")
+        directory = stored or stack.enter_context(new_directory(out, STUDIES_FOLDER, study.name))
+        if stored is not None and not is_same:
+            revise(directory, planned, identity, record.tasks)
+            record.write(directory, "running")
         directory.write(STUDY_FILE, resolved_yaml(planned.file).encode())
         directory.keep_code({k: v for each in planned.families for k, v in each.task.code.items()})
         was_finished = (directory.summary() or {}).get("status") == "finished"
         passes = () if was_finished else list_passes(planned, quick=quick)
         stops_early = quick and not was_finished
-        work = planned, directory, identity, pool, progress, stopped
+        work = planned, directory, identity, engine, progress, stopped
         with _status_recorded(directory, record, "quick" if stops_early else "finished") as advice:
             for runs_max in passes:
                 if (facts := run_pass(*work, runs_max)) is None:
@@ -142,6 +156,7 @@ def run_study(
             if not execute_plan(*work):
                 raise StudyInterruptedError(advice)
             results = _write_results(directory, summarise(planned, directory, identity))
+            write_exports(directory, results)
             directory.tidy()
     return results
 
@@ -191,8 +206,9 @@ def _restart(out: Path | None, repeat: str) -> str:
 
 
 def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> StudyDirectory:
-    """Find and lock the directory that holds this study."""
+    """Find and lock the directory that holds this study, or else the newest that shares cells."""
     refusal = None
+    revisable = None
     for directory in find_study_directories(out, STUDIES_FOLDER, record.study):
         stored = directory.summary()
         if stored is None:
@@ -200,11 +216,16 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
         if stored.get("identity") == record.identity:
             directory.take()
             return directory
+        if revisable is None and not set(record.tasks).isdisjoint(read_task_digests(stored)):
+            revisable = directory
         refusal = refusal or (
             f"{directory.path} contains results of "
             f"{_difference(directory.path, stored, planned)}; they are kept; to start again: "
             f"{_restart(out, record.repeat)}"
         )
+    if revisable is not None:
+        revisable.take()
+        return revisable
     raise StudyError(
         refusal
         or (

@@ -1,6 +1,7 @@
 """The directory of one study: results are durable, and only one process writes at a time.
 
     study.json  study.yaml  inputs/  cells/<id>.jsonl  parts/<id>.jsonl  results.json  lock
+    results.csv  table.md  table.tex  earlier/
 
 A cell's file is written atomically when the cell is done. Results of an unfinished cell are
 appended to its part, and a torn last line is dropped. The bytes of a cell depend only on the study
@@ -35,6 +36,12 @@ STUDY_FILE: Final = "study.yaml"
 """The effective study, every default spelled out."""
 RESULTS_FILE: Final = "results.json"
 """The summary of all cells, written after each pass."""
+CSV_FILE: Final = "results.csv"
+"""One row for each replication of a finished study."""
+MARKDOWN_FILE: Final = "table.md"
+"""The tables of a study of means."""
+LATEX_FILE: Final = "table.tex"
+"""The same tables in LaTeX."""
 CELLS_FOLDER: Final = "cells"
 """A file for each cell that is done."""
 PARTS_FOLDER: Final = "parts"
@@ -182,6 +189,18 @@ class StudyDirectory(ResultDirectory):
         if whole != data:
             self.write(f"{PARTS_FOLDER}/{path.name}", whole)
         return lines_by_index
+
+    def saved(self, cell: Cell, identity: str) -> list[bytes]:
+        """The sound lines of a cell, whether it is done or not; no file is changed.
+
+        Raises:
+            StoreError: It cannot be read.
+        """
+        data = _read(self.cells / f"{cell.id}.jsonl") or _read(self._part(cell)) or b""
+        first, *lines = data.splitlines(keepends=True) or [b""]
+        if (_row(first) or {}).get("identity") != identity:
+            return []
+        return [line for line in lines if _index(line) is not None]
 
     def tidy(self) -> None:
         """Remove the parts of a finished study: early passes may have probed other cells."""

@@ -24,6 +24,7 @@ from .axes import format_label, name_cell, shorten_axis
 from .measures import BESIDE, MEASURES, SAFETY
 from .overview import has_overview, overview_tables, split_columns
 from .results_schema import Estimate, QuestionAsked, StudyFacts, ThresholdResult
+from .store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
 from .thresholds import limit_words
 
 VIOLATION_COUNT_MAX = 8
@@ -98,6 +99,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     replications = sum(cell.replications for cell in results.cells)
     yield f"computed    {replications} replications in {len(results.cells)} cells"
     yield f"results     {quote_word(str(directory / 'results.json'))}"
+    if leads_with_overview and (directory / MARKDOWN_FILE).exists():  # old studies have none
+        yield f"tables      {quote_word(str(directory / MARKDOWN_FILE))}, {LATEX_FILE}, {CSV_FILE}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 

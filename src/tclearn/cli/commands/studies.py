@@ -52,7 +52,9 @@ def study(
         str | None,
         typer.Option(metavar="ADDR", help="With dask: the scheduler, such as tcp://host:8786."),
     ] = None,
-    resume: Annotated[bool, typer.Option("--resume", help="Resume an interrupted study.")] = False,
+    resume: Annotated[
+        bool, typer.Option("--resume", help="Keep finished cells of a stopped or corrected study.")
+    ] = False,
     quick: Annotated[
         bool, typer.Option("--quick", help="Stop after the first passes: provisional thresholds.")
     ] = False,

@@ -9,7 +9,7 @@ from ..palette import colour_of
 from .axes import HEIGHT_PX, Spec, by_name, quantity, shape_of
 
 POINTS_WITH_BARS_MAX: Final = 16
-"""A line of more points shows its intervals as a band, a shorter one as a bar at each point."""
+"""Up to so many points show their intervals as bars; more, or a plain line, show a band."""
 
 
 def line_chart(chart: LineChart) -> Spec:
@@ -73,7 +73,7 @@ def _intervals(line: Line) -> list[Spec]:
         return []
     y = {"y": {"field": "low"}, "y2": {"field": "high"}}
     mark: Spec = {"type": "area", "opacity": 0.16}
-    if len(values) <= POINTS_WITH_BARS_MAX:
+    if line.look != "line" and len(values) <= POINTS_WITH_BARS_MAX:
         mark = {"type": "rule", "opacity": 0.6, "strokeWidth": 1.5}
     return [
         {

@@ -68,7 +68,7 @@ def write_performance(
         models = score_run_baselines(scenario, coalition, reported)
     baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
     resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
-    for number, (site, rows) in enumerate(_group_by_site(cohort)):
+    for number, (site, rows) in enumerate(group_by_site(cohort)):
         rng = stream(scenario.seed, f"bootstrap/{number}")
         intervals = own.intervals(metrics, rows, resamples, rng)
         for metric, interval in zip(metrics, intervals, strict=True):
@@ -103,7 +103,7 @@ def write_performance(
     )
 
 
-def _group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:
+def group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:
     """Yield all rows of T, and then those of each site."""
     yield None, np.arange(len(cohort.test_set))
     if cohort.sites is not None:
