@@ -142,8 +142,6 @@ class Dataset:
     """One name per site."""
     patients: Labels | None = None
     """int64[n], whose row it is; None where nothing says it, and rows are taken for patients."""
-    has_doubtful_ids: bool = False
-    """Whether a remark doubts the ids of patients, for example because some rows have none."""
     reserved: npt.NDArray[np.int8] | None = None
     """int8[n]: `FREE`, or the set that the file keeps a row for; None where it keeps none."""
 
@@ -173,6 +171,8 @@ class Dataset:
     """The file of each row's image, if it has one."""
     originals: Rows | None = None
     """int64[n], the first row with the same image; None if the images were not compared."""
+    has_doubtful_ids: bool = False
+    """Whether a remark doubts the ids of patients, for example because some rows have none."""
 
     def __len__(self) -> int:
         return len(self.labels)
