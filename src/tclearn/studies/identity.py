@@ -13,7 +13,7 @@ from tclearn.config.data_digest import FILE_SIZE_MAX, folder_digest
 from tclearn.config.document import canonical, is_file, is_folder
 from tclearn.config.load import FILES
 from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import read_content
+from tclearn.config.plugins import content_digest
 from tclearn.crypto.digest import digest, sha256
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 
@@ -95,4 +95,4 @@ def _digest_file(path: str) -> bytes | None:
         return None
     if path.endswith(FOLDER_SUFFIX) and is_folder(file):
         return folder_digest(file)
-    return sha256(read_content(file, FILE_SIZE_MAX)) if is_file(file) else None
+    return content_digest(file, FILE_SIZE_MAX) if is_file(file) else None
