@@ -31,6 +31,8 @@ def compute_costs(
 ) -> list[int]:
     """For each update, the penalised loss of the mean that counts it twice, in millionths.
 
+    The cost of an update to a policy is minus the score that it reaches alone.
+
     Args:
         base: The current model, float32[n_params].
         updates: Finite ones, float32[m, n_params].
@@ -39,7 +41,9 @@ def compute_costs(
     total = updates.sum(0)
     costs = []
     for update in updates:
-        model = add_to_base(spec, base, (total + update) / (len(updates) + 1))
+        # A policy's score is bounded, so one long update would make all means equally bad.
+        step = update if score == "return" else (total + update) / (len(updates) + 1)
+        model = add_to_base(spec, base, step)
         cost = _MILLION * _penalised_loss(spec, model, global_set, score, decay)
         if abs(cost) < COST_MAX:
             costs.append(math.floor(cost))

@@ -29,10 +29,12 @@ def has_enough_authors(state: ChainState, rule: SelectionRule, authors: Set[Node
     contributor_count = len(state.contributors)
     # So many hospitals may be down, which nobody can tell from being hidden by the leader.
     absent_max = (contributor_count - 1) // 3
+    faulty_count = rule.faulty_count(contributor_count)
     if rule.fraction_ppm < MILLION:
         drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
-        return len(authors) >= drawn_count - absent_max
-    if len(authors) < min(contributor_count, 2 * rule.faulty_count(contributor_count) + 1):
+        # With a small `leave_out`, a draw may be smaller than the number that may be down.
+        return len(authors) >= drawn_count - min(absent_max, faulty_count)
+    if len(authors) < min(contributor_count, 2 * faulty_count + 1):
         return False
     quorum_sets = state.members.quorum_sets
     if len(set(quorum_sets.values())) == 1:

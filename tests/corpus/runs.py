@@ -52,6 +52,7 @@ from .judge import ANCHOR, KEPT, LEVEL, POLICY, RESUME
 from .members import MEMBERS
 from .reviews import REVIEWS
 from .seals import convicted, islands
+from .selection import SELECTION
 from .withdrawn import WITHDRAWN
 
 SUMMARY = SUMMARY_FILE
@@ -741,5 +742,5 @@ RUNS: Mapping[str, tuple[Attack, str]] = {
         (chain_alone, ""),
         (authority_alone, ""),
     )
-} | {**HIDDEN, **MEMBERS, **REVIEWS, **WITHDRAWN}
+} | {**HIDDEN, **MEMBERS, **REVIEWS, **SELECTION, **WITHDRAWN}
 """An attack and its exact findings: code, node, height."""

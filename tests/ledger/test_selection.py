@@ -62,6 +62,10 @@ def test_of_hospitals_that_are_drawn_all_but_f_are_needed():
     assert fewest_authors(chain_of("abcdefghij"), SelectionRule(None, 0, 100, 800_000)) == 5
 
 
+def test_of_a_small_draw_a_leader_can_hide_only_as_many_as_are_left_out():
+    assert fewest_authors(chain_of("abcdefghij"), SelectionRule(1, 0, 100, 300_000)) == 2
+
+
 def test_with_differing_quorum_sets_the_core_is_needed_and_enough():
     core = QuorumSet(5, tuple("abcdef"), ())
     sets = dict.fromkeys("abcdef", core) | {each: QuorumSet(2, (each,), (core,)) for each in "ghi"}

@@ -39,7 +39,8 @@ def selection_charts(run: RunResult) -> Iterator[Part]:
         title="Whose updates were left out",
         about=(
             "A bright cell is an update that G ranked last. That is no misconduct: some update is "
-            f"last in every round. A cross marks a poisoned update, a gap a missing one.{grouped}"
+            "last in every round. A cross marks a poisoned update. A gap is an update that was "
+            f"missing, or was refused before the ranking.{grouped}"
         ),
         x=ChartAxis("height"),
         y=ChartAxis(""),

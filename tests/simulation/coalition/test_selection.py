@@ -9,6 +9,7 @@ from tclearn.analysis.leakage.matrix import ONE_HOSPITAL, observe
 from tclearn.analysis.replay.audit import audit_by_replay
 from tclearn.config.errors import ScenarioError
 from tclearn.config.load import load
+from tclearn.crypto.digest import sha256
 from tclearn.ledger import candidates, chain
 from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -20,6 +21,8 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.hospital import validation
 from tclearn.simulation.coalition.learning import building
 from tclearn.simulation.coalition.learning.building import build_model
+from tclearn.simulation.coalition.learning.candidates import list_submitted
+from tclearn.simulation.runs.selection_quorum import check_smallest_quorum
 from tests.support.engine import MADE_BY, check_harmless, crash, faults, run
 from tests.support.fl_only import check_equal
 
@@ -114,6 +117,27 @@ def test_rounds_for_which_outages_leave_too_few_authors_are_excused(tmp_path):
     found = run(tmp_path, SELECTING, hospitals=5, rounds=3, protocol=protocol, faults=down)
     assert found.types[:3] == ["rejected"] * 3
     assert found.verdicts["learning"] == "held"
+
+
+def test_a_leader_with_too_few_updates_waits_until_the_deadline(tmp_path):
+    down = [crash("hospital-3", 1, 3_000_000), crash("hospital-4", 1)]  # the deadline is at 5 s
+    found = run(tmp_path, SELECTING, rounds=1, faults=down)
+    assert found.types == ["accepted", "end"]
+
+
+@pytest.mark.parametrize(
+    ("settings", "warns"),
+    [
+        ([], False),
+        (["selection.leave_out=2"], True),
+        (["protocol={name: majority, rule: majority}"], True),
+        (["protocol={name: majority, rule: majority}", "selection=none"], False),
+    ],
+    ids=str,
+)
+def test_a_run_warns_if_its_smallest_quorum_cannot_train_alone(settings, warns):
+    scenario = load("selection", [*QUICK, "hospitals=5", "proof=none", *settings])
+    assert (check_smallest_quorum(bootstrap(scenario, MADE_BY).genesis) is not None) is warns
 
 
 # Leaders that cheat
@@ -211,10 +235,36 @@ def test_a_leader_that_attaches_another_update_than_was_signed_is_refused(tmp_pa
         return propose(self, record, file, parts, total)
 
     monkeypatch.setattr(clear.ClearAggregation, "_propose_model", swap)
-    monkeypatch.setattr(validation, "_rebuild", lambda *_: None)  # the cheat does not read its own
     found = run(tmp_path, SELECTING)
     assert found.types[1] == "rejected"
     assert any("BAD_UPDATE" in line["reason"] for line in found.lines("refuse"))
+
+
+@pytest.mark.parametrize(("text", "lie"), [(PROVEN, "forges: true"), (SELECTING, "claims: 10")])
+def test_a_leader_is_convicted_for_its_own_false_update_although_it_is_outranked(
+    tmp_path, text, lie
+):
+    attack = f"{{kind: poison, hospital: hospital-1, attack: gaussian, sigma: 50, {lie}}}"
+    found = run(tmp_path, text, faults=faults(attack))
+    assert found.types == ["rejected", "evidence", "accepted", "end"]
+    assert set(found.outcome.accused) == {"hospital-1"}
+
+
+def test_without_a_filter_a_leader_cannot_have_an_update_refused(tmp_path, monkeypatch):
+    def refuse_hospital_3(self, parts):
+        slot = self._slot
+        kept = [part for part in parts if part.entry.author != "hospital-3"]
+        file = build_model(slot.plan, slot.state, slot.model, [part.update for part in kept]).file
+        record = self._record_of(clear.make_candidate(slot.plan, file), kept, b"")
+        files = [sha256(part.file) for part in parts]
+        record = list_submitted(record, [part.entry for part in parts], files, {})
+        return self._propose_model(record, file, parts, b"")
+
+    monkeypatch.setattr(clear.ClearAggregation, "aggregate", refuse_hospital_3)
+    text = "training: {scheme: fedavg, epochs: 1}\nprotocol: {quarantine_after: 1}"
+    found = run(tmp_path, text, rounds=1)
+    assert found.outcome.quarantined_honest == ()
+    assert any("BAD_SUBMITTED" in line["reason"] for line in found.lines("refuse"))
 
 
 # With other features
@@ -230,6 +280,13 @@ def test_hospitals_that_all_crash_in_the_middle_of_a_vote_restore_the_proposal(
     assert found.types == ["accepted", "end"]
     assert found.outcome.model == undisturbed.outcome.model
     check_harmless(found)
+
+
+def test_a_long_update_to_a_dosing_policy_is_left_out():
+    flip = "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 1000}]"
+    scenario = load("dose-planning", [*QUICK, "selection={}", "rounds=2", flip])
+    outcome = learn(scenario, bootstrap(scenario, MADE_BY))
+    assert [row.fate for row in outcome.updates if row.origin.poisoned] == ["outranked"] * 2
 
 
 def test_the_costs_of_a_round_are_computed_once(tmp_path, monkeypatch):

@@ -140,6 +140,7 @@ def run(
     from ..coalition.learning.scorable import find_unscored
     from .estimate import check_room, estimate_run
     from .secret_file import write_secret
+    from .selection_quorum import check_smallest_quorum
     from .time_left import timing_rounds
 
     if (kernels := choose_kernels()) is not None:
@@ -155,6 +156,8 @@ def run(
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
     if unscored:
         warn(f"votes {unscored_words(unscored)}")
+    if sentence := check_smallest_quorum(coalition.genesis):
+        warn(sentence)
     beginning = Summary(
         status=RUNNING,
         scenario=scenario.name,

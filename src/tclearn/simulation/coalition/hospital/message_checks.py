@@ -120,8 +120,11 @@ def _check_submitted(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Non
 
     Raises:
         UpdateError: One is no update of this model.
-        Violation: One is another, or its author had no turn.
+        Violation: One is another, its author had no turn, or the coalition lists no updates.
     """
+    if candidate.submitted and slot.plan.combination is None:
+        # No filter would be repeated, yet each verdict would confirm the refusals in the list.
+        raise Violation("BAD_SUBMITTED", "no list of updates without a rule for them", "one")
     named = tuple(each.file for each in candidate.submitted)
     if named != tuple(map(sha256, draft.update_files)):
         raise Violation("BAD_UPDATE", "the file of each submitted update", "other files")

@@ -13,6 +13,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.poisoner_search import SearchStage
+from tclearn.ledger.selection import has_enough_authors
 
 from ...engine.payload import Compute, Effects, Post, Wait
 from ..aggregation.base import Aggregation, Contribution
@@ -52,6 +53,7 @@ class TrainingRound:
         self._own: Contribution | None = None
         self._received: dict[NodeId, Contribution] = {}
         self._awaited_count = 0
+        self._has_waited = False
 
     def begin(self) -> Effects:
         """Start to train, if this hospital is an author of the round."""
@@ -108,6 +110,7 @@ class TrainingRound:
         if key == _PROVEN and self._own is not None:
             return self._submit(self._own)
         if key == _PATIENCE:
+            self._has_waited = True
             return self._aggregate()
         return self.aggregation.due(key)
 
@@ -164,7 +167,7 @@ class TrainingRound:
 
     def _aggregate_if_complete(self) -> Effects:
         if self._averages:
-            complete = len(self._received) >= self._awaited_count
+            complete = self._has_waited or len(self._received) >= self._awaited_count
         else:
             complete = self._slot.node in self._received
         return self._aggregate() if complete else ()
@@ -174,8 +177,11 @@ class TrainingRound:
         return (Wait(self._slot.timeout_us // 2, _PATIENCE, self._slot.number),)
 
     def _aggregate(self) -> Effects:
-        if self._slot.proposed:
+        slot, rule = self._slot, self._slot.plan.selection
+        if slot.proposed:
             return ()
-        self._slot.proposed = True
+        if rule is not None and not has_enough_authors(slot.state, rule, self._received.keys()):
+            return ()  # the others still wait, so a late update can save the round
+        slot.proposed = True
         parts = [self._received[each] for each in sorted(self._received)]
         return self.aggregation.aggregate(parts) if parts else ()

@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, SCORE_COUNT_MAX
 from tclearn.crypto.digest import Digest
+from tclearn.fl.errors import UpdateError
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -94,7 +96,11 @@ def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None
     """Build a model again from what travels with it; None if no flaw shows."""
     inputs: Inputs
     if slot.plan.combination is not None:
-        inputs = slot.read_submitted(candidate, draft)
+        try:
+            inputs = slot.read_submitted(candidate, draft)
+        except (UpdateError, Violation):
+            # Others have refused this draft on arrival; a leader that forges judges its own.
+            return Flaw.NOT_COMBINED
     elif slot.plan.norm is not None:
         inputs = Total(draft.total, len(candidate.updates))
     else:
