@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.axes import shorten_axis
 from tclearn.studies.overview import lay_out
 from tclearn.studies.results_schema import Curve, StudyFacts
 
@@ -18,6 +19,7 @@ from .study_axes import (
     lines_axis,
     make_title,
     select_at,
+    value_words,
     values_of,
 )
 
@@ -54,9 +56,11 @@ def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) ->
     if not drawn:
         return None
     confidence = percent_of_one(results.question.confidence, 0)
+    # A label such as `none` says nothing without the name of its axis.
+    named = {axis: f"{shorten_axis(axis)} {value_words(value)}" for axis, value in where.items()}
     return LineChart(
         "learning",
-        make_title("Learning curves", where, results),
+        make_title("Learning curves", named, results),
         f"The mean over the seeds, and its {confidence} confidence band.",
         ChartAxis("round", whole=True),
         y,
