@@ -111,8 +111,8 @@ def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_p
     assert read_summary(tmp_path).status == "interrupted"
 
 
-QUICK = ("masked-round", "masked-cheat", "consent-withdrawn")
-SHORTER = {"ten-years": ["rounds=12"]}
+QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
+SHORTER = {"ten-years": ["rounds=12"], "selection": ["rounds=3"]}
 
 
 @pytest.mark.filterwarnings("ignore:--set rounds=12 drops")
