@@ -43,6 +43,7 @@ FORMS = (
     (r"\b[0-9a-f]{64}\b", "<digest>"),
     (r"\b[0-9a-f]{16}\b", "<short digest>"),
     (r"\d+\.\d %", "<percent>"),
+    (r"\d+\.\d ± \d+\.\d", "<estimate>"),
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
     (r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts)", r"# \1"),
