@@ -26,7 +26,7 @@ from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.resume_point import Barrier
 from tclearn.simulation.runs.resuming import read_resume_inputs
-from tests.support.engine import MADE_BY, SMALL, crash
+from tests.support.engine import MADE_BY, SMALL, check_harmless, crash, run
 
 pytestmark = pytest.mark.slow
 
@@ -93,6 +93,19 @@ def test_a_run_that_was_killed_ends_as_if_it_had_not_been(tmp_path: Path) -> Non
     assert audit_run(cut.path).judgement is Judgement.VALID
     with pytest.raises(StoreError, match="nothing to resume"):
         read_resume_inputs(cut.path, None)
+
+
+@pytest.mark.parametrize(
+    ("asking", "decided"),
+    [
+        ("notices: [{kind: join, hospital: hospital-4, from_round: 1}]", "membership"),
+        ("review: {reviewers: 2}", "quality"),
+    ],
+)
+def test_a_request_outlives_a_barrier(tmp_path, asking, decided):
+    found = run(tmp_path, asking, ledger={"barrier_every": 1})
+    check_harmless(found)
+    assert decided in found.types
 
 
 def test_what_cannot_go_on_says_why(tmp_path: Path) -> None:

@@ -3,7 +3,8 @@
 At a fixed interval of blocks, all hospitals stop once they hold the same chain. They discard their
 memory and restart over a freshly seeded network. Everything after a barrier thus depends only on
 files and a time, whether or not the program was killed. Only the state of each chain stays in
-memory: it follows from the files, and reading them again would cost more at every barrier.
+memory: it follows from the files, and reading them again would cost more at every barrier. Open
+requests are written to a file first (`state.kept_requests`).
 """
 
 from collections.abc import Sequence, Set

@@ -36,10 +36,12 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.models import check_known_model
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.segments import REQUESTS_FILE
 
 from ...engine.payload import Effects, Post
 from ..bootstrap import Coalition
 from ..state.incarnation import Incarnation
+from ..state.kept_requests import KeptRequest, KeptRequests
 from ..wire.block_builder import refusal_of_change
 from ..wire.handlers import handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage
@@ -106,6 +108,35 @@ class NoticePool:
         recalls_follow = section is not None and replica.state.height > 0
         for block in replica.blocks() if recalls_follow else replica.notices:
             self.settle(block)
+        if shared.scenario.ledger.barrier_every is not None:
+            self._restore_requests()
+
+    def store_requests(self) -> None:
+        """Write the requests for later slots to disk, before a barrier clears the memory."""
+        replica = self._mine.replica
+        pending = [
+            KeptRequest(turn, each.notice, each.seal, self._review_period_of(each))
+            for turn, requests in self._asked.items()
+            if turn > replica.state.height
+            for each in requests.values()
+        ]
+        with KeptRequests(replica.store.guard(REQUESTS_FILE)) as file:
+            file.replace(pending)
+
+    def _review_period_of(self, message: NoticeMessage) -> int | None:
+        if not isinstance(message.notice, QualityNotice):
+            return None
+        return self._review_periods.get(message.turn, {}).get(message.notice.owner)
+
+    def _restore_requests(self) -> None:
+        """Receive the requests from before the last barrier again."""
+        with KeptRequests(self._mine.replica.store.guard(REQUESTS_FILE)) as file:
+            requests = file.requests
+        for each in requests:
+            if isinstance(each.notice, QualityNotice) and each.review_period is not None:
+                owners = self._review_periods.setdefault(each.turn, {})
+                owners[each.notice.owner] = each.review_period
+            self.keep(self._mine.config.instance, NoticeMessage(each.turn, each.notice, each.seal))
 
     def settle(self, block: Block) -> None:
         """Close the requests that the coalition has decided, whichever way."""

@@ -140,8 +140,9 @@ class Hospital:
         self._mine.close()
 
     def pause(self) -> None:
-        """Keep the replica over the next stop, which is a barrier's and no crash."""
+        """Keep the replica and the requests over the next stop: a barrier's, and no crash."""
         if self._running:
+            self._notices.store_requests()
             self._paused = self.replica
 
     def _incarnate(self) -> None:
