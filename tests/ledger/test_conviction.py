@@ -1,6 +1,7 @@
 """Only verified evidence makes a conviction, and verdicts that contradict themselves are such."""
 
 import ast
+import shutil
 from dataclasses import replace
 
 import pytest
@@ -84,6 +85,23 @@ def test_the_default_audit_of_a_shared_copy_convicts_colluders_by_verifiable_fil
     for each in culprits:
         verified = one_object(tclearn(*each["check"].split()[1:], "--json").stdout)
         assert (verified["culprits"], verified["code"]) == ([each["node"]], "FALSE_VERDICT")
+
+
+def test_a_run_with_false_verdicts_can_be_anchored_unless_it_is_damaged(run, tmp_path):
+    assert tclearn("anchor", run, "--out", tmp_path / "anchor.json").returncode == 0
+    damaged = shutil.copytree(run, tmp_path / "damaged")
+    shutil.rmtree(damaged / "blobs")
+    (damaged / "blobs").mkdir()
+    done = tclearn("anchor", damaged, "--out", tmp_path / "other.json")
+    assert done.returncode == 2
+    assert "BLOB_MISSING" in done.stderr
+
+
+def test_every_command_still_takes_a_run_with_false_verdicts(run, tmp_path):
+    assert tclearn("pack", run, "--out", tmp_path / "run.tar.zst").returncode == 0
+    assert tclearn("compare", run, run).returncode == 0
+    assert tclearn("report", run, "--out", tmp_path / "run.html").returncode == 0
+    assert "FALSE_VERDICT" in (tmp_path / "run.html").read_text()
 
 
 def test_hospitals_that_vote_without_validating_are_convicted(tmp_path):

@@ -70,9 +70,11 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
     if earlier is None:
         check_new(path)
     report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
-    if report.judgement is Judgement.INVALID:
+    # False verdicts are no damage to the ledger, and an anchor keeps that evidence from vanishing.
+    damage = [each for each in report.findings if each.code != "FALSE_VERDICT"]
+    if damage:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
-        raise StoreError(f"{run} is invalid and cannot be anchored: {report.findings[0]}{other}")
+        raise StoreError(f"{run} is invalid and cannot be anchored: {damage[0]}{other}")
     anchor = build_anchor(run)
     if earlier is None:
         write_new({path: format_anchor(anchor)})
