@@ -90,6 +90,8 @@ def collect_convictions(subject: AuditTarget, scan: ReplicaScan, level: Level) -
     ]
     convicted |= {name for each in from_seals for name in each.culprits}
     convicted |= {each.node for each in proven}
+    from_seals += _verify_accusations(scan.false_updates.by_culprit, chains, evidence, convicted)
+    convicted |= {name for each in from_seals for name in each.culprits}
     excluded = [
         each for each in allowed if isinstance(each, Exclusion) and each.node not in convicted
     ]

@@ -55,6 +55,8 @@ class ProofAudit:
         """
         self.named: set[Digest] = set()
         """Files that candidates name."""
+        self.invalid: set[UpdateEntry] = set()
+        """The updates whose proofs have failed."""
         self._store = store
         self._counters = counters
         self._report = report
@@ -134,6 +136,7 @@ class ProofAudit:
             if not masked:
                 check_committed(rule, entry, file)
         except Violation as violation:
+            self.invalid.add(entry)
             code = violation.code if violation.code == "BAD_DIRECTION" else "BAD_PROOF"
             self._report(code, height, entry.proof, violation.expected, violation.found)
             return None

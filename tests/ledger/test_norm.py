@@ -143,9 +143,12 @@ def test_an_attack_on_proofs_has_exactly_these_findings(
 
 
 def found_in(run: Path, plain: tuple[Forge, tuple[Block, ...]], attack: Attack) -> str:
-    report = judged(staged(run, *plain, attack).run)
+    """The findings, without the conviction that follows from a false proof."""
+    findings = judged(staged(run, *plain, attack).run)["findings"]
     return ", ".join(
-        f"{each['code']} {each['node'] or '-'} {each['height']}" for each in report["findings"]
+        f"{each['code']} {each['node'] or '-'} {each['height']}"
+        for each in findings
+        if each["code"] != "NORM"
     )
 
 
@@ -312,7 +315,7 @@ def test_the_same_proof_and_total_in_a_second_slot_are_none(tmp_path: Path) -> N
     core = forge.core(state, RecordType.REJECTED, first)
     blocks.append(forge.seal(core, accepting=()))
     blocks.append(forge.end(grow(state, blocks[-1])))
-    assert flaws(audit_run(forge.write(tmp_path, blocks))) == [("BAD_PROOF", 2)]
+    assert flaws(audit_run(forge.write(tmp_path, blocks))) == [("NORM", 2), ("BAD_PROOF", 2)]
 
 
 def test_of_several_files_that_are_gone_each_is_named(tmp_path: Path) -> None:

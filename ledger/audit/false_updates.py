@@ -1,0 +1,127 @@
+"""Finds the updates in blocks that convict their authors: two for one slot, or a false proof.
+
+Hospitals that see such an update write the evidence themselves. A block can still hold one, if it
+is on a branch of a fork or a quorum has lied. Memory holds the blocks of one height.
+"""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, fields
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId
+
+from ..evidence.files import Evidence, FalseProof, SignedUpdate, TwoUpdates, attestation_of
+from ..format.block import Block
+from ..format.candidate import ModelCandidate, UpdateEntry
+from ..format.collection import CollectionCandidate
+from ..signatures import SignatureCheck, Verify
+from .accusation import Accusation
+from .finding import Finding
+from .replica import FINDING_COUNT_MAX, ReplicaAudit
+
+InvalidProof = Callable[[UpdateEntry], bytes | None]
+"""Gives the proof file of an update, if level L3 has found it invalid."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Held:
+    """An update with a valid signature, and a certified replica that holds it."""
+
+    update: SignedUpdate
+    replica: ReplicaAudit
+
+
+class FalseUpdates:
+    """Compares the updates in the blocks of all replicas, height by height."""
+
+    def __init__(self, verify: Verify, invalid_proof: InvalidProof) -> None:
+        self.by_culprit: dict[tuple[Digest, NodeId], list[Accusation]] = {}
+        """By launch and hospital, at most `FINDING_COUNT_MAX` of each."""
+        self._verify = verify
+        self._invalid_proof = invalid_proof
+        self._blocks: dict[tuple[Digest, Digest | None], list[tuple[ReplicaAudit, Block]]] = {}
+        """By launch and restart nonce: signatures under two of them never combine."""
+
+    def hear(self, replica: ReplicaAudit, block: Block) -> None:
+        """Add a replica's block at the current height."""
+        if _entries_of(block):
+            continuation = replica.keys.launch_id, block.seal.nonce
+            self._blocks.setdefault(continuation, []).append((replica, block))
+
+    def compare(self) -> None:
+        """Compare the blocks of one height, and forget them."""
+        for (launch_id, _), blocks in self._blocks.items():
+            for author in sorted(self._find_suspects(blocks)):
+                held = [each for pair in blocks for each in self._verify_update(author, *pair)]
+                accusations = self.by_culprit.setdefault((launch_id, author), [])
+                accusations += self._accuse(held)
+                del accusations[FINDING_COUNT_MAX:]
+        self._blocks.clear()
+
+    def _find_suspects(self, blocks: list[tuple[ReplicaAudit, Block]]) -> set[NodeId]:
+        """The authors whose signatures are worth verifying; none, as a rule."""
+        by_hash = {replica.core_hash(block.core.height): block for replica, block in blocks}
+        entries = [entry for block in by_hash.values() for entry in _entries_of(block)]
+        is_fork = len(by_hash) > 1
+        return {each.author for each in entries if is_fork or self._invalid_proof(each)}
+
+    def _verify_update(
+        self, author: NodeId, replica: ReplicaAudit, block: Block
+    ) -> Iterator[_Held]:
+        """Yield the author's update in a block, unless its signature is forged or missing."""
+        core, nonce = block.core, block.seal.nonce
+        context = replica.keys.deciding(core.slot).under(nonce)
+        key = context.members.nodes.get(author)
+        entry = next((each for each in _entries_of(block) if each.author == author), None)
+        seal = next((each for each in block.seal.attestations if each.node == author), None)
+        if key is None or entry is None or seal is None or not replica.keys.speaks:
+            return
+        assert isinstance(core.body, ModelCandidate | CollectionCandidate)  # noqa: S101 - entries
+        place = core.chain, core.slot, core.prev, core.body.base
+        update = SignedUpdate(*place, entry, seal.signature, restart_nonce=nonce)
+        signed = attestation_of(update, context.signing_id(core.slot))
+        check = SignatureCheck(
+            "BAD_SIGNATURE", author, key, signed.label, signed.fields, seal.signature
+        )
+        if self._verify(check) is None:
+            yield _Held(update, replica)
+
+    def _accuse(self, held: list[_Held]) -> Iterator[Accusation]:
+        """Yield at most one accusation of each kind from the updates of one author."""
+        for each in held:
+            if file := self._invalid_proof(each.update.entry):
+                signed = {key.name: getattr(each.update, key.name) for key in fields(SignedUpdate)}
+                evidence = FalseProof(**signed, file=file)
+                yield _build_accusation(each, evidence, "NORM", "one with an invalid norm proof")
+                break
+        for second in held[1:]:
+            first = held[0]
+            if attestation_of(first.update) != attestation_of(second.update):
+                actual = f"one in {first.replica.name}, and another in {second.replica.name}"
+                pair = TwoUpdates(first.update, second.update)
+                yield _build_accusation(second, pair, "UPDATES", actual)
+                break
+
+
+def _entries_of(block: Block) -> tuple[UpdateEntry, ...]:
+    """The updates whose signatures are in a block's seal; masked ones are in their collection's."""
+    match block.core.body:
+        case ModelCandidate(collection=None) | CollectionCandidate() as candidate:
+            return tuple(candidate.entries)
+        case _:
+            return ()
+
+
+def _build_accusation(held: _Held, evidence: Evidence, code: str, actual: str) -> Accusation:
+    author, slot = held.update.entry.author, held.update.slot
+    finding = Finding(
+        code=code,
+        level="L3" if isinstance(evidence, FalseProof) else "LA",
+        node=held.replica.name,
+        height=slot,
+        file=held.replica.file,
+        offset=None,
+        expected=f"one valid update by {author}",
+        found=actual,
+    )
+    return Accusation(author, evidence, f"{code.lower()}-{slot}-{author}", finding, held.replica)
