@@ -38,6 +38,22 @@ class Unsaveable(Protocol):
         super().__init__(me)
         self.local = lambda: None
 """
+HASTY = """
+from tclearn.protocols import Externalize, Justified
+
+class Protocol:
+    def __init__(self, me):
+        self.slot, self.decided = 1, False
+
+    def step(self, event):
+        if self.decided or not isinstance(event, Justified):
+            return ()
+        self.decided = True
+        return (Externalize(self.slot, event.value),)
+
+class Modest(Protocol):
+    terminates = False
+"""
 TENDERMINT_VARIANTS = """
 class WithoutValidValue(Protocol):
     def lock(self, value):
@@ -272,6 +288,15 @@ def test_one_liar_halts_neither_pbft_nor_scp_but_scp_gets_a_note():
     assert (pbft.reason, pbft.note, scp.reason) == (None, "", None)
     assert pbft.runs > scp.runs > 0
     assert "only once attackers fall silent" in scp.note
+
+
+def test_a_search_for_a_halt_says_why_it_did_not_look_for_a_livelock(tmp_path):
+    (tmp_path / "hasty.py").write_text(HASTY)
+    forked = halt(tmp_path / "hasty.py", 4, 1)
+    assert forked.reason is None
+    assert "ended at a violation of agreement" in forked.note
+    assert replay(prepare(tmp_path / "hasty.py"), parse_schedule(forked.case, 4)).violation
+    assert "not searched for a livelock" in halt(f"{tmp_path}/hasty.py:Modest", 4, 1).note
 
 
 @pytest.mark.parametrize("liars", [0, 2, 4])

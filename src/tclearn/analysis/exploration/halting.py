@@ -9,6 +9,7 @@ from tclearn.config.sections import ProtocolSection
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.engine.own_properties import EXCUSED_STALL, NOTES
 
 from .schedules.guided import scale_run_count
 from .schedules.livelock import LivelockSearch
@@ -26,6 +27,7 @@ _ONLY_ONCE_SILENT: Final = (
     "this protocol promises a decision only once attackers fall silent; "
     "one that goes on may delay it without limit"
 )
+_NO_PROMISE: Final = "this protocol promises no decision, so it was not searched for a livelock"
 _TWO_FACED: Final = "a leader that proposes two blocks keeps every honest hospital from deciding"
 
 
@@ -37,9 +39,9 @@ class HaltSearch:
     reason: str | None = None
     """How the liars halted the coalition; None if no run did."""
     case: str | None = None
-    """The id of that run, for `tclearn explore --termination --case`."""
+    """The id of the run that violated a property, for `tclearn explore --termination --case`."""
     note: str = ""
-    """What the protocol does not promise, and was therefore not searched."""
+    """What the protocol does not promise, or what else limits a search that found no halt."""
 
 
 def find_halt(
@@ -69,7 +71,9 @@ def find_halt(
         played += 1
         if run.violation is not None and run.violation.property is Property.TERMINATION:
             return HaltSearch(played, _TWO_FACED, str(run.schedule()), note)
-    if not played or testbed.terminates is False or not testbed.terminates_under_attack:
+    if testbed.terminates is False:
+        return HaltSearch(played, note=_NO_PROMISE)
+    if not played or not testbed.terminates_under_attack:
         return HaltSearch(played, note=note)
     runs = count_default_runs(count)
     if not is_plugin(section.name):
@@ -79,9 +83,14 @@ def find_halt(
         search.play()
     played += search.coverage.runs
     found = search.found
-    if found is not None and found.violation.property is Property.TERMINATION:
-        return HaltSearch(played, found.violation.reason, str(found.case), note)
-    return HaltSearch(played, note=note)
+    if found is None:
+        is_excused = EXCUSED_STALL in search.marks
+        return HaltSearch(played, note=NOTES[EXCUSED_STALL] if is_excused else "")
+    violation = found.violation
+    if violation.property is Property.TERMINATION:
+        return HaltSearch(played, violation.reason, str(found.case))
+    ending = f"the search for a halt ended at a violation of {violation.property.value}"
+    return HaltSearch(played, case=str(found.case), note=f"{ending}: {violation.reason}")
 
 
 def _list_two_faced_leaders(count: int, lying: Sequence[int]) -> Iterator[Setup]:

@@ -96,13 +96,15 @@ def _add_active_attackers(
                 "stopped while searching for a halt; only the ledger's study is kept"
             )
         if search.reason is None:
-            return halted if halted is not silence else _note_survival(silence, search)
+            return halted if halted is not silence else _note_search(silence, search)
+        # Theory concerns silence, so it stays in the row only if silence has refuted it.
+        is_refuted = silence.agrees is False
         halted = replace(
             silence,
             tolerated=count - 1,
             breaks=count,
-            theory=None,  # it concerns silence
-            agrees=False if silence.agrees is False else None,
+            theory=silence.theory if is_refuted else None,
+            agrees=False if is_refuted else None,
             hospitals=_name_attackers(family, count),
             attack=ACTIVE_ATTACK,
             note=f"{search.reason}; of silent hospitals it tolerates {silence.tolerated}",
@@ -111,11 +113,13 @@ def _add_active_attackers(
     return halted
 
 
-def _note_survival(silence: Tolerance, search: HaltSearch) -> Tolerance:
-    """Say whether the number also holds while attackers go on, or only once they fall silent."""
-    runs = plural(search.runs, "run")
-    scope = search.note or f"it also decided in all {runs} in which the attackers kept lying"
-    return replace(silence, note="; ".join(filter(None, (silence.note, scope))))
+def _note_search(silence: Tolerance, search: HaltSearch) -> Tolerance:
+    """Say how far attackers that go on were tried, if they did not halt the ledger."""
+    scope = search.note
+    if search.runs and not scope:
+        scope = f"no halt was found in {plural(search.runs, 'run')} in which attackers kept lying"
+    notes = (each for each in (silence.note, scope) if each)
+    return replace(silence, note="; ".join(notes), case=search.case)
 
 
 def _search_halt(
