@@ -85,7 +85,7 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     result = api.threshold(text, seeds=1)
     assert (result.thresholds["fork"].agrees, result.thresholds["halt"].agrees) == (True, True)
     assert result.thresholds["fork"].hospitals == ("hospital-2",)
-    assert "\nWeakest point: with 1 malicious hospital" in repr(result)
+    assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", repr(result))
 
 
 def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():

@@ -2,12 +2,18 @@
 
 import random
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from tclearn.config.data import split_cohort
 from tclearn.config.load import parse
-from tclearn.reports.tolerance import advise, name_attack
+from tclearn.reports.tolerance import (
+    describe_weakest,
+    name_attack,
+    tolerance_parts,
+    tolerance_table,
+)
 from tclearn.studies.tolerance.attacks import Attack, list_fitting_attacks, list_suspects
 from tclearn.studies.tolerance.defences import try_defences
 from tclearn.studies.tolerance.designs import design_model_study, plan_study
@@ -56,8 +62,7 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
     (drop,) = model.scores.drops
     assert tolerance.decided
     assert drop.low > 0.03
-    # Five seeds leave it open, so more were added, but not the whole budget.
-    assert SEED_STEPS[0] < model.scores.seeds < SEED_STEPS[-1]
+    assert model.scores.seeds > SEED_STEPS[0]  # the first seeds leave it open
     choosing = {seed for attackers, seed in engine.runs if attackers == ("hospital-2",)}
     assert choosing
     assert choosing.isdisjoint(range(model.scores.seeds))
@@ -71,6 +76,41 @@ def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided():
     assert drop.low < 0.55 < drop.high
     assert model.scores.seeds == SEED_STEPS[-1]
     assert (model.tolerance.decided, model.tolerance.provisional) == (False, True)
+
+
+class GivenDrops(Scorer):
+    """Every attack costs the same points, which repeat after five seeds."""
+
+    points = ()
+
+    def honest(self, seeds):
+        return [{"test_score": 900_000} for _ in seeds]
+
+    def attacked(self, attacks, seeds):
+        rows = [{"test_score": 900_000 - 10_000 * self.points[seed % 5]} for seed in seeds]
+        return [rows for _ in attacks]
+
+
+@pytest.mark.parametrize(("least", "seeds"), [(3, 20), (5, 10), (8, 5)])
+def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkeypatch):
+    monkeypatch.setattr(GivenDrops, "points", range(least, least + 5))
+    real = scorer_of("hospitals=2")
+    scorer = GivenDrops(real.control, real.engine)
+    first = range(SEED_STEPS[0])
+    if least == 5:  # the printed interval alone would have ended it here
+        assert scorer.compare(scorer.honest(first), *scorer.attacked([None], first)).low > 0.03
+    model = find_model_threshold(scorer, None, quietly)
+    assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
+
+
+def test_an_undecided_row_casts_doubt_on_the_weakest_point():
+    thresholds = {
+        "model": Tolerance(tolerated=None, breaks=None, decided=False, provisional=True),
+        "halt": Tolerance(tolerated=1, breaks=2),
+    }
+    result = FaultTolerance(scenario=parse(TURNS, "turns"), path=None, thresholds=thresholds)
+    assert describe_weakest(result).startswith("Weakest point, as far as these runs tell: with 2")
+    assert "?" not in tolerance_table(thresholds).rows[0][1]
 
 
 @pytest.mark.slow
@@ -178,6 +218,8 @@ def test_a_setting_is_advised_only_if_it_clearly_helped(after, low, words):
     )
     broken = {"model": Tolerance(tolerated=0, breaks=1)}
     scenario = parse(TURNS, "turns")
-    advice = advise(FaultTolerance(scenario=scenario, path=None, thresholds=broken, defence=trial))
+    result = FaultTolerance(scenario=scenario, path=Path(), thresholds=broken, defence=trial)
+    *_, weakest, advice = tolerance_parts(result)
+    assert weakest.endswith("the model goes bad.")
     assert words in advice
     assert ("--set" in advice) == (after == 0.9)

@@ -42,12 +42,11 @@ def tolerance_table(thresholds: Mapping[str, Tolerance]) -> Table:
         has_theory = each.theory is not None or each.agrees is not None
         theory = _or_never(each.theory) if has_theory else _EMPTY
         tolerated = _EMPTY if each.tolerated is None else str(each.tolerated)
-        is_unmeasured = each.tolerated is None and each.breaks is None
         rows.append(
             (
                 name,
-                tolerated + ("?" if each.provisional else ""),
-                _EMPTY if is_unmeasured else _or_never(each.breaks),
+                tolerated + ("?" if each.provisional and each.is_measured else ""),
+                _or_never(each.breaks) if each.is_measured else _EMPTY,
                 bad(f"{theory}, differs") if each.agrees is False else theory,
                 name_attack(each.attack) if each.attack else _EMPTY,
                 _list_hospitals(each.hospitals),
@@ -62,7 +61,7 @@ def name_attack(attack: str) -> str:
 
 
 def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
-    """Yield the table, the evidence, the files, and last the weakest point."""
+    """Yield the table, the evidence, the files, and last the weakest point with its advice."""
     scenario = result.scenario
     yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
     yield from (tolerance_table(result.thresholds), "")
@@ -77,6 +76,7 @@ def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
         rows.append(("picture", str(result.path / PICTURE_FILE)))
         rows.append(("page", str(result.path / PAGE_FILE)))
     yield from (Facts(rows), "", describe_weakest(result))
+    yield from advise(result).splitlines()
 
 
 def describe_evidence(
@@ -98,7 +98,7 @@ def describe_evidence(
 
 
 def describe_weakest(result: FaultTolerance) -> str:
-    """The failures that take the fewest hospitals, and the settings to try next."""
+    """The failures that take the fewest hospitals."""
     if not result.weakest:
         return "No attack that was tried breaks this coalition."
     first = result.thresholds[result.weakest[0]]
@@ -106,8 +106,10 @@ def describe_weakest(result: FaultTolerance) -> str:
     cause = "without any attacker"
     if first.breaks:
         cause = f"with {plural(first.breaks, 'malicious hospital')}"
-    doubt = "" if first.decided else ", as far as these runs tell"
-    return f"Weakest point{doubt}: {cause}, {effects}.\n{advise(result)}".rstrip()
+    # Any undecided row may hide a weaker point.
+    is_certain = all(each.decided for each in result.thresholds.values())
+    doubt = "" if is_certain else ", as far as these runs tell"
+    return f"Weakest point{doubt}: {cause}, {effects}."
 
 
 def advise(result: FaultTolerance) -> str:
@@ -125,7 +127,7 @@ def advise(result: FaultTolerance) -> str:
 
 def _describe_defence(trial: DefenceTrial | None) -> str:
     if trial is None:
-        return "No further built-in defence fits this scenario."
+        return "No defence was tried: the others do not fit this scenario, or would need full runs."
     scores = f"from {percent_of_one(trial.before)} to {percent_of_one(trial.after)}"
     gain = _describe_points(trial.after - trial.before, trial.low, trial.high)
     effect = f"the attacked model's score on T {scores} under {name_attack(trial.attack)}"

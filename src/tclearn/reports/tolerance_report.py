@@ -22,6 +22,7 @@ from tclearn.studies.tolerance.result import (
     FaultTolerance,
     ModelScores,
     ScoreDrop,
+    Tolerance,
     ToleranceFacts,
 )
 
@@ -164,16 +165,17 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     count, measured = facts.hospitals, facts.thresholds.values()
     tolerated = tuple(each.tolerated or 0 for each in measured)
     broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
-    notes = tuple(
-        "never broke" if each.breaks is None else f"breaks with {each.breaks}" for each in measured
-    )
+    notes = tuple(_describe_bar(each) for each in measured)
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",
         about="A green bar ends at the most that were tolerated.",
         x=ChartAxis(""),
         y=ChartAxis(f"malicious hospitals, of {count}", 0, count, whole=True),
-        categories=tuple(FAILURES[each] for each in facts.thresholds),
+        categories=tuple(
+            FAILURES[name] + ("" if each.decided else " (not decided)")
+            for name, each in facts.thresholds.items()
+        ),
         bars=(
             Bars("tolerated", tolerated, "accepted", notes),
             Bars("fails", broken, "rejected", notes),
@@ -181,6 +183,12 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
         stacked=True,
         lying=True,
     )
+
+
+def _describe_bar(tolerance: Tolerance) -> str:
+    if not tolerance.is_measured:
+        return "not measured"
+    return "never broke" if tolerance.breaks is None else f"breaks with {tolerance.breaks}"
 
 
 def _chart_scores(facts: ToleranceFacts) -> Part:

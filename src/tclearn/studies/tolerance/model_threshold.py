@@ -11,14 +11,18 @@ from typing import Final
 from tclearn.config.units import PPM
 from tclearn.formatting.humanize import join_names, plural
 
+from ..estimates import Rows
 from .attacks import Attack
 from .result import ModelScores, ScoreDrop, Tolerance
-from .scoring import SCORE, Scorer, least_drop, mean_score
+from .scoring import CONFIDENCE, SCORE, Scorer, least_drop, mean_score
 from .worst_attack import SEEDS_MAX, WorstAttackSearch, search_seeds
 
 SEED_STEPS: Final = (5, 10, 20)
 """The numbers of seeds after which the intervals are examined. More would hardly narrow them,
 because all seeds divide the same patients."""
+EARLY_CONFIDENCE: Final = 0.99
+"""That of an interval that ends the measurement before its last step. Each look at the interval is
+another chance to err, so the early ones are stricter (Haybittle's rule of sequential trials)."""
 TOLERATED_SEEDS_MIN: Final = 10
 """Fewer seeds too often miss an attack that ruins only some runs."""
 COLLAPSE: Final = 0.3
@@ -52,7 +56,8 @@ def find_model_threshold(
     attackers_max = len(scorer.control.task.scenario.hospitals) - 1
     attacks: list[Attack] = []
     while True:
-        drops = _measure_drops(scorer, attacks, margin, seed_count)
+        confidence = EARLY_CONFIDENCE if later_steps else CONFIDENCE
+        drops = _measure_drops(scorer, attacks, margin, seed_count, confidence)
         del attacks[len(drops) :]  # with more seeds, fewer hospitals may break it
         is_broken = bool(drops) and drops[-1].value > margin
         has_few_seeds = seed_count < TOLERATED_SEEDS_MIN
@@ -78,21 +83,18 @@ def find_model_threshold(
 
 
 def _measure_drops(
-    scorer: Scorer, attacks: Sequence[Attack], margin: float, seed_count: int
+    scorer: Scorer, attacks: Sequence[Attack], margin: float, seed_count: int, confidence: float
 ) -> list[ScoreDrop]:
-    """The drop under each attack, up to the first whose mean exceeds the margin."""
+    """The drop under each attack, up to the first whose mean exceeds the margin.
+
+    An interval of this confidence decides each drop; the one that is stated has `CONFIDENCE`.
+    """
     seeds = range(seed_count)
     honest = scorer.honest(seeds)
     drops = []
     for attack in attacks:
         (attacked,) = scorer.attacked([attack], seeds)
         drop = scorer.compare(honest, attacked)
-        if least_drop(honest, attacked) > margin + COLLAPSE:
-            decided = True
-        elif drop.low is None or drop.high is None:
-            decided = seed_count >= TOLERATED_SEEDS_MIN  # so many seeds gave the same drop
-        else:
-            decided = drop.low > margin or drop.high <= margin
         drops.append(
             ScoreDrop(
                 attack=attack.name,
@@ -100,12 +102,24 @@ def _measure_drops(
                 value=drop.value,
                 low=drop.low,
                 high=drop.high,
-                decided=decided,
+                decided=_is_decided(scorer, honest, attacked, margin, confidence),
             )
         )
         if drop.value > margin:
             break
     return drops
+
+
+def _is_decided(
+    scorer: Scorer, honest: Rows, attacked: Rows, margin: float, confidence: float
+) -> bool:
+    """Whether the runs tell on which side of the margin the drop lies."""
+    if least_drop(honest, attacked) > margin + COLLAPSE:
+        return True
+    drop = scorer.compare(honest, attacked, confidence)
+    if drop.low is None or drop.high is None:
+        return len(honest) >= TOLERATED_SEEDS_MIN  # so many seeds gave the same drop
+    return drop.low > margin or drop.high <= margin
 
 
 def _list_scores(honest: float, drops: Sequence[ScoreDrop]) -> dict[str, dict[int, float]]:

@@ -42,7 +42,12 @@ class Tolerance:
     members: str = ""
     """The membership with the least threshold; empty if all are members throughout."""
     case: str | None = None
-    """For a halt by liars, the id of the run for ``tclearn explore --termination --case``."""
+    """For a violation by liars, the id of the run for ``tclearn explore --termination --case``."""
+
+    @property
+    def is_measured(self) -> bool:
+        """Whether it has a number; the model's has none without a test set."""
+        return self.tolerated is not None or self.breaks is not None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

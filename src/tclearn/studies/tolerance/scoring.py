@@ -20,6 +20,8 @@ from ..task import Task
 from .attacks import Attack
 
 SCORE: Final = "test_score"
+CONFIDENCE: Final = 0.95
+"""That of the intervals that are printed, and the default of a study."""
 
 
 class RememberingEngine:
@@ -84,7 +86,7 @@ class RememberingEngine:
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """The mean difference of paired scores on T, as a fraction, with its 95 % interval."""
+    """The mean difference of paired scores on T, as a fraction, with its interval."""
 
     value: float
     low: float | None
@@ -118,9 +120,10 @@ class Scorer:
         ]
         return self.engine.compute(tasks, seeds)
 
-    def compare(self, rows: Rows, others: Rows) -> Difference:
+    def compare(self, rows: Rows, others: Rows, confidence: float = CONFIDENCE) -> Difference:
         """The score of some runs minus that of others, with the interval that a study states."""
-        value, interval = difference(SCORE, self.control, rows, others)
+        question = replace(self.control.question, confidence=confidence)
+        value, interval = difference(SCORE, replace(self.control, question=question), rows, others)
         assert value is not None  # noqa: S101 (a scenario without T is not attacked)
         if interval is None:
             return Difference(value / PPM, None, None)
