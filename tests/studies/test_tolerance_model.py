@@ -20,7 +20,7 @@ from tclearn.studies.tolerance.designs import design_model_study, plan_study
 from tclearn.studies.tolerance.model_threshold import SEED_STEPS, find_model_threshold
 from tclearn.studies.tolerance.result import DefenceTrial, FaultTolerance, Tolerance
 from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer, mean_score
-from tclearn.studies.tolerance.worst_attack import WorstAttackSearch
+from tclearn.studies.tolerance.worst_attack import SEEDS_MAX, WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.studies import Here
 
@@ -101,6 +101,21 @@ def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkey
         assert scorer.compare(scorer.honest(first), *scorer.attacked([None], first)).low > 0.03
     model = find_model_threshold(scorer, None, quietly)
     assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
+
+
+class LuckyFirstAttack(GivenDrops):
+    """The first attack is ruinous only on the seeds of the search; a later one always harms."""
+
+    def attacked(self, attacks, seeds):
+        points = {"sign-flip x20": 20 if seeds[0] >= SEEDS_MAX else 0, "label-flip": 40}
+        scores = [900_000 - 10_000 * points.get(each.name, 0) for each in attacks]
+        return [[{"test_score": score} for _ in seeds] for score in scores]
+
+
+def test_no_number_is_tolerated_before_every_attack_has_been_tried():
+    real = scorer_of("hospitals=2")
+    model = find_model_threshold(LuckyFirstAttack(real.control, real.engine), 1, quietly)
+    assert (model.tolerance.breaks, model.tolerance.attack) == (1, "label-flip")
 
 
 def test_an_undecided_row_casts_doubt_on_the_weakest_point():

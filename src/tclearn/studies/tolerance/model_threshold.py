@@ -65,6 +65,9 @@ def find_model_threshold(
         if is_open and later_steps:
             seed_count = later_steps.pop(0)
             working(f"the worst attacks on {seed_count} seeds")
+        elif not is_broken and len(attacks) in search.unfinished:
+            # These seeds do not confirm the obvious attack, so the untried ones may be worse.
+            attacks.pop()
         elif is_broken or len(attacks) == attackers_max:
             break
         else:

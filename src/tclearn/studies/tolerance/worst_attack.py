@@ -64,6 +64,8 @@ class WorstAttackSearch:
         """The hospitals that are tried alone."""
         self._harm: dict[Attack, float] = {}
         """The mean drop of every candidate so far, on the most seeds that it has run."""
+        self.unfinished: set[int] = set()
+        """The numbers of hospitals whose search ended early, at an obvious attack."""
 
     @property
     def tried(self) -> tuple[str, ...]:
@@ -71,8 +73,13 @@ class WorstAttackSearch:
         return tuple(dict.fromkeys(each.name for each in self._harm))
 
     def choose(self, before: tuple[NodeId, ...]) -> Attack:
-        """The worst attack by one more hospital than those that were worst `before`."""
+        """The worst attack by one more hospital than those that were worst `before`.
+
+        The search ends at the first obvious attack. Asked again, it tries all the others.
+        """
         count = len(before) + 1
+        may_end_early = count not in self.unfinished
+        self.unfinished.discard(count)
         sets = self._grow(before) if before else [(each,) for each in self.singles]
         candidates: list[Attack] = []
         for name in self._fitting:
@@ -80,7 +87,8 @@ class WorstAttackSearch:
             # Each single hospital tries every attack; of larger sets, only the likeliest does.
             attacks = [Attack(name, each) for each in (sets[:1] if before else sets)]
             worst = self._rank(attacks, self._effort.first_seeds)[0]
-            if self._is_obvious(worst):
+            if may_end_early and self._is_obvious(worst):
+                self.unfinished.add(count)
                 return worst
             candidates += attacks
         self._working(f"the worst attacks with {count} malicious")
