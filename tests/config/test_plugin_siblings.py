@@ -1,5 +1,8 @@
 """A user's file imports the modules of its folder, and a run commits to them."""
 
+import json
+from importlib.metadata import version
+
 import pytest
 
 from tclearn.config.load import parse, scenario_digest
@@ -70,13 +73,59 @@ def test_a_link_out_of_the_folder_is_no_sibling(tmp_path):
     assert "utils.py" not in read_siblings(main)
 
 
-def test_a_run_keeps_two_folders_with_equal_names_apart(tmp_path):
+@pytest.mark.parametrize(
+    ("package", "file", "text"),
+    [
+        ("numpy", "numpy.py", "raise SystemExit"),
+        ("numpy", "numpy/linalg.py", "raise SystemExit"),
+        ("safetensors", "safetensors.py", "from safetensors import numpy"),
+    ],
+)
+def test_a_file_that_is_only_named_after_a_package_does_not_hide_it(tmp_path, package, file, text):
+    imports = f"import utils, numpy.linalg, {package}"
+    main = f"{imports}\ndef train():\n    return {package}.__version__"
+    assert call(write(tmp_path, {"main.py": main, file: text})) == version(package)
+    assert list(read_siblings(tmp_path / "main.py")) == ["utils.py"]
+
+
+def test_a_sibling_gets_the_package_after_which_the_file_is_named(tmp_path):
+    main = "import safetensors, utils\ndef train():\n    return utils.safetensors.__version__"
+    write(tmp_path, {"safetensors.py": main, "utils.py": "import safetensors"})
+    assert call(tmp_path / "safetensors.py") == version("safetensors")
+
+
+def test_a_relative_import_finds_a_sibling_of_any_name(tmp_path):
+    main = "import json\nfrom .json import ONE\ndef train():\n    return json.dumps(ONE)"
+    assert call(write(tmp_path, {"main.py": main, "json.py": "ONE = 1"})) == "1"
+
+
+def test_a_name_of_a_package_comes_before_its_module_as_in_python(tmp_path):
+    assert call(write(tmp_path, {"nets/__init__.py": "class late:\n    THREE = 4"}))[3] == 4
+
+
+WITHOUT_SIBLINGS = """
+def train():
+    try:
+        import utils
+    except ImportError:
+        return [None]
+"""
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "expected"),
+    [("a", "b", [1, 2]), ("a", "c", [1, None]), ("c", "a", [None, 1])],
+)
+def test_a_run_keeps_the_imports_of_two_folders_apart(tmp_path, first, second, expected):
     write(tmp_path / "a")
     write(tmp_path / "b", {"utils.py": "ONE = 2"})
-    keys = "{scenario: a, training: {loop: a/main.py}, model: {kind: module, file: b/main.py}}"
+    (tmp_path / "c").mkdir()
+    (tmp_path / "c/main.py").write_text(WITHOUT_SIBLINGS)
+    model = {"kind": "module", "file": f"{second}/main.py"}
+    keys = json.dumps({"scenario": "a", "training": {"loop": f"{first}/main.py"}, "model": model})
     scenario, run = parse(keys, "a.yaml", tmp_path), tmp_path / "run"
     text, inputs = pack_scenario(scenario, run)
     RunDirectory(run).create(text, {}, inputs)
     stored = read_run_scenario(run)
     assert scenario_digest(stored) == scenario_digest(scenario)
-    assert [call(each)[0] for each in (stored.training.loop, stored.model.file)] == [1, 2]
+    assert [call(each)[0] for each in (stored.training.loop, stored.model.file)] == expected

@@ -11,39 +11,70 @@ from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from .errors import ScenarioError
 
 SIBLINGS_MAX: Final = 200
 
-_NEVER_SIBLINGS: Final = frozenset({*sys.stdlib_module_names, "tclearn"})
+_ALWAYS_INSTALLED: Final = frozenset({*sys.stdlib_module_names, "numpy", "tclearn", "torch"})
 _PACKAGE_FILE: Final = "__init__.py"
 
 Siblings = Mapping[str, bytes]
 """The content of each sibling by its path from the folder, such as `nets/unet.py`."""
 
 
-def find_siblings(file: Path, read: Callable[[Path], bytes]) -> Siblings:
-    """Return the siblings of a file, sorted by path.
+class _Import(NamedTuple):
+    """A module that an import statement may load."""
+
+    name: str
+    """Its full name from the folder."""
+    is_relative: bool
+
+
+def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, bytes | None]:
+    """Return the paths at which a file's imports look, sorted: a sibling's content, or else None.
 
     Raises:
-        ScenarioError: One cannot be read, or there are too many.
+        ScenarioError: A sibling cannot be read, or there are too many.
     """
-    found: dict[str, bytes] = {}
+
+    def look_up(path: str) -> bytes | None:
+        return read(file.parent / path) if _holds(file.parent, path) else None
+
+    sought: dict[str, bytes | None] = {}
+    sibling_count = 0
     waiting = [(file.name, read(file))]
     while waiting:
         importer, source = waiting.pop()
-        for module in _list_imports(source, _package_of(importer)):
-            path = next((each for each in _paths_of(module) if _holds(file.parent, each)), None)
-            if path is None or path == file.name or path in found:
+        for name, is_relative in _list_imports(source, _package_of(importer)):
+            if not is_relative and _means_installed(name, look_up):
                 continue
-            if len(found) == SIBLINGS_MAX:
+            for path in _paths_of(name):
+                if path == file.name or sought.get(path) is not None:
+                    break
+                sought[path] = content = look_up(path)
+                if content is not None:
+                    sibling_count += 1
+                    waiting.append((path, content))
+                    break
+            if sibling_count > SIBLINGS_MAX:
                 limit = f"imports more than {SIBLINGS_MAX} files of its folder"
                 raise ScenarioError(f"{file.name}: {limit}; install them as a package elsewhere")
-            found[path] = read(file.parent / path)
-            waiting.append((path, found[path]))
-    return dict(sorted(found.items()))
+    return dict(sorted(sought.items()))
+
+
+def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
+    """Whether an absolute import passes over the folder.
+
+    A file that imports its own name, such as a `monai.py` with `import monai`, is only named after
+    the package that it uses. What is installed is not asked: it differs on an auditor's machine.
+    """
+    top = name.partition(".")[0]
+    if top in _ALWAYS_INSTALLED:
+        return True
+    source = look_up(f"{top}.py")
+    return source is not None and _Import(top, is_relative=False) in _list_imports(source, "")
 
 
 def _holds(folder: Path, path: str) -> bool:
@@ -77,40 +108,48 @@ def _lineage(module: str) -> Iterator[str]:
 
 
 @lru_cache(1024)
-def _list_imports(source: bytes, package: str) -> tuple[str, ...]:
-    """All names that the import statements of a file may load as modules."""
+def _list_imports(source: bytes, package: str) -> tuple[_Import, ...]:
+    """All modules that the import statements of a file may load."""
     try:
         tree = ast.parse(source)
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return ()  # running the file reports it
-    names = []
+    imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
-            names += [each.name for each in node.names]
+            names = [each.name for each in node.names]
         elif isinstance(node, ast.ImportFrom):
             parent = _absolute_name(node.module or "", package, node.level)
-            names += [f"{parent}.{each.name}".lstrip(".") for each in node.names]
-    wanted = (name for name in names if name.partition(".")[0] not in _NEVER_SIBLINGS)
-    return tuple(dict.fromkeys(each for name in wanted for each in _lineage(name)))
+            names = [f"{parent}.{each.name}".lstrip(".") for each in node.names]
+        else:
+            continue
+        is_relative = isinstance(node, ast.ImportFrom) and node.level > 0
+        imports += [_Import(each, is_relative) for name in names for each in _lineage(name)]
+    return tuple(dict.fromkeys(imports))
 
 
 class SiblingImporter:
     """The `__import__` of one execution of a user's file; it executes each sibling once."""
 
     def __init__(
-        self, main: ModuleType, file: Path, siblings: Siblings, built_in: Mapping[str, Any]
+        self,
+        main: ModuleType,
+        file: Path,
+        source: bytes,
+        siblings: Siblings,
+        built_in: Mapping[str, Any],
     ) -> None:
         """Serve the module `main` of a file; `built_in` has the import of installed packages."""
         self.built_in = {**built_in, "__import__": self}
         """The built-in names for the file and its siblings."""
         self._import_installed = built_in["__import__"]
-        self._main = main
         self._file = file
-        self._siblings = siblings
+        self._sources = {file.name: source, **siblings}
         self._root = f"{main.__name__}_folder"
-        self._modules = {"": ModuleType(self._root)}
+        self._modules = {"": ModuleType(self._root), file.stem: main}
         sys.modules[self._root] = self._modules[""]
-        modules = (each.removesuffix(".py").removesuffix("/__init__") for each in siblings)
+        setattr(self._modules[""], file.stem, main)
+        modules = (each.removesuffix(".py").removesuffix("/__init__") for each in self._sources)
         self._names = {name for each in modules for name in _lineage(each.replace("/", "."))}
 
     def __call__(
@@ -124,14 +163,14 @@ class SiblingImporter:
         """Import a sibling, or else an installed module."""
         package = str((globals or {}).get("__package__") or "").partition(".")[2]
         full_name = _absolute_name(name, package, level)
-        if full_name == self._file.stem and globals is not vars(self._main):
-            return self._main
-        if not level and full_name.partition(".")[0] not in self._names:
+        is_in_folder = full_name.partition(".")[0] in self._names
+        if not level and (not is_in_folder or _means_installed(name, self._sources.get)):
             return self._import_installed(name, globals, locals, fromlist, level)
         for each in _lineage(full_name):
             self._load(each)
         for attribute in fromlist or ():
-            if (child := f"{full_name}.{attribute}".lstrip(".")) in self._names:
+            child = f"{full_name}.{attribute}".lstrip(".")
+            if child in self._names and not hasattr(self._modules[full_name], attribute):
                 self._load(child)
         return self._modules[full_name if fromlist else full_name.partition(".")[0]]
 
@@ -142,12 +181,12 @@ class SiblingImporter:
             raise ModuleNotFoundError(f"No module named '{name}'")
         module = self._modules[name] = ModuleType(f"{self._root}.{name}")
         sys.modules[module.__name__] = module  # dataclasses and pickle look there
-        path = next((each for each in _paths_of(name) if each in self._siblings), None)
+        path = next((each for each in _paths_of(name) if each in self._sources), None)
         if path is not None:  # a folder needs no __init__.py
             module.__package__ = f"{self._root}.{_package_of(path)}".rstrip(".")
             vars(module)["__builtins__"] = self.built_in
             try:
-                code = compile(self._siblings[path], str(self._file.parent / path), "exec")
+                code = compile(self._sources[path], str(self._file.parent / path), "exec")
                 exec(code, vars(module))  # noqa: S102 (a person allowed it)
             except BaseException:
                 del self._modules[name]

@@ -28,7 +28,7 @@ from .errors import ScenarioError, sanitise_input
 from .permission import code_is_allowed, code_read
 from .plugin_imports import NondeterminismError, repeatable_builtins
 from .plugin_refs import PluginReference, is_plugin, parse_reference
-from .plugin_siblings import SiblingImporter, Siblings, find_siblings
+from .plugin_siblings import SiblingImporter, Siblings, seek_siblings
 
 SOURCE_SIZE_MAX: Final = 2**20
 """The most bytes of such a file."""
@@ -224,7 +224,12 @@ def read_siblings(file: Path) -> Siblings:
     Raises:
         ScenarioError: One cannot be read, or there are too many.
     """
-    return find_siblings(file, read_content) if is_plugin(file.name) else {}
+    return {path: each for path, each in read_sought(file).items() if each is not None}
+
+
+def read_sought(file: Path) -> Mapping[str, bytes | None]:
+    """Like `read_siblings`, with None at the paths where its imports look and find nothing."""
+    return seek_siblings(file, read_content) if is_plugin(file.name) else {}
 
 
 def content_digest(file: Path, size_max: int) -> Digest:
@@ -256,7 +261,7 @@ def _run(
     module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}")
     built_in = repeatable_builtins() if repeatable else vars(builtins)
     if siblings:
-        built_in = SiblingImporter(module, Path(file), dict(siblings), built_in).built_in
+        built_in = SiblingImporter(module, Path(file), source, dict(siblings), built_in).built_in
     module.__dict__["__builtins__"] = built_in
     sys.modules[module.__name__] = module  # dataclasses and pickle look there
 

@@ -24,7 +24,7 @@ from tclearn.config.load import (
     validate_document,
 )
 from tclearn.config.plugin_refs import file_part
-from tclearn.config.plugins import read_content, read_siblings
+from tclearn.config.plugins import read_content, read_siblings, read_sought
 from tclearn.config.scenario import Scenario
 from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.config.yaml_loader import as_yaml, dotted
@@ -44,7 +44,7 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
         ScenarioError: A file cannot be read.
     """
     tree = resolve_scenario(scenario)
-    files: dict[str, bytes] = {}
+    files: dict[str, bytes | None] = {}
     for path, file in iter_files(scenario):
         section = at(tree, path[:-1])
         if is_data(path):
@@ -61,7 +61,7 @@ def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, byte
         if each.fraction_ppm is None:
             place = f"{HOSPITALS_FOLDER}/{each.hospital}/{_list_name(index)}"
             tree["withdraw"][index]["patients"] = place
-    return as_yaml(tree), files
+    return as_yaml(tree), {name: each for name, each in files.items() if each is not None}
 
 
 def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
@@ -191,23 +191,25 @@ def _relative_path(run: Path, file: Path) -> str:
     return str(Path(folder) / file.name)
 
 
-def _add_copy(file: Path, files: dict[str, bytes]) -> str:
-    """Add a file and its siblings to those of `inputs/`, and return its name there."""
-    content, siblings = read_content(file, FILE_SIZE_MAX), read_siblings(file)
-    if not siblings:
-        name = _free_name(file.name, content, files)
-        files[name] = content
-        return name
+def _add_copy(file: Path, files: dict[str, bytes | None]) -> str:
+    """Add a file and its siblings to those of `inputs/`, and return its name there.
+
+    None reserves a path where an import must find nothing, as in the file's own folder.
+    """
+    content = read_content(file, FILE_SIZE_MAX)
     # Imports need the original names, so files that would collide go to a folder of their own.
-    copies, folder, number = {file.name: content, **siblings}, "", 1
-    while any(files.get(folder + name, each) != each for name, each in copies.items()):
+    name = file.name if read_siblings(file) else _free_name(file.name, content, files)
+    copies = {name: content, **read_sought(file)}
+    folder = ""
+    number = 1
+    while any(files.get(folder + path, each) != each for path, each in copies.items()):
         number += 1
         folder = f"{number}/"
-    files |= {folder + name: each for name, each in copies.items()}
-    return folder + file.name
+    files |= {folder + path: each for path, each in copies.items()}
+    return folder + name
 
 
-def _free_name(name: str, content: bytes, taken: Mapping[str, bytes]) -> str:
+def _free_name(name: str, content: bytes, taken: Mapping[str, bytes | None]) -> str:
     """A name that no other content has."""
     free, number = name, 1
     while taken.get(free, content) != content:
