@@ -1,10 +1,11 @@
 """A corrected study file: dotted keys, and the cells that `--resume` keeps."""
 
 import pytest
+from PIL import Image
 
 from tclearn import load_study
 from tclearn.config.errors import ScenarioError
-from tclearn.studies.identity import digest_tasks
+from tclearn.studies.identity import compute_identity, digest_tasks
 from tclearn.studies.running import run_study
 from tests.support.studies import RATES, Here, files, planned
 
@@ -50,6 +51,19 @@ def test_a_cell_changes_with_the_content_of_its_data(tmp_path):
         digests.append(digest_tasks(planned(text)))
     assert digests[0] == digests[1]
     assert set(digests[0]).isdisjoint(digests[2])
+
+
+def test_a_study_and_its_cells_change_with_the_images_that_a_table_names(tmp_path):
+    table = tmp_path / "patients.csv"
+    table.write_text("scan,ill\na.png,1\n")
+    data = f"  data: {{source: {table}, label: ill, image: scan}}\n"
+    digests = []
+    for grey in (50, 50, 51):
+        Image.new("L", (4, 4), grey).save(tmp_path / "a.png")
+        study = planned(FEW.replace("  rounds:", f"{data}  rounds:"))
+        digests.append({compute_identity(study), *digest_tasks(study)})
+    assert digests[0] == digests[1]
+    assert digests[0].isdisjoint(digests[2])
 
 
 def test_dotted_keys_under_scenario_change_the_base_and_yield_to_overrides():

@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
-from tclearn.config.data_digest import FILE_SIZE_MAX, folder_digest
+from tclearn.config.data_digest import FILE_SIZE_MAX, folder_digest, source_digest
 from tclearn.config.document import canonical, is_file, is_folder
 from tclearn.config.load import FILES
 from tclearn.config.plugin_refs import file_part
@@ -39,6 +39,8 @@ def compute_identity(plan: StudyPlan) -> str:
         ScenarioError: A file of the study cannot be read.
     """
     tree = {key: value for key, value in resolved(plan.file).items() if key not in _APART}
+    if any(images := _digest_images(plan)):
+        tree["images"] = images
     content = canonical(_by_content(tree, cache(_digest_file)))
     return digest(_LABEL, [content, versions(plan.study.fidelity)]).hex()
 
@@ -52,10 +54,12 @@ def digest_tasks(plan: StudyPlan) -> list[str]:
     digest_file = cache(_digest_file)
     environment = versions(plan.study.fidelity)
     digests = []
-    for task in (family.task for family in plan.families):
+    for family, images in zip(plan.families, _digest_images(plan), strict=True):
+        task = family.task
         settings = {field.name: getattr(task, field.name) for field in fields(task)}
         settings["scenario"] = task.scenario.model_dump(mode="json")
         settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
+        settings["images"] = images
         content = repr(_by_content(settings, digest_file))
         digests.append(digest(_TASK_LABEL, [content, environment]).hex())
     return digests
@@ -74,6 +78,21 @@ def differences(
             yield from differences(one, other, here)
         elif one != other:
             yield here, one, other
+
+
+def _digest_images(plan: StudyPlan) -> list[list[str]]:
+    """For each family, the digests of its tables with the images that they name.
+
+    Raises:
+        DataError: A table names a missing image.
+    """
+    sections = [family.task.scenario.data for family in plan.families]
+    distinct = {repr(data): data for data in sections if data.image is not None}
+    digests = {
+        key: [source_digest(data, file).hex() for file in data.files.values()]
+        for key, data in distinct.items()
+    }
+    return [digests.get(repr(data), []) for data in sections]
 
 
 def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:
