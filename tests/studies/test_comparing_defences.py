@@ -9,6 +9,7 @@ import pytest
 
 from tclearn.config.errors import MisfitError
 from tclearn.formatting.latex import latex_table
+from tclearn.formatting.markdown import markdown
 from tclearn.formatting.parts import Span, Table
 from tclearn.reports.page_parts import collect_charts
 from tclearn.reports.study_report import study_page
@@ -137,6 +138,19 @@ def test_labels_stay_text_in_latex():
     lines = latex_table(table).splitlines()
     assert r"\begin{tabular}{lr}" in lines
     assert r"{[}x] \textbackslash{}input\{y\} \& \$ & 1 $\pm$ 2 \\" in lines
+
+
+def test_symbols_in_labels_compile_in_latex_and_stay_text_in_markdown():
+    table = Table(["a", "b"], [["ε ≤ 1, Δω", "$x$ ~y~"]])
+    assert r"$\varepsilon$ $\leq$ 1, $\Delta$$\omega$ &" in latex_table(table)
+    assert markdown(table).endswith(r"| \$x\$ \~y\~ |")
+
+
+def test_the_csv_keeps_an_axis_that_is_named_like_a_measure(folder):
+    found = study(folder, "named", "sweep={epsilon: {short: {rounds: 1}}}", "replications=1")
+    with (found.path / "results.csv").open() as file:
+        (row,) = csv.DictReader(file)
+    assert (row["axis.epsilon"], row["epsilon"]) == ("short", "")
 
 
 def test_the_guide_shows_the_study_that_the_examples_have():

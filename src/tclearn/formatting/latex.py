@@ -6,6 +6,19 @@ from typing import Final
 from .humanize import printable
 from .parts import Table, Text, spans, strip_styles
 
+_GREEK_NAMES: Final = (
+    "alpha beta gamma delta varepsilon zeta eta theta iota kappa lambda mu nu xi pi rho sigma tau "
+    "upsilon varphi chi psi omega Gamma Delta Theta Lambda Xi Pi Sigma Phi Psi Omega"
+)
+_SYMBOLS: Final = {
+    **dict(zip("αβγδεζηθικλμνξπρστυφχψωΓΔΘΛΞΠΣΦΨΩ", _GREEK_NAMES.split(), strict=True)),
+    "±": "pm",
+    "≤": "leq",
+    "≥": "geq",
+    "≈": "approx",
+    "∞": "infty",
+}
+"""The commands for symbols that labels often have, and at which pdfLaTeX would stop."""
 _ESCAPES: Final = str.maketrans(
     {
         **{character: f"\\{character}" for character in "#$%&_{}"},
@@ -15,7 +28,7 @@ _ESCAPES: Final = str.maketrans(
         "<": r"\textless{}",
         ">": r"\textgreater{}",
         "|": r"\textbar{}",
-        "±": r"$\pm$",
+        **{symbol: f"$\\{command}$" for symbol, command in _SYMBOLS.items()},
         # At the start of a row, these would be read as arguments of the line break before it.
         "[": "{[}",
         "*": "{*}",

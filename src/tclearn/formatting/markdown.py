@@ -29,4 +29,4 @@ def _row(cells: Iterable[Text]) -> str:
 
 
 def _escape(text: Text) -> str:
-    return re.sub(r"([\\`*_\[\]<>|#])", r"\\\1", printable(strip_styles(text)))
+    return re.sub(r"([\\`*_\[\]<>|#$~])", r"\\\1", printable(strip_styles(text)))

@@ -161,7 +161,10 @@ class StudyResults(Displayable):
                 f"{path} is damaged; remove it, and tclearn study --resume repairs it"
             )
         for row in rows:
-            yield {"cell": cell.id, **cell.axes, **row}
+            axes = {
+                f"axis.{name}" if name in row else name: label for name, label in cell.axes.items()
+            }
+            yield {"cell": cell.id, **axes, **row}
 
 
 def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":
