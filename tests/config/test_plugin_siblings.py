@@ -114,15 +114,19 @@ def train():
 
 @pytest.mark.parametrize(
     ("first", "second", "expected"),
-    [("a", "b", [1, 2]), ("a", "c", [1, None]), ("c", "a", [None, 1])],
+    [
+        ("a/main", "b/main", [1, 2]),
+        ("a/main", "c/alone", [1, None]),
+        ("c/alone", "a/main", [None, 1]),
+    ],
 )
 def test_a_run_keeps_the_imports_of_two_folders_apart(tmp_path, first, second, expected):
     write(tmp_path / "a")
     write(tmp_path / "b", {"utils.py": "ONE = 2"})
     (tmp_path / "c").mkdir()
-    (tmp_path / "c/main.py").write_text(WITHOUT_SIBLINGS)
-    model = {"kind": "module", "file": f"{second}/main.py"}
-    keys = json.dumps({"scenario": "a", "training": {"loop": f"{first}/main.py"}, "model": model})
+    (tmp_path / "c/alone.py").write_text(WITHOUT_SIBLINGS)
+    model = {"kind": "module", "file": f"{second}.py"}
+    keys = json.dumps({"scenario": "a", "training": {"loop": f"{first}.py"}, "model": model})
     scenario, run = parse(keys, "a.yaml", tmp_path), tmp_path / "run"
     text, inputs = pack_scenario(scenario, run)
     RunDirectory(run).create(text, {}, inputs)
