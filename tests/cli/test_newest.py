@@ -41,6 +41,13 @@ def test_an_audit_of_an_older_run_names_the_newer(place: Path) -> None:
     )
 
 
+def test_an_export_of_an_older_run_names_the_newer(place: Path, tmp_path: Path) -> None:
+    done = tclearn("export-model", place / "runs/quickstart", cwd=tmp_path)
+    assert done.returncode == 0
+    assert "this was an older run" in done.stderr
+    assert done.stderr.endswith("runs/quickstart-2\n")
+
+
 @pytest.mark.parametrize("command", ["audit", "replay", "principles", "sees"])
 def test_a_command_without_a_directory_takes_the_newest_run_and_says_which(
     place: Path, command: str
