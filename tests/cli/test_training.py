@@ -137,7 +137,6 @@ MASKED = {"proof": {"norm_bound": 1}, "protection": {"aggregation": "masking"}}
     [
         (LOOP.format("np.random.default_rng().random()"), OWN_LOOP, "py:8: train gave two results"),
         (LOOP.format("calls.append(1) or len(calls)"), OWN_LOOP, "py:8: train gave two results"),
-        (LOOP.format(LATER), OWN_LOOP, "set_random_state(round.seed)"),
         (LOOP.format("0") + "    round.state['n'] = 1", OWN_LOOP, "found int under 'n'"),
         (
             LOOP.format("0") + "    round.state['n'] = torch.ones(1)",
@@ -188,6 +187,14 @@ def test_baselines_follow_an_edited_data_file(tmp_path, monkeypatch):
         (tmp_path / "a.csv").write_text("x,y\n" + "".join(rows))
         pooled.append(tclearn.run(scenario).summary["test_score"]["pooled"])
     assert pooled[1] < 0.8 * pooled[0]
+
+
+def test_a_loop_that_remembers_from_round_2_on_runs_with_a_warning(tmp_path):
+    training = {"loop": "mine.py", "baselines": "none"}
+    status, out = run(tmp_path, LOOP.format(LATER), model=LOGISTIC, training=training, rounds=2)
+    assert status == 0
+    assert "warning: in round 2, train gave two results" in out
+    assert "set_random_state(round.seed)" in out
 
 
 def test_baselines_call_a_loop_once_in_each_round(tmp_path):

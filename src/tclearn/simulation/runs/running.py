@@ -149,7 +149,8 @@ def run(
     coalition = bootstrap(scenario, made_by)
     check_device(scenario.training)
     plan = coalition.plan
-    try_own_code(scenario, plan, coalition.cohort)
+    if sentence := try_own_code(scenario, plan, coalition.cohort):
+        warn(sentence)
     needs = estimate_run(scenario, coalition)
     if sentence := check_room(needs, out or RUNS_FOLDER):
         warn(sentence)

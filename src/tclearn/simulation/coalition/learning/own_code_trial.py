@@ -15,7 +15,7 @@ import torch
 
 from tclearn.config.models import ModuleModel
 from tclearn.config.plugin_refs import is_plugin
-from tclearn.config.plugins import PluginError, load_plugin
+from tclearn.config.plugins import Plugin, PluginError, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.aggregation.rules import RuleInputs
 from tclearn.fl.data import Cohort, Samples
@@ -55,13 +55,14 @@ _Trained = tuple[torch.Tensor, LoopState]
 """The weights and the state after a training."""
 
 
-def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> None:
-    """Try the files that a scenario names.
+def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str | None:
+    """Try the files that a scenario names; return a warning if a loop repeats only its first round.
 
     Raises:
         PluginError: One does not repeat its results; the message names it and the likely cause.
     """
     model = plan.model
+    warning = None
     with torch.random.fork_rng(devices=[]):
         if isinstance(section := scenario.model, ModuleModel):
             fault = _find_model_fault(model, cohort.global_set)
@@ -69,10 +70,8 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> None
                 plugin = load_plugin(f"{section.file}:{section.name}", repeatable=False)
                 plugin.fail(f"{plugin.name} {fault}")
         if scenario.training.loop is not None:
-            fault = _find_loop_fault(scenario, plan, cohort.shares[0].train)
-            if fault is not None:
-                plugin = load_plugin(scenario.training.loop, "train", repeatable=False)
-                plugin.fail(f"{plugin.name} {fault}")
+            loop = load_plugin(scenario.training.loop, "train", repeatable=False)
+            warning = _try_loop(loop, scenario, plan, cohort.shares[0].train)
         if scenario.combination is not None:
             rules, faulty = scenario.combination.rules, scenario.combination.declared_faulty
             for number, name in enumerate(rules, 1):
@@ -81,6 +80,7 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> None
                     _try_rule(name, shape, faulty, last=number == len(rules))
         for name in filter(is_plugin, scenario.validation.checks):
             _try_check(name, model, cohort.shares[0].local)
+    return warning
 
 
 def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
@@ -102,8 +102,8 @@ def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
     return None
 
 
-def _find_loop_fault(scenario: Scenario, plan: TrainingPlan, rows: Samples) -> str | None:
-    """Repeat the first two rounds, as a hospital and its auditor will."""
+def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, rows: Samples) -> str | None:
+    """Repeat the first two rounds, as a hospital and its auditor will; a warning, or None."""
     # A loop that cannot train a baseline should fail now, and not after the last round.
     hospital = NO_HOSPITAL if scenario.training.baselines == "all" else scenario.hospitals[0]
     training = replace(plan.training, epochs=1, steps=None, device="cpu")
@@ -118,16 +118,19 @@ def _find_loop_fault(scenario: Scenario, plan: TrainingPlan, rows: Samples) -> s
     for samples in (few, rows):  # few rows may have no gradient: censored patients, say
         first = train(samples, 1, base, {})
         if not _are_same(first, train(samples, 1, base, {})):
-            return _LOOP_DIFFERS
+            loop.fail(f"{loop.name} {_LOOP_DIFFERS}")
         if not first[0].equal(base):
             break
     else:
-        return "did not change the model; train the one that it is given, in place"
+        loop.fail(f"{loop.name} did not change the model; train the one that it is given, in place")
     if scenario.rounds == 1:
         return None
     second = train(samples, 2, *first)
     train(samples, 1, second[0], {})  # as another hospital would, this overwrites global variables
-    return None if _are_same(second, train(samples, 2, *first)) else _LOOP_DIFFERS
+    if _are_same(second, train(samples, 2, *first)):
+        return None
+    # Release 0.3.0 runs such a loop, so it is not refused. Only level L5 needs it to repeat.
+    return f"warning: in round 2, {loop.name} {_LOOP_DIFFERS}"
 
 
 def _are_same(one: _Trained, other: _Trained) -> bool:
