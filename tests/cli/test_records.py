@@ -98,7 +98,7 @@ def test_an_audit_with_the_data_needs_the_true_list_of_patients(folder):
         ("data.arrivals.column=sen", "'seen'"),
         ("data.arrivals.rate=5 %", "either a rate or a column"),
         ("data.arrivals.blocks_per_year=366", "over the limit of 512"),
-        ("training.pipeline=true", "cannot be combined"),
+        ("training.pipeline=true", "needs a round that is known in advance"),
     ],
 )
 def test_a_mistake_is_named_without_the_id_of_a_patient(folder, setting, message):

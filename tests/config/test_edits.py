@@ -19,6 +19,7 @@ NEEDS_ITS_HOSPITALS = {
     "scp-stellar-core": "unknown hospital 'blockdaemon-1'",
     "unsafe-join": "unknown hospital 'hospital-4'",
     "peer-review": "expected at most 1: 1 may review the data",
+    "selection": "needs 4 hospitals to leave out one",
     "table-review": "expected at most 2: 2 may review the data",
 }
 """What declares quorum sets, reviews or a site by name, and what is said of it."""

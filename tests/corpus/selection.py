@@ -118,7 +118,10 @@ SELECTION: Mapping[str, tuple[Attack, str]] = {
         recorded(edit_left_out=lambda entry, _: replace(entry, proof=None)),
         "BAD_NORM h1 1",
     ),
-    "left_out_with_a_false_proof": (recorded(edit_left_out=_with_a_kept_proof), "BAD_PROOF - 1"),
+    "left_out_with_a_false_proof": (
+        recorded(edit_left_out=_with_a_kept_proof),
+        "NORM h1 1, BAD_PROOF - 1",
+    ),
     "left_out_without_a_signature": (
         recorded(edit_attestations=lambda seals: seals[:-1]),
         "BAD_ATTESTATION h1 1",

@@ -290,7 +290,7 @@ def test_what_cannot_protect_is_refused_with_the_reason(
             {"protocol": {"name": "authority"}},
             "a fork of the ledger would expose individual updates",
         ),
-        ({"combination": {"rules": ["median"]}}, "needs individual updates"),
+        ({"combination": {"rules": ["median"]}}, "needs single updates"),
     ],
     ids=["in turn", "unproven", "three", "65", "by majority", "by one", "compared"],
 )
