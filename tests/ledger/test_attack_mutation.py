@@ -31,6 +31,10 @@ PROCESSES = 2
 SURVIVED = "-"
 
 EQUIVALENT: Mapping[str, str] = {
+    "ledger/audit/consent:_read_commitments: ((each.author, each.data) for each in body.admitted"
+    " if each.data) without each.data": (
+        "consent is checked only on a valid replica with data blocks, where every update has one"
+    ),
     "ledger/format/codec:read: raise schema_violation(repr(only), value[key])": (
         "whoever reads a map with a fixed key has looked at it before: the version, or the kind"
     ),

@@ -13,6 +13,7 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.fl.baselines import count_baseline_rows
 from tclearn.fl.learning import count_work
+from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.stopwatch import Stopwatch, timing_training
 from tclearn.formatting.humanize import plural, rough_time, size
 
@@ -144,7 +145,10 @@ class _RoundTimer:
         row_counts = count_baseline_rows(cohort) if has_baselines else []
         per_round = sum(count_work(plan.model, plan.training, each) for each in row_counts)
         trained_count = count_turns(scenario) * per_round
-        scored_count = (1 + len(row_counts)) * len(cohort.test_set)
+        scored_rows = len(cohort.test_set)
+        if scored_rows and plan.model.task is CLASSIFICATION and plan.model.class_count == 2:
+            scored_rows += len(cohort.global_set)  # each model's cut-off is chosen on G
+        scored_count = (1 + len(row_counts)) * scored_rows
         work = self._coalition.operations
         forward_share = work.forward / work.training if work.training else 1 / 3
         return TimeLeft(
