@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from tclearn.config.document import Document
 from tclearn.config.fields import NAME_PATTERN
-from tclearn.config.python_overrides import Settings, to_cli_settings
+from tclearn.config.python_overrides import Settings, to_cli_settings, with_seed
 from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.loading.data import scenario_warnings
@@ -53,7 +53,7 @@ def run_from_source(
         write_stderr(
             f"{quote_word(str(out))} already exists; this run is in {quote_word(str(place))}"
         )
-    chosen = _with_seed(to_cli_settings(settings, place), seed)
+    chosen = with_seed(to_cli_settings(settings, place), seed)
     if data is not None:
         from tclearn.simulation.runs.dataframe_input import write_frame
 
@@ -103,7 +103,7 @@ def run_study_from_source(
         source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
     )
     overrides = to_cli_settings(settings, place)
-    file = study_from(document, _with_seed(overrides, seed))
+    file = study_from(document, with_seed(overrides, seed))
     if is_named(source):
         repeat = study_command(str(source), overrides, seed, workers=workers)
     else:
@@ -145,7 +145,7 @@ def measure_tolerance_of_source(
         source, "scenario", lambda name: _free(out or STUDIES_FOLDER / f"{name}-threshold", ("",))
     )
     overrides = to_cli_settings(settings, place)
-    scenario = scenario_from(document, _with_seed(overrides, seed))
+    scenario = scenario_from(document, with_seed(overrides, seed))
     return present_tolerance(
         measure_tolerance(scenario, place, margin=margin, seeds=seeds, workers=workers)
     )
@@ -164,10 +164,6 @@ def _open_source(
         return read_python_source(source, kind, place(source)), place(source)
     document = read_python_source(source, kind)
     return document, place(document.tree)
-
-
-def _with_seed(overrides: Sequence[str], seed: int | None) -> tuple[str, ...]:
-    return tuple(overrides) if seed is None else (*overrides, f"seed={seed}")
 
 
 def _catch_signals() -> AbstractContextManager[Stop]:

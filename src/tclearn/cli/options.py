@@ -90,13 +90,6 @@ SchedulerOption = Annotated[
     str | None,
     typer.Option(metavar="ADDR", help="With dask: the scheduler, such as tcp://host:8786."),
 ]
-
-
-def with_seed(overrides: list[str] | None, seed: str | None) -> list[str]:
-    """Return the values of ``--set`` and ``--seed`` as one list."""
-    return [*(overrides or ()), *(() if seed is None else (f"seed={seed}",))]
-
-
 DecimalOption = Annotated[
     Literal[".", ","] | None,
     typer.Option(metavar="SIGN", help="The decimal separator, if the table is ambiguous."),

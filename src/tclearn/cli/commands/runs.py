@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.python_overrides import with_seed
 from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr
@@ -27,7 +28,6 @@ from ..options import (
     SeedOption,
     SetOption,
     WorkersOption,
-    with_seed,
 )
 
 if TYPE_CHECKING:

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from tclearn.config.python_overrides import with_seed
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.osutil.signals import stop_on_signal
 
@@ -19,7 +20,6 @@ from ..options import (
     SeedOption,
     SetOption,
     complete_studies,
-    with_seed,
 )
 
 commands = typer.Typer()

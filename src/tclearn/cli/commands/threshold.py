@@ -5,12 +5,13 @@ from typing import Annotated
 
 import typer
 
+from tclearn.config.python_overrides import with_seed
 from tclearn.formatting.parts import Output
 from tclearn.osutil.signals import stop_on_signal
 
 from ..bar import progress_bar
 from ..command import command
-from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption, with_seed
+from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption
 
 commands = typer.Typer()
 
