@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from tclearn.fl.errors import DataError
     from tclearn.ledger.audit import AuditReport
     from tclearn.ledger.errors import StoreError
+    from tclearn.osutil.engines.engine import EngineError
     from tclearn.reports.data_dictionary import DataDictionary
     from tclearn.simulation.runs.errors import ReportError
     from tclearn.simulation.runs.packing import PackedRun
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DataError",
+    "EngineError",
     "Error",
     "ReportError",
     "ScenarioError",
@@ -62,6 +64,7 @@ __all__ = [
 
 _ERRORS: Final = {
     "DataError": "tclearn.fl.errors",
+    "EngineError": "tclearn.osutil.engines.engine",
     "ReportError": "tclearn.simulation.runs.errors",
     "ScenarioError": "tclearn.config.errors",
     "StoreError": "tclearn.ledger.errors",
@@ -114,6 +117,7 @@ def run(
         ScenarioError: The scenario is invalid, or does not fit the data.
         DataError: The data cannot be used for training.
         StoreError: The run cannot be written.
+        EngineError: The workers cannot be started, or were lost too often.
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     from tclearn.api.running import run_from_source
