@@ -85,7 +85,7 @@ def score_run_baselines(
         turns,
         _PROGRESS.get(),
         workers.starmap,
-        together=workers.engine is None,
+        has_workers=workers.engine is not None,
     )
     return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
 

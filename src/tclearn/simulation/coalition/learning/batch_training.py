@@ -21,7 +21,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.data import Samples
 from tclearn.fl.dp import Privacy, clip_and_noise, train_privately
-from tclearn.fl.learning import learn
+from tclearn.fl.learning import learn, trains_as_batch
 from tclearn.fl.model import ModelSpec, flatten, from_bytes
 from tclearn.fl.training.loop_memory import LoopMemory, LoopState
 from tclearn.fl.training.spec import TrainingSpec
@@ -105,6 +105,8 @@ class BatchTraining:
         """What a user's loop keeps from round to round."""
         self._workers = workers
         self._together = together
+        has_workers = workers.engine is not None
+        self._is_one_batch = trains_as_batch(plan.model, plan.training, has_workers=has_workers)
         self._global_sets = dict.fromkeys(jobs, plan.global_set)
         self._rounds: dict[_Round, dict[str, Pending[_Trained]]] = {}
         """The trainings that have begun, by instance."""
@@ -176,14 +178,6 @@ class BatchTraining:
             self._joint[key] = collude(joint_attack, observed.knowledge())
         joint_delta = self._joint[key]
         return own.then(lambda _: joint_delta)
-
-    @property
-    def _is_one_batch(self) -> bool:
-        """Whether one computation trains all hospitals, instead of one for each."""
-        if self._plan.model.task.is_policy:
-            return True  # the last bits of a policy depend on its batch, so it is never split
-        is_dense_sgd = self._plan.model.net is None and self._plan.training.is_plain_sgd
-        return is_dense_sgd and self._workers.engine is None
 
     def _vote_limits(self, threshold: AcceptanceThreshold) -> VoteLimits:
         """What a candidate must meet to get the vote of a hospital with this threshold."""
