@@ -201,11 +201,11 @@ def test_a_loop_that_remembers_from_round_2_on_runs_with_a_warning(tmp_path):
 def test_a_loop_that_remembers_gets_no_workers(tmp_path):
     training = {"loop": "mine.py", "baselines": "none"}
     run(tmp_path, LOOP.format(LATER), model=LOGISTIC, training=training, rounds=2)
-    words = "run", tmp_path / "mine.yaml", "--out", tmp_path / "two", "--allow-code", "--workers=2"
-    with patch("tclearn.osutil.engines.choice.LocalEngine", side_effect=AssertionError):
-        status, out, err = called(*words)
-    assert status == 0
-    assert "so this run uses none" in " ".join(f"{out} {err}".split())
+    again = "run", tmp_path / "mine.yaml", "--out", tmp_path / "two"
+    for words in (again, ("audit", tmp_path / "run", "--level", "L5")):
+        with patch("tclearn.osutil.engines.choice.LocalEngine", side_effect=AssertionError):
+            _, out, err = called(*words, "--allow-code", "--workers=2")
+        assert "none are started; the training loop" in " ".join(f"{out} {err}".split())
 
 
 def test_baselines_call_a_loop_once_in_each_round(tmp_path):

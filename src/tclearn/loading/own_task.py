@@ -38,6 +38,7 @@ class OwnTask(Task):
         if not isinstance(plugin.made, type):
             plugin.refuse("a class", f"{plugin.made!r:.60}")
         self._own = plugin()
+        self._constructed = dict(self._attributes)
         scores = getattr(self._own, "scores", ())
         if not isinstance(scores, tuple | list) or not all(
             isinstance(each, str) and re.match(NAME_PATTERN, each) and each != DOSING.reported
@@ -57,16 +58,31 @@ class OwnTask(Task):
 
         `output_shape` sees all targets, so a task may keep something of them, such as their scale.
         """
-        attributes = {}
-        for name, value in getattr(self._own, "__dict__", {}).items():
+        return OwnTask, (self._reference,), self._pickle_attributes()
+
+    def find_lost_attribute(self) -> str | None:
+        """An attribute that no worker gets: it was set after construction, and cannot be sent."""
+        sendable = self._pickle_attributes()
+        for name, value in self._attributes.items():
+            if name not in sendable and value is not self._constructed.get(name):
+                return name
+        return None
+
+    @property
+    def _attributes(self) -> dict[str, object]:
+        return getattr(self._own, "__dict__", {})
+
+    def _pickle_attributes(self) -> dict[str, bytes]:
+        pickled = {}
+        for name, value in self._attributes.items():
             # A lambda, say, cannot travel. It stays as the constructor makes it.
             with suppress(pickle.PicklingError, AttributeError, TypeError):
-                attributes[name] = pickle.dumps(value)
-        return OwnTask, (self._reference,), attributes
+                pickled[name] = pickle.dumps(value)
+        return pickled
 
     def __setstate__(self, attributes: Mapping[str, bytes]) -> None:
         for name, pickled in attributes.items():
-            vars(self._own)[name] = pickle.loads(pickled)  # noqa: S301 (from `__reduce__`)
+            self._attributes[name] = pickle.loads(pickled)  # noqa: S301 (from `__reduce__`)
 
     def output_shape(self, targets: Targets) -> tuple[int, ...]:
         shape = self._call("output_shape", targets.copy())

@@ -14,6 +14,7 @@ from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs import worker_choice
 from tclearn.simulation.runs.worker_choice import count_workers, open_workers
+from tests.support.own_code import allowed
 from tests.support.program import summary
 
 HEAVY = {
@@ -75,6 +76,35 @@ def test_workers_have_started_before_the_first_round_is_timed():
     before = len(multiprocessing.active_children())
     with open_workers(EngineChoice(workers=2), scenario, bootstrap(scenario), pytest.fail):
         assert len(multiprocessing.active_children()) == before + 2
+
+
+CLOSURE_TASK = """
+class Task:
+    def __init__(self):
+        self.distance = lambda errors: errors.abs().mean()
+
+    def output_shape(self, targets):
+        self.rescale = lambda errors: errors / float(targets.std())
+        return (1,)
+
+    def loss(self, outputs, targets):
+        return self.distance(self.rescale(outputs - targets))
+"""
+
+
+def test_a_task_that_gains_a_closure_gets_no_processes(tmp_path):
+    (tmp_path / "task.py").write_text(CLOSURE_TASK)
+    rows = "".join(f"{row % 7},{row % 7 * 5}\n" for row in range(300))
+    (tmp_path / "table.csv").write_text(f"a,y\n{rows}")
+    keys = {"scenario": "own", "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
+    (tmp_path / "own.yaml").write_text(json.dumps(keys))
+    warnings = []
+    with allowed():
+        scenario = load(tmp_path / "own.yaml")
+        choice = EngineChoice(workers=2)
+        with open_workers(choice, scenario, bootstrap(scenario), warnings.append) as workers:
+            assert workers.engine is None
+    assert "the task's attribute 'rescale' cannot be pickled" in warnings[0]
 
 
 AFTER_TORCH = """

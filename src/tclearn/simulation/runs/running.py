@@ -157,9 +157,6 @@ def run(
     plan = coalition.plan
     if sentence := try_own_code(scenario, plan, coalition.cohort):
         warn(sentence)
-        if engine != DEFAULT_ENGINE:
-            warn("such a loop would give other results in workers, so this run uses none")
-        engine = EngineChoice(workers=1)
     needs = _check_needs(scenario, coalition, out or RUNS_FOLDER, warn)
     unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
     if unscored:

@@ -9,6 +9,7 @@ from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.fl.training.numerics import depends_on_alignment
+from tclearn.loading.own_task import OwnTask
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
@@ -16,6 +17,7 @@ from tclearn.osutil.workers import usable_cpus
 
 from ..coalition.baselines import count_authors
 from ..coalition.bootstrap import Coalition
+from ..coalition.learning.own_code_trial import is_loop_repeatable
 from ..coalition.workers import NO_WORKERS, Workers
 
 _OPERATIONS_PER_S: Final = 10**10
@@ -26,10 +28,6 @@ _RUN_MIN_S: Final = 30
 """The least work for which workers pay, because each takes seconds to load torch."""
 _COMPUTATION_MIN_S: Final = 0.2
 """The least work of a single training or proof that is worth handing over."""
-_UNPINNED: Final = (
-    "worker processes would give other last digits, so none are started; the usual cause is that "
-    "torch was used before tclearn"
-)
 
 
 @contextmanager
@@ -43,8 +41,8 @@ def open_workers(
     """
     process_count, thread_count = count_workers(choice, scenario, coalition)
     uses_processes = process_count > 1 or choice.name == "dask"
-    if uses_processes and depends_on_alignment():
-        warn(_UNPINNED)
+    if uses_processes and (reason := _why_results_would_differ(scenario, coalition)):
+        warn(f"worker processes would give other results, so none are started; {reason}")
         uses_processes = False
     workers = NO_WORKERS
     with ExitStack() as stack:
@@ -60,6 +58,18 @@ def open_workers(
             stack.callback(threads.shutdown, wait=False, cancel_futures=True)
             workers = replace(workers, threads=threads)
         yield workers
+
+
+def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str | None:
+    """What keeps other processes from computing the same as this one, if anything does."""
+    if depends_on_alignment():
+        return "the usual cause is that torch was used before tclearn"
+    task = coalition.plan.model.task
+    if isinstance(task, OwnTask) and (name := task.find_lost_attribute()):
+        return f"the task's attribute '{name}' cannot be pickled"
+    if not is_loop_repeatable(scenario, coalition.plan, coalition.cohort):
+        return "the training loop does not repeat its results; does it use global variables?"
+    return None
 
 
 def _await_start(workers: Workers) -> None:

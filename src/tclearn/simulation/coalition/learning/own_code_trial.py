@@ -85,6 +85,20 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
     return warning
 
 
+def is_loop_repeatable(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bool:
+    """Whether the training loop passes its trial, as the built-in one always does.
+
+    A copy of a user's file is tried, so that the trial leaves no values in the loop that trains.
+    """
+    if scenario.training.loop is None:
+        return True
+    with torch.random.fork_rng(devices=[]), suppress(PluginError):
+        copy = load_plugin(scenario.training.loop, "train", repeatable=False, fresh=True)
+        with_copy = replace(plan, training=replace(plan.training, loop=copy))
+        return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is None
+    return False
+
+
 def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
     weights = _draw_weights(model, 0)
     features = torch.tensor(samples.features[:_ROWS])
