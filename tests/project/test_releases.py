@@ -181,9 +181,19 @@ def find_unreproduced(folder):
     return sentences
 
 
+def commit_of(release):
+    """Tags are not in every clone, but a release is the parent of the commit of its record."""
+    if not release.startswith("v"):
+        return release
+    words = "git", "log", "-1", "--diff-filter=A", "--format=%H", HERE / release / "public.txt"
+    added = subprocess.run(words, cwd=ROOT, capture_output=True, text=True).stdout.strip()
+    return f"{added}^"
+
+
 def run_with_release(stored, folder):
     """Let the release's own sources repeat its runs on this processor."""
-    archive = subprocess.run(["git", "archive", stored.name], cwd=ROOT, capture_output=True)
+    commit = commit_of(stored.name)
+    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
     if archive.returncode:
         pytest.skip("the record is of another processor, and this checkout lacks its commit")
     (folder / "release").mkdir()
