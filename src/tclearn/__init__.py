@@ -117,7 +117,7 @@ def run(
         ScenarioError: The scenario is invalid, or does not fit the data.
         DataError: The data cannot be used for training.
         StoreError: The run cannot be written.
-        EngineError: The workers cannot be started, or were lost too often.
+        EngineError: The number of workers is invalid, or they cannot start or were lost too often.
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
     """
     from tclearn.api.running import run_from_source

@@ -172,8 +172,8 @@ def load_plugin(text: str, *agreed: str, repeatable: bool = True, fresh: bool = 
         raise PluginError(describe_refusal(plugin_ref.file, source))
     siblings = read_siblings(Path(plugin_ref.file))
     execute = _run.__wrapped__ if fresh else _run
-    module, lines = execute(plugin_ref.file, source, tuple(siblings.items()), repeatable, fresh)
-    # pickle finds classes by this name, which the same file in another folder may have taken since.
+    module, lines = execute(plugin_ref.file, source, tuple(siblings.items()), repeatable)
+    # pickle finds classes by this name, which a copy of the file may have taken since.
     sys.modules[module.__name__] = module
     names = vars(module)
     for name in (plugin_ref.name,) if plugin_ref.name else agreed:
@@ -262,12 +262,10 @@ def read_sources(names: Iterable[str]) -> Mapping[str, bytes]:
 
 @lru_cache(FILES_MAX)
 def _run(
-    file: str, source: bytes, siblings: tuple[tuple[str, bytes], ...], repeatable: bool, fresh: bool
+    file: str, source: bytes, siblings: tuple[tuple[str, bytes], ...], repeatable: bool
 ) -> tuple[ModuleType, Mapping[str, int]]:
     """Execute a file; return its module, and the line of each class and function."""
-    # One file may be a task, a loop and a rule; pickle tells their classes apart by module name.
-    variant = ("_repeatable" if repeatable else "") + ("_fresh" if fresh else "")
-    module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}{variant}")
+    module = ModuleType(f"tclearn_own_{Path(file).stem}_{sha256(source).hex()[:8]}")
     built_in = repeatable_builtins() if repeatable else vars(builtins)
     if siblings:
         built_in = SiblingImporter(module, Path(file), source, dict(siblings), built_in).built_in

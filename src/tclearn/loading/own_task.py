@@ -5,10 +5,8 @@ It needs `output_shape(targets)` and `loss(outputs, targets)`. Every other metho
 """
 # ruff: noqa: D102 (overrides are described in Task)
 
-import pickle
 import re
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable
 from functools import partial
 from numbers import Integral
 from typing import Any, Final, Never
@@ -22,6 +20,9 @@ from tclearn.config.plugins import LEARNING_SECONDS_MAX, load_plugin
 from tclearn.fl.tasks import DOSING, MILLION, Tallies, Targets, Task
 
 STRATA_MAX: Final = 100
+
+_Preparation = tuple[str, Targets]
+"""A call before the first training: the name of the method, and its argument."""
 
 
 class OwnTask(Task):
@@ -38,7 +39,7 @@ class OwnTask(Task):
         if not isinstance(plugin.made, type):
             plugin.refuse("a class", f"{plugin.made!r:.60}")
         self._own = plugin()
-        self._constructed = dict(self._attributes)
+        self._preparations: list[_Preparation] = []
         scores = getattr(self._own, "scores", ())
         if not isinstance(scores, tuple | list) or not all(
             isinstance(each, str) and re.match(NAME_PATTERN, each) and each != DOSING.reported
@@ -53,38 +54,19 @@ class OwnTask(Task):
         self.scores = tuple(dict.fromkeys((*scores, *Task.scores)))
         self.reported = self.scores[0]
 
-    def __reduce__(self) -> tuple[Callable[[str], "OwnTask"], tuple[str], Mapping[str, bytes]]:
-        """A worker constructs the task again, and then receives its attributes.
+    def __reduce__(self) -> tuple[Callable[[str], "OwnTask"], tuple[str], list[_Preparation]]:
+        """A worker constructs the task again, and repeats the calls that showed it all targets.
 
-        `output_shape` sees all targets, so a task may keep something of them, such as their scale.
+        A task may keep something of them, such as their scale, in places that pickle cannot copy.
         """
-        return OwnTask, (self._reference,), self._pickle_attributes()
+        return OwnTask, (self._reference,), self._preparations
 
-    def find_lost_attribute(self) -> str | None:
-        """An attribute that no worker gets: it was set after construction, and cannot be sent."""
-        sendable = self._pickle_attributes()
-        for name, value in self._attributes.items():
-            if name not in sendable and value is not self._constructed.get(name):
-                return name
-        return None
-
-    @property
-    def _attributes(self) -> dict[str, object]:
-        return getattr(self._own, "__dict__", {})
-
-    def _pickle_attributes(self) -> dict[str, bytes]:
-        pickled = {}
-        for name, value in self._attributes.items():
-            # A lambda, say, cannot travel. It stays as the constructor makes it.
-            with suppress(pickle.PicklingError, AttributeError, TypeError):
-                pickled[name] = pickle.dumps(value)
-        return pickled
-
-    def __setstate__(self, attributes: Mapping[str, bytes]) -> None:
-        for name, pickled in attributes.items():
-            self._attributes[name] = pickle.loads(pickled)  # noqa: S301 (from `__reduce__`)
+    def __setstate__(self, preparations: list[_Preparation]) -> None:
+        for method, targets in preparations:
+            getattr(self, method)(targets)
 
     def output_shape(self, targets: Targets) -> tuple[int, ...]:
+        self._preparations.append(("output_shape", targets))
         shape = self._call("output_shape", targets.copy())
         sizes = shape if isinstance(shape, tuple | list) else ()
         if not sizes or not all(isinstance(each, Integral) and int(each) > 0 for each in sizes):
@@ -104,6 +86,7 @@ class OwnTask(Task):
     def strata(self, targets: Targets) -> NDArray[np.int64]:
         if not self._has("strata"):
             return super().strata(targets)
+        self._preparations.append(("strata", targets))
         strata = self._call_for_array("strata", targets.copy())
         if strata.shape != (len(targets),) or not np.isin(strata, range(STRATA_MAX)).all():
             self._refuse("strata", f"an integer below {STRATA_MAX} for each row", strata)

@@ -104,17 +104,25 @@ def test_a_users_model_and_the_state_of_its_loop_travel(workers, monkeypatch):
 
 
 SCALED_TASK = """
+import torch
+
 class Task:
+    scale = 1.0
+
     def __init__(self):
-        self.scale = 1.0
-        self.distance = lambda errors: errors.abs().mean()
+        self.distance = torch.nn.L1Loss()
+        self.shifted = lambda outputs: outputs
 
     def output_shape(self, targets):
-        self.scale = float(targets.std())
+        Task.scale = float(targets.std())
         return (1,)
 
+    def strata(self, targets):
+        self.shifted = lambda outputs: outputs + float(targets.mean())
+        return targets[:, 0] > 0
+
     def loss(self, outputs, targets):
-        return self.distance((outputs - targets) / self.scale)
+        return self.distance(self.shifted(outputs), targets) / self.scale
 """
 LOADING_LOOP = """
 import torch
@@ -133,54 +141,14 @@ def train(model, round):
 """
 
 
-def load_with_task(folder, **keys):
-    rows = "".join(f"{row % 7},{row % 11},{row % 7 * 5}\n" for row in range(300))
-    (folder / "table.csv").write_text(f"a,b,y\n{rows}")
-    keys |= {"rounds": 1, "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
-    (folder / "own.yaml").write_text(json.dumps(SMALL | keys))
-    return load(folder / "own.yaml")
-
-
 def test_what_a_users_task_keeps_of_the_targets_travels(workers, monkeypatch, tmp_path):
     (tmp_path / "task.py").write_text(SCALED_TASK)
+    rows = "".join(f"{row % 7},{row % 11},{row % 7 * 5}\n" for row in range(300))
+    (tmp_path / "table.csv").write_text(f"a,b,y\n{rows}")
+    keys = {"rounds": 1, "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
+    (tmp_path / "own.yaml").write_text(json.dumps(SMALL | keys))
     with allowed():
-        check_same(load_with_task(tmp_path), workers, monkeypatch)
-
-
-SCALER_TASK = """
-class Scaler:
-    scale = 1.0
-
-class Task:
-    scaler = Scaler()
-
-    def output_shape(self, targets):
-        self.scaler = Scaler()
-        self.scaler.scale = float(targets.std())
-        return (1,)
-
-    def loss(self, outputs, targets):
-        return ((outputs - targets) / self.scaler.scale).abs().mean()
-
-def combine(updates, faulty):
-    return updates.mean(0)
-"""
-
-
-@pytest.mark.parametrize(
-    "keys",
-    [
-        {"training": {"scheme": "fedavg", "loop": "task.py", "epochs": 1}},
-        {"combination": {"rules": ["task.py"]}},
-    ],
-    ids=["loop", "rule"],
-)
-def test_a_tasks_objects_travel_if_its_file_is_also_loaded_as_another_part(
-    keys, workers, monkeypatch, tmp_path
-):
-    (tmp_path / "task.py").write_text(SCALER_TASK + LOADING_LOOP.replace(", num_workers=1", ""))
-    with allowed():
-        check_same(load_with_task(tmp_path, **keys), workers, monkeypatch)
+        check_same(load(tmp_path / "own.yaml"), workers, monkeypatch)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a DataLoader never forks")

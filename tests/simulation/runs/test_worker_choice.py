@@ -70,6 +70,12 @@ def test_a_users_loop_and_a_gpu_get_processes_only_on_request(keys):
     assert count_workers(DEFAULT_ENGINE, own, bootstrap(scenario)) == (1, 1)
 
 
+def test_a_users_task_gets_processes_only_on_request():
+    scenario = heavy()
+    own = scenario.model_copy(update={"task": "task.py"})
+    assert count_workers(DEFAULT_ENGINE, own, bootstrap(scenario)) == (1, 1)
+
+
 @pytest.mark.slow
 def test_workers_have_started_before_the_first_round_is_timed():
     scenario = load("quickstart")
@@ -78,33 +84,36 @@ def test_workers_have_started_before_the_first_round_is_timed():
         assert len(multiprocessing.active_children()) == before + 2
 
 
-CLOSURE_TASK = """
-class Task:
-    def __init__(self):
-        self.distance = lambda errors: errors.abs().mean()
+HEAD_ONLY = """
+import torch
+from torch import nn
 
-    def output_shape(self, targets):
-        self.rescale = lambda errors: errors / float(targets.std())
-        return (1,)
+class Head(nn.Linear):
+    pass
 
-    def loss(self, outputs, targets):
-        return self.distance(self.rescale(outputs - targets))
+def Model(inputs, classes):
+    return nn.Sequential(nn.Linear(inputs, 4), Head(4, classes))
+
+def train(model, round):
+    (head,) = (each for each in model.modules() if isinstance(each, Head))
+    optimizer = torch.optim.SGD(head.parameters(), 0.1)
+    for inputs, targets in round.batches():
+        optimizer.zero_grad()
+        round.loss(model(inputs), targets).backward()
+        optimizer.step()
 """
 
 
-def test_a_task_that_gains_a_closure_gets_no_processes(tmp_path):
-    (tmp_path / "task.py").write_text(CLOSURE_TASK)
-    rows = "".join(f"{row % 7},{row % 7 * 5}\n" for row in range(300))
-    (tmp_path / "table.csv").write_text(f"a,y\n{rows}")
-    keys = {"scenario": "own", "task": "task.py", "data": {"source": "table.csv", "targets": ["y"]}}
-    (tmp_path / "own.yaml").write_text(json.dumps(keys))
-    warnings = []
+@pytest.mark.slow
+def test_a_loop_that_looks_for_the_classes_of_its_file_gets_processes(tmp_path):
+    (tmp_path / "own.py").write_text(HEAD_ONLY)
+    keys = {"model": {"kind": "module", "file": "own.py"}, "training": {"loop": "own.py"}}
+    (tmp_path / "own.yaml").write_text(json.dumps(HEAVY | keys))
     with allowed():
         scenario = load(tmp_path / "own.yaml")
         choice = EngineChoice(workers=2)
-        with open_workers(choice, scenario, bootstrap(scenario), warnings.append) as workers:
-            assert workers.engine is None
-    assert "the task's attribute 'rescale' cannot be pickled" in warnings[0]
+        with open_workers(choice, scenario, bootstrap(scenario), pytest.fail) as workers:
+            assert workers.count == 2
 
 
 AFTER_TORCH = """

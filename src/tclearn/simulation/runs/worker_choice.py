@@ -7,9 +7,9 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from typing import Final
 
+from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.training.numerics import depends_on_alignment
-from tclearn.loading.own_task import OwnTask
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
@@ -17,7 +17,7 @@ from tclearn.osutil.workers import usable_cpus
 
 from ..coalition.baselines import count_authors
 from ..coalition.bootstrap import Coalition
-from ..coalition.learning.own_code_trial import is_loop_repeatable
+from ..coalition.learning.own_code_trial import loop_remembers
 from ..coalition.workers import NO_WORKERS, Workers
 
 _OPERATIONS_PER_S: Final = 10**10
@@ -64,10 +64,7 @@ def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str |
     """What keeps other processes from computing the same as this one, if anything does."""
     if depends_on_alignment():
         return "the usual cause is that torch was used before tclearn"
-    task = coalition.plan.model.task
-    if isinstance(task, OwnTask) and (name := task.find_lost_attribute()):
-        return f"the task's attribute '{name}' cannot be pickled"
-    if not is_loop_repeatable(scenario, coalition.plan, coalition.cohort):
+    if loop_remembers(scenario, coalition.plan, coalition.cohort):
         return "the training loop does not repeat its results; does it use global variables?"
     return None
 
@@ -118,5 +115,6 @@ def _may_train_elsewhere(scenario: Scenario) -> bool:
     """Whether processes are safe to start without being asked for."""
     if multiprocessing.current_process().daemon:
         return False  # Python lets such a process start no others
-    # A user's loop may rely on one process, and several copies of a model may not fit one GPU.
-    return scenario.training.loop is None and scenario.training.device == "cpu"
+    if scenario.training.loop is not None or is_plugin(scenario.task):
+        return False  # what a user's code keeps between calls would differ from worker to worker
+    return scenario.training.device == "cpu"  # several copies of a model may not fit one GPU

@@ -85,17 +85,18 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
     return warning
 
 
-def is_loop_repeatable(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bool:
-    """Whether the training loop passes its trial, as the built-in one always does.
+def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bool:
+    """Whether a trial shows that a user's loop keeps values from round to round outside its state.
 
-    A copy of a user's file is tried, so that the trial leaves no values in the loop that trains.
+    A copy of its file is tried, so that the trial leaves no values in the loop that trains. A copy
+    that fails shows nothing: it may look for its own classes in the model, and find none.
     """
     if scenario.training.loop is None:
-        return True
+        return False
     with torch.random.fork_rng(devices=[]), suppress(PluginError):
         copy = load_plugin(scenario.training.loop, "train", repeatable=False, fresh=True)
         with_copy = replace(plan, training=replace(plan.training, loop=copy))
-        return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is None
+        return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is not None
     return False
 
 
@@ -146,7 +147,7 @@ def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, rows: Sample
     train(samples, 1, second[0], {})  # as another hospital would, this overwrites global variables
     if _are_same(second, train(samples, 2, *first)):
         return None
-    # Release 0.3.0 runs such a loop, so it is not refused. Only level L5 needs it to repeat.
+    # Release 0.3.0 runs such a loop, so it is not refused. Only L5 and resuming repeat it.
     return f"warning: in round 2, {loop.name} {_LOOP_DIFFERS}"
 
 
