@@ -392,6 +392,18 @@ def _has_times(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> boo
     return bool(2 * (_read_numbers(table, name, spec)[rows] > 0).sum() >= rows.sum())
 
 
+def _has_measurements(table: Table, name: str, spec: TableSpec) -> bool:
+    """Whether a column has numbers that are no codes: many different ones, or large ones.
+
+    Censored rows may have few times, because they are few, or because a study ended for all.
+    """
+    try:
+        numbers = _read_numbers(table, name, spec)
+    except DataError:
+        return False
+    return not has_few_values(table, name, spec) or bool((numbers > CLASSES_MAX).any())
+
+
 def _guess_censoring_time(
     table: Table, spec: TableSpec, is_censored: BoolArray, remarks: list[str]
 ) -> TableSpec:
@@ -401,7 +413,7 @@ def _guess_censoring_time(
         fits = endpoints_of(name) <= endpoints_of(time) and name not in spec.drop
         if (
             fits
-            and _count_numbers(table, name, spec)
+            and _has_measurements(table, name, spec)
             and _has_times(table, name, spec, is_censored)
         ):
             remarks.append(

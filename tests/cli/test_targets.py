@@ -219,6 +219,18 @@ def test_a_declared_event_that_looks_wrong_gets_a_warning(status, event, warning
     assert warning in str(scenario_warnings(declare(f"targets: [time, status], event: {event}")))
 
 
+def test_censored_rows_may_all_have_one_time_but_a_flag_is_no_time():
+    save(
+        vital_status=words("Dead", "Alive"),
+        days_to_death=words(DAYS, ""),
+        follow_up=words("", "1"),
+        days_to_last_follow_up=words("", "1825"),
+    )
+    scenario, dataset, _ = propose()
+    assert scenario.data.censoring_time == "days_to_last_follow_up"
+    assert dataset.targets[:, 0].tolist() == words(DAYS, 1825).tolist()
+
+
 @pytest.mark.parametrize(
     ("keys", "task", "problem"),
     [
