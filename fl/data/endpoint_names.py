@@ -99,6 +99,12 @@ def names_follow_up(name: str) -> bool:
     return is_time and _is_about_survival(words) and not names_event(name)
 
 
+def names_time(name: str) -> bool:
+    """Whether a name has a word for time or for its unit: `followup_days`, but not `followup`."""
+    words, _ = _split(name)
+    return not words.isdisjoint(_TIMES)
+
+
 def names_interval(name: str) -> bool:
     """Whether a column is named like an end of an interval of follow-up, as R's `tstop` is."""
     return name.lower() in ("start", "stop", "tstart", "tstop", "exit")

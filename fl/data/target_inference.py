@@ -33,6 +33,7 @@ from .endpoint_names import (
     names_follow_up,
     names_interval,
     names_survival,
+    names_time,
 )
 from .spec import TableSpec
 from .targets import plain_flag, read_flags
@@ -392,16 +393,13 @@ def _has_times(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> boo
     return bool(2 * (_read_numbers(table, name, spec)[rows] > 0).sum() >= rows.sum())
 
 
-def _has_measurements(table: Table, name: str, spec: TableSpec) -> bool:
-    """Whether a column has numbers that are no codes: many different ones, or large ones.
-
-    Censored rows may have few times, because they are few, or because a study ended for all.
-    """
+def _is_only_for(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> bool:
+    """Whether a column has numbers, and is empty outside some rows."""
     try:
         numbers = _read_numbers(table, name, spec)
     except DataError:
         return False
-    return not has_few_values(table, name, spec) or bool((numbers > CLASSES_MAX).any())
+    return bool(np.isnan(numbers[~rows]).all())
 
 
 def _guess_censoring_time(
@@ -409,13 +407,18 @@ def _guess_censoring_time(
 ) -> TableSpec:
     """Find the time of the censored rows in another column, so that they are not dropped."""
     time = spec.targets[0]
-    for name in filter(names_follow_up, table.names):
-        fits = endpoints_of(name) <= endpoints_of(time) and name not in spec.drop
-        if (
-            fits
-            and _has_measurements(table, name, spec)
-            and _has_times(table, name, spec, is_censored)
-        ):
+    names = [
+        name
+        for name in filter(names_follow_up, table.names)
+        if endpoints_of(name) <= endpoints_of(time) and name not in spec.drop
+    ]
+    varied = [name for name in names if _count_numbers(table, name, spec)]
+    # Few different values are usually codes. But the censored may be few, or end on one day.
+    uniform = [
+        name for name in filter(names_time, names) if _is_only_for(table, name, spec, is_censored)
+    ]
+    for name in (*varied, *uniform):
+        if _has_times(table, name, spec, is_censored):
             remarks.append(
                 f"censored rows have no {time!r}; that their time is in {name!r} is a guess, and "
                 "data.censoring_time names another column"

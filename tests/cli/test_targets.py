@@ -219,16 +219,18 @@ def test_a_declared_event_that_looks_wrong_gets_a_warning(status, event, warning
     assert warning in str(scenario_warnings(declare(f"targets: [time, status], event: {event}")))
 
 
-def test_censored_rows_may_all_have_one_time_but_a_flag_is_no_time():
+@pytest.mark.parametrize("last_days", [np.full(ROWS, 5), DAYS], ids=["one", "many"])
+def test_the_time_of_censored_rows_is_found_among_codes(last_days):
     save(
         vital_status=words("Dead", "Alive"),
         days_to_death=words(DAYS, ""),
         follow_up=words("", "1"),
-        days_to_last_follow_up=words("", "1825"),
+        weeks=np.resize([12, 24, 48], ROWS),
+        days_to_last_follow_up=words("", last_days),
     )
     scenario, dataset, _ = propose()
     assert scenario.data.censoring_time == "days_to_last_follow_up"
-    assert dataset.targets[:, 0].tolist() == words(DAYS, 1825).tolist()
+    assert dataset.targets[:, 0].tolist() == words(DAYS, last_days).tolist()
 
 
 @pytest.mark.parametrize(
