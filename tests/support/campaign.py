@@ -1,7 +1,7 @@
 """How much the tests try: little in `make test` and `make test-slow`, more in `make campaign`.
 
-``TCLEARN_CAMPAIGN=1`` is a campaign that fits an hour on two cores. A larger number multiplies its
-random cases and takes more of its lists; from 16 on, it takes all of every list.
+``TCLEARN_CAMPAIGN=1`` is the usual campaign. A larger number multiplies its random cases and takes
+more of its lists; from 16 on, it takes all of every list.
 """
 
 import os
