@@ -393,20 +393,21 @@ def _has_times(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> boo
     return bool(2 * (_read_numbers(table, name, spec)[rows] > 0).sum() >= rows.sum())
 
 
-def _is_only_for(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> bool:
-    """Whether a column has numbers, and is empty outside some rows."""
+def _is_empty_for(table: Table, name: str, spec: TableSpec, rows: BoolArray) -> bool:
+    """Whether a column holds only numbers, and none in some rows."""
     try:
         numbers = _read_numbers(table, name, spec)
     except DataError:
         return False
-    return bool(np.isnan(numbers[~rows]).all())
+    return bool(np.isnan(numbers[rows]).all())
 
 
 def _guess_censoring_time(
     table: Table, spec: TableSpec, is_censored: BoolArray, remarks: list[str]
 ) -> TableSpec:
     """Find the time of the censored rows in another column, so that they are not dropped."""
-    time = spec.targets[0]
+    time, event = spec.targets
+    has_event = read_flags(table, event, spec) == 1
     names = [
         name
         for name in filter(names_follow_up, table.names)
@@ -415,7 +416,7 @@ def _guess_censoring_time(
     varied = [name for name in names if _count_numbers(table, name, spec)]
     # Few different values are usually codes. But the censored may be few, or end on one day.
     uniform = [
-        name for name in filter(names_time, names) if _is_only_for(table, name, spec, is_censored)
+        name for name in filter(names_time, names) if _is_empty_for(table, name, spec, has_event)
     ]
     for name in (*varied, *uniform):
         if _has_times(table, name, spec, is_censored):

@@ -233,6 +233,13 @@ def test_the_time_of_censored_rows_is_found_among_codes(last_days):
     assert dataset.targets[:, 0].tolist() == words(DAYS, last_days).tolist()
 
 
+def test_a_patient_of_unknown_status_may_have_the_time_of_the_censored():
+    status = words("Dead", "Alive")
+    status[DEAD.argmin()] = ""
+    save(vital_status=status, days_to_death=words(DAYS, ""), followup_days=words("", "365"))
+    assert propose()[0].data.censoring_time == "followup_days"
+
+
 @pytest.mark.parametrize(
     ("keys", "task", "problem"),
     [
