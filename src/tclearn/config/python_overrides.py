@@ -35,12 +35,6 @@ def to_cli_settings(settings: Settings, beside: str | Path) -> tuple[str, ...]:
     return tuple(f"{key}={writer.text(each, str(key))}" for key, each in settings.items())
 
 
-def with_seed(settings: Sequence[str] | None, seed: int | str | None) -> tuple[str, ...]:
-    """The settings, and after them that of the seed, which therefore overrides theirs."""
-    seed_settings = () if seed is None else (f"seed={seed}",)
-    return (*(settings or ()), *seed_settings)
-
-
 def as_text(scenario: Mapping[str, object], beside: str | Path) -> str:
     """Convert keys and values to YAML. Source code is saved as `beside`.py.
 

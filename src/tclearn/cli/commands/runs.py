@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.python_overrides import with_seed
+from tclearn.config.seed_setting import with_seed
 from tclearn.formatting.parts import Output
 from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal, write_stderr

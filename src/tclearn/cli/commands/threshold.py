@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from tclearn.config.python_overrides import with_seed
+from tclearn.config.seed_setting import with_seed
 from tclearn.formatting.parts import Output
 from tclearn.osutil.signals import stop_on_signal
 
