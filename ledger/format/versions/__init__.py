@@ -8,7 +8,7 @@ its predecessor in the new terms.
     v4   tclearn 0.1.0, commit a3abdcc
     v5   tclearn 0.2.0, commit 2fae1ed4
     v6   tclearn 0.3.0, commit 76695823
-    v7   what is written now
+    v7   tclearn 0.4.0, and what is written now
 
 Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
 """
