@@ -202,9 +202,11 @@ def test_a_loop_that_remembers_gets_no_workers(tmp_path):
     training = {"loop": "mine.py", "baselines": "none"}
     run(tmp_path, LOOP.format(LATER), model=LOGISTIC, training=training, rounds=2)
     again = "run", tmp_path / "mine.yaml", "--out", tmp_path / "two"
-    for words in (again, ("audit", tmp_path / "run", "--level", "L5")):
+    retrained = "audit", tmp_path / "run", "--level", "L5"
+    for words, expected in (again, 0), (retrained, 3):  # no audit reproduces such a loop
         with patch("tclearn.osutil.engines.choice.LocalEngine", side_effect=AssertionError):
-            _, out, err = called(*words, "--allow-code", "--workers=2")
+            status, out, err = called(*words, "--allow-code", "--workers=2")
+        assert status == expected
         assert "none are started; the training loop" in " ".join(f"{out} {err}".split())
 
 
