@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ..errors import DataError
 from ..readers.suffixes import ARRAYS_SUFFIX, HEART_SUFFIX, WORKBOOK_SUFFIXES, suffix_of
+from ..semantics import CURRENT_SEMANTICS, Semantics
 from .arrays import read_npz
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
@@ -28,7 +29,7 @@ def read_described(
     spec: TableSpec | None,
     image_size: tuple[int, ...] | None = None,
     *,
-    legacy_images: bool = False,
+    semantics: Semantics = CURRENT_SEMANTICS,
     time_series: bool = False,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     """Read a data set with the tables that it is made of, and what is known of their columns.
@@ -37,21 +38,23 @@ def read_described(
         files: Files or folders by site; of a single one the key says nothing.
         spec: The roles of the columns; None for arrays and known data sets.
         image_size: The size that image files are brought to; by default it follows from them.
-        legacy_images: Whether images and masks are read as in release 0.3.0, and not compared.
+        semantics: The rules by which images and masks are read.
         time_series: Whether arrays are [n, steps, channels].
 
     Raises:
         DataError: One sentence with the file, the line and the column of the first problem.
     """
-    dataset, tables, spec = _read_by_suffix(files, spec, image_size, legacy_images, time_series)
-    return dataset if legacy_images else with_comparisons(dataset), tables, spec
+    dataset, tables, spec = _read_by_suffix(files, spec, image_size, semantics, time_series)
+    if semantics.compares_images:
+        dataset = with_comparisons(dataset)
+    return dataset, tables, spec
 
 
 def _read_by_suffix(
     files: Mapping[str, Path],
     spec: TableSpec | None,
     image_size: tuple[int, ...] | None,
-    legacy: bool,
+    semantics: Semantics,
     time_series: bool,
 ) -> "tuple[Dataset, Sequence[Table], TableSpec | None]":
     paths = list(files.values())
@@ -59,7 +62,7 @@ def _read_by_suffix(
     suffixes = set(map(suffix_of, paths))
     merge = {} if spec is None else spec.merge
     if all(map(os.path.isdir, paths)) and not (spec and spec.label):
-        return read_folders(files, name, merge, image_size, legacy=legacy), (), None
+        return read_folders(files, name, merge, image_size, semantics), (), None
     if ARRAYS_SUFFIX in suffixes:
         return read_npz(files, name, merge, time_series=time_series), (), None
     if suffixes == {HEART_SUFFIX}:
@@ -70,7 +73,7 @@ def _read_by_suffix(
 
     tables = {site: read_table(path, spec) for site, path in files.items()}
     dataset = build_dataset(name, tables, spec)
-    dataset = with_listed_images(dataset, list(tables.values()), spec, image_size, legacy=legacy)
+    dataset = with_listed_images(dataset, list(tables.values()), spec, image_size, semantics)
     return dataset, list(tables.values()), spec
 
 

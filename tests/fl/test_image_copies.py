@@ -30,7 +30,7 @@ def test_no_copy_of_a_test_image_is_trained_on(tmp_path):
     in_test = [row for row, name in sets_of_rows(dataset).items() if name == "T"]
     copied = {each.tobytes() for each in IMAGES[:30]}
     assert in_test == [row for row, x in enumerate(dataset.measurements) if x.tobytes() in copied]
-    earlier = read(tmp_path, legacy=True)
+    earlier = read(tmp_path, semantics=2)
     assert (repeat_count(earlier), [*sets_of_rows(earlier).values()].count("T")) == (0, 30)
 
 

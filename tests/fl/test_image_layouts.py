@@ -121,7 +121,7 @@ def test_the_usual_folders_are_preferred_and_others_are_not_guessed_between(tmp_
 
 def test_earlier_runs_keep_their_classes(tmp_path):
     save_pairs(tmp_path, "image/{}.png", "label/{}.png", IMAGES, MASKS)
-    assert read(tmp_path, legacy=True).class_names == ("image", "label")
+    assert read(tmp_path, semantics=2).class_names == ("image", "label")
 
 
 def test_one_huge_volume_is_named_before_any_is_decoded(tmp_path):
@@ -129,7 +129,7 @@ def test_one_huge_volume_is_named_before_any_is_decoded(tmp_path):
     for folder in ("labels", "images"):
         huge = save_volume(tmp_path / folder / "07.nii", np.zeros((40, 40, 40), np.uint8))
     assert read(tmp_path, size=(8, 8, 6)).image_shape == (1, 8, 8, 6)
-    assert read(tmp_path, legacy=True).image_shape == (1, 40, 40, 40)
+    assert read(tmp_path, semantics=2).image_shape == (1, 40, 40, 40)
     huge.write_bytes(huge.read_bytes()[:400])  # only its header is left
     with refused("07.nii (40 x 40 x 40) is far larger than the other volumes") as refusal:
         read(tmp_path)

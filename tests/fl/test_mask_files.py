@@ -75,9 +75,9 @@ def test_one_palette_that_only_colours_the_labels_keeps_their_numbers(tmp_path):
 
 def test_earlier_runs_keep_the_index_and_ignore_transparency(tmp_path):
     with_masks(tmp_path, [indexed(1 - each, WHITE, BLACK) for each in MASKS])
-    assert np.array_equal(read(tmp_path, legacy=True).targets, 1 - MASKS)
+    assert np.array_equal(read(tmp_path, semantics=2).targets, 1 - MASKS)
     with_masks(tmp_path, [painted(each, (*WHITE, 0), (*WHITE, 255)) for each in MASKS])
-    assert read(tmp_path, legacy=True).targets.all()
+    assert read(tmp_path, semantics=2).targets.all()
 
 
 @pytest.mark.parametrize(
@@ -184,7 +184,7 @@ def test_a_mask_on_another_grid_is_refused(tmp_path, moved, problem):
     save_volume(path, mask, OBLIQUE @ moved)
     with refused(f"19.nii: by its affine it lies {problem}"):
         read(tmp_path)
-    assert len(read(tmp_path, legacy=True)) == 20
+    assert len(read(tmp_path, semantics=2)) == 20
 
 
 def test_a_mask_may_store_the_same_grid_in_another_order(tmp_path):

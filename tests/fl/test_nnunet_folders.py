@@ -126,7 +126,7 @@ def test_ignored_voxels_are_neither_learned_nor_scored(tmp_path):
 
 
 def test_earlier_runs_learn_ignore_and_scale_ct_by_image(tmp_path):
-    dataset = read(sparse(tmp_path), legacy=True).with_task(TASKS["segmentation"])
+    dataset = read(sparse(tmp_path), semantics=2).with_task(TASKS["segmentation"])
     assert dataset.target_names == ("background", "liver", "ignore")
     features = fit_preprocessing(dataset, [ROWS], Preparation()).features(ROWS)
     np.testing.assert_allclose(features, standardised(CT), atol=1e-5)

@@ -10,10 +10,11 @@ from PIL import Image
 
 from tclearn.fl.data.sources import read_described
 from tclearn.fl.errors import DataError
+from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
 
 
-def read(path, spec=None, size=None, *, legacy=False):
-    return read_described({"": path}, spec, size, legacy_images=legacy)[0]
+def read(path, spec=None, size=None, *, semantics=CURRENT_SEMANTICS.number):
+    return read_described({"": path}, spec, size, semantics=SEMANTICS[semantics])[0]
 
 
 def image(dataset, row):

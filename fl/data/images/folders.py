@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 
 from ...errors import DataError
 from ...readers.suffixes import IMAGE_SUFFIXES
+from ...semantics import Semantics
 from ...text import fold_text, format_names, normalise_text
 from ..dataset import FOR_G, FOR_T, FREE
 from .description import DESCRIPTION
@@ -82,8 +83,8 @@ class Listing:
         return (*channels, *masks, *self.descriptions)
 
 
-def list_folder(root: Path, *, legacy: bool = False) -> Listing:
-    """Recognise the layout of a folder; with `legacy`, only those that release 0.3.0 knew.
+def list_folder(root: Path, semantics: Semantics) -> Listing:
+    """Recognise the layout of a folder.
 
     Raises:
         DataError: It cannot be read, or has none of the known layouts.
@@ -98,7 +99,8 @@ def list_folder(root: Path, *, legacy: bool = False) -> Listing:
             f"{root}: found no file that ends in {', '.join(IMAGE_SUFFIXES)}; name a folder of "
             "images, or a data file"
         )
-    listed = _list_images(root, images, legacy)
+    list_images = _list_images if semantics.pairs_masks_anywhere else _list_neighbours
+    listed = list_images(root, images)
     descriptions: tuple[Path, ...] = ()
     if listed[0].mask is not None:
         descriptions = tuple(each.path for each in files if each.path.name == DESCRIPTION)
@@ -168,11 +170,14 @@ def _label_by_folder(root: Path, images: Sequence[Found]) -> tuple[ImageFile, ..
     )
 
 
-def _list_images(root: Path, files: Sequence[Found], legacy: bool) -> tuple[ImageFile, ...]:
+def _list_neighbours(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:
+    """Give each image its mask from a neighbouring folder, and otherwise its class."""
+    pairs = pair_neighbours(files)
+    return _place_pairs(root, pairs) if pairs else _label_by_folder(root, files)
+
+
+def _list_images(root: Path, files: Sequence[Found]) -> tuple[ImageFile, ...]:
     """Give each image its mask if there are masks, and otherwise its class."""
-    if legacy:
-        pairs = pair_neighbours(files)
-        return _place_pairs(root, pairs) if pairs else _label_by_folder(root, files)
     if pairs := pair_by_folders(files):
         return _place_pairs(root, _without_case_folders(pairs))
     pairs = pair_by_names(files)

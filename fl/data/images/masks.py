@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from ...errors import DataError
 from ...readers.suffixes import is_volume
+from ...semantics import Semantics
 from ...tasks.segmentation import LABEL_MAX, Region, Segmentation
 from ...text import fold_text, format_names
 from ..dataset import Dataset
@@ -63,39 +64,40 @@ def with_masks(
     paths: Sequence[Path],
     grids: Sequence[Header],
     description: Description,
-    *,
-    legacy: bool,
+    semantics: Semantics,
 ) -> Dataset:
     """Return a data set of images with their masks as targets.
 
     Args:
         paths: The mask of each row.
         grids: The header of each row's image.
-        legacy: Whether to read as release 0.3.0 did: an index is a label, all pixels are opaque,
-            affines are not compared, and the names of labels mean nothing.
 
     Raises:
         DataError: A mask cannot be read, does not fit its image, or contradicts another.
     """
     headers = [read_header(path) for path in paths]
     for path, header, grid in zip(paths, headers, grids, strict=True):
-        check_same_grid(path, header, grid, "its image", only_size=legacy)
-    surveys = [_survey(path, legacy=legacy) for path in paths]
-    by_index = legacy or _are_indices_labels(surveys, description)
+        check_same_grid(
+            path, header, grid, "its image", only_size=not semantics.compares_mask_affines
+        )
+    as_shown = semantics.reads_masks_as_shown
+    surveys = [_survey(path, with_transparency=as_shown) for path in paths]
+    by_index = not as_shown or _are_indices_labels(surveys, description)
     values = _read_as_stored(surveys) if by_index else _read_as_shown(surveys)
     _check_values(paths, values, description)
     occurring = sorted({value for own in values for value in own.values()})
-    labels = (_number_in_order if legacy else _number_by_name)(occurring, description)
+    number = _number_by_name if semantics.interprets_descriptions else _number_in_order
+    labels = number(occurring, description)
     if len(labels.names) == 1:
         advice = f"they {LOSES_DEPTH}" if headers[0].loses_depth else "check them"
         raise DataError(f"{paths[0].parent}: every mask is empty; {advice}")
     tables = [np.array([labels.of_values[v] for v in own.values()], np.uint8) for own in values]
     size = dataset.image_shape[1:]
-    masks = (_read_labels(*each, size, legacy) for each in zip(surveys, tables, strict=True))
+    masks = (_read_labels(*each, size, as_shown) for each in zip(surveys, tables, strict=True))
     targets = gather(masks, (len(paths), *size), np.uint8)
     remarks = [
         *_remark_on_files(surveys, headers, by_index),
-        *(() if legacy else _remark_on_names(labels, description)),
+        *(_remark_on_names(labels, description) if semantics.interprets_descriptions else ()),
         *_remark_on_cropping(surveys, tables, targets),
     ]
     return replace(
@@ -107,8 +109,8 @@ def with_masks(
     )
 
 
-def _survey(path: Path, *, legacy: bool) -> _Survey:
-    mask = read_mask(path, with_transparency=not legacy)
+def _survey(path: Path, *, with_transparency: bool) -> _Survey:
+    mask = read_mask(path, with_transparency=with_transparency)
     codes, counts = np.unique(mask.codes, return_counts=True)
     if len(codes) > 2 * LABEL_COUNT_MAX:  # more than any palette has
         raise _too_many_values(path)
@@ -117,10 +119,10 @@ def _survey(path: Path, *, legacy: bool) -> _Survey:
 
 
 def _read_labels(
-    survey: _Survey, table: npt.NDArray[np.uint8], size: Size, legacy: bool
+    survey: _Survey, table: npt.NDArray[np.uint8], size: Size, with_transparency: bool
 ) -> npt.NDArray[np.uint8]:
     """Read a mask again, and give its codes the labels in a table."""
-    codes = read_mask(survey.path, with_transparency=not legacy).codes
+    codes = read_mask(survey.path, with_transparency=with_transparency).codes
     if is_volume(survey.path):
         return centre(table[np.searchsorted(list(survey.shown), codes)], size, 0)
     return table[np.searchsorted(list(survey.shown), resize_nearest(codes, size))]

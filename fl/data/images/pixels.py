@@ -17,6 +17,7 @@ import numpy.typing as npt
 
 from ...errors import DataError
 from ...readers.suffixes import is_volume
+from ...semantics import Semantics
 from ..dataset import Dataset, PixelNames
 from ..mapped import gather
 from .formats import (
@@ -79,22 +80,20 @@ def with_images(
     images: Sequence[Channels],
     headers: Sequence[Header],
     size: Size | None,
-    *,
-    legacy: bool,
+    semantics: Semantics,
 ) -> Dataset:
     """Return a data set with these images as its measurements, one for each row.
 
     Args:
         headers: What `read_headers` returns.
         size: The size that all images get; by default the median picture or the largest volume.
-        legacy: Whether volumes are padded to any size, as in release 0.3.0.
 
     Raises:
         DataError: A file cannot be read, or the files do not fit together.
     """
     paths = [files[0] for files in images]
     are_volumes = all(map(is_volume, paths))
-    if are_volumes and size is None and not legacy:
+    if are_volumes and size is None and semantics.limits_padding:
         check_padding(paths, [each.size for each in headers])
     common = _common_header(paths, headers, size)
     shape = (common.channels, *common.size)

@@ -13,6 +13,7 @@ import numpy as np
 from ...errors import DataError
 from ...readers.names import Names, rename_names, sort_names
 from ...readers.suffixes import IMAGE_SUFFIXES
+from ...semantics import Semantics
 from ...text import format_names, group_spellings, quote_cell
 from ..arrays import CLASS_COUNT_MAX, ROW_COUNT_MIN
 from ..dataset import FREE, Dataset, Labels
@@ -39,8 +40,7 @@ def read_folders(
     name: str,
     merge: Mapping[str, Sequence[str]],
     size: Size | None,
-    *,
-    legacy: bool = False,
+    semantics: Semantics,
 ) -> Dataset:
     """Read a folder of images, or one folder of each site.
 
@@ -49,7 +49,6 @@ def read_folders(
         name: The name of the data set.
         merge: Sites that are one, by the name that they get.
         size: The size that all images get; see `with_images`.
-        legacy: Whether to read as release 0.3.0 did.
 
     Raises:
         DataError: One sentence with the file and the remedy.
@@ -57,12 +56,14 @@ def read_folders(
     images: list[ImageFile] = []
     remarks: list[str] = []
     descriptions: list[Path] = []
+    several = len(folders) > 1
     for site, folder in folders.items():
-        listing, several = list_folder(folder, legacy=legacy), len(folders) > 1
+        listing = list_folder(folder, semantics)
         images += [each._replace(site=site) if several else each for each in listing.images]
         remarks += [f"{site}: {each}" if several else each for each in listing.remarks]
         descriptions += listing.descriptions
-    description = (read_label_names if legacy else read_descriptions)(descriptions)
+    read = read_descriptions if semantics.interprets_descriptions else read_label_names
+    description = read(descriptions)
     where = ", ".join(map(str, folders.values()))
     masks = [each.mask for each in images if each.mask is not None]
     if 0 < len(masks) < len(images):
@@ -91,11 +92,11 @@ def read_folders(
     )
     files = [each.channels for each in images]
     headers = read_headers(files)
-    dataset = with_images(unread, files, headers, size, legacy=legacy)
+    dataset = with_images(unread, files, headers, size, semantics)
     if not masks:
         return replace(dataset, remarks=(*dataset.remarks, *_remark_on_masks_as_images(images)))
     dataset = _with_channel_names(dataset, description)
-    return with_masks(dataset, masks, headers, description, legacy=legacy)
+    return with_masks(dataset, masks, headers, description, semantics)
 
 
 def with_comparisons(dataset: Dataset) -> Dataset:
@@ -148,8 +149,7 @@ def with_listed_images(
     tables: "Sequence[Table]",
     spec: TableSpec,
     size: Size | None,
-    *,
-    legacy: bool = False,
+    semantics: Semantics,
 ) -> Dataset:
     """Add to the rows of tables the images and masks that they name, if they name any.
 
@@ -160,11 +160,11 @@ def with_listed_images(
         return dataset
     files = [(path,) for table in tables for path in read_paths(table, spec.image, spec)]
     headers = read_headers(files)
-    dataset = with_images(dataset, files, headers, size, legacy=legacy)
+    dataset = with_images(dataset, files, headers, size, semantics)
     if spec.mask is None:
         return dataset
     masks = [path for table in tables for path in read_paths(table, spec.mask, spec)]
-    return with_masks(dataset, masks, headers, Description(), legacy=legacy)
+    return with_masks(dataset, masks, headers, Description(), semantics)
 
 
 def find_path_columns(table: "Table", declared: TableSpec) -> TableSpec:

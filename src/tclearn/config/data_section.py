@@ -18,6 +18,7 @@ from tclearn.fl.readers.suffixes import (
     WORKBOOK_SUFFIXES,
     suffix_of,
 )
+from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS, Semantics
 
 from .fields import (
     LINE_MAX,
@@ -33,7 +34,6 @@ from .fields import (
     refusal,
     yaml_default,
 )
-from .semantics import FIRST_SEMANTICS, SECOND_SEMANTICS, SEMANTICS
 
 DATA_SETS: Final = (
     "ageing",
@@ -358,7 +358,7 @@ class DataSection(Section):
     and destroy them after each round. Two runs then have different hashes. By default the salts
     derive from the seed and the data."""
 
-    semantics: Annotated[int, Field(ge=FIRST_SEMANTICS, le=SEMANTICS)] = SEMANTICS
+    semantics: Annotated[int, Field(ge=1, le=max(SEMANTICS))] = CURRENT_SEMANTICS.number
     """The number of the rules by which data are prepared, and models trained and validated. A
     release raises it when it corrects a result. Runs store it, so that audits repeat their rules.
     """
@@ -382,14 +382,9 @@ class DataSection(Section):
         return self.label is not None or self.mask is not None or bool(self.targets)
 
     @property
-    def codes_as_numbers(self) -> bool:
-        """Whether ids and codes that are the same number are one, as up to release 0.2.0."""
-        return self.semantics == FIRST_SEMANTICS
-
-    @property
-    def legacy_images(self) -> bool:
-        """Whether images and masks are read as up to release 0.3.0."""
-        return self.semantics <= SECOND_SEMANTICS
+    def behaviour(self) -> Semantics:
+        """The named behaviours for which the number `semantics` stands."""
+        return SEMANTICS[self.semantics]
 
     @property
     def has_image_files(self) -> bool:

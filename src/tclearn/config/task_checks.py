@@ -16,7 +16,6 @@ from .learning_sections import (
     ValidationSection,
 )
 from .plugin_refs import is_plugin
-from .semantics import SECOND_SEMANTICS
 
 IMAGES_AT_ONCE: Final = 8
 """The default `validation.batch_size` of image files and masks, which bounds their memory."""
@@ -110,6 +109,6 @@ def problems_in_cox_batches(
 ) -> Iterator[Problem]:
     """Refuse batches in which nobody can be compared. Earlier runs with them still open."""
     is_cox = task == "survival" and training.loop is None
-    if is_cox and training.batch_size == 1 and data.semantics > SECOND_SEMANTICS:
+    if is_cox and training.batch_size == 1 and data.behaviour.refuses_cox_batch_of_one:
         why = "the Cox loss compares the patients of a batch, and learns nothing from one"
         yield ("training", "batch_size"), f"expected at least 2, such as 32: {why}"

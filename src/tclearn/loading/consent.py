@@ -122,7 +122,7 @@ def _find_listed(
         similar[without_leading_zeros(patient.id)].append(patient)
     chosen, inexact, dropped = [], [], []
     for place, listed in listed_ids(scenario.withdraw[number], data.patient):
-        entry = canonical_id(listed, as_number=data.codes_as_numbers)
+        entry = canonical_id(listed, as_number=not data.behaviour.reads_codes_as_text)
         candidates = similar.get(without_leading_zeros(entry), [])
         if not candidates:
             count = index.patients.max() + 1

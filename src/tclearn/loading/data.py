@@ -193,7 +193,7 @@ def read_described(data: DataSection) -> "tuple[Dataset, Sequence[Table], TableS
         data.files,
         optional_table_spec(data),
         data.image_size,
-        legacy_images=data.legacy_images,
+        semantics=data.behaviour,
         time_series=data.time_series,
     )
 

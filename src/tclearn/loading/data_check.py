@@ -124,7 +124,7 @@ def inspect_data_file(name: str, overrides: Sequence[str] = ()) -> DataCheck:
     is_table = suffix_of(path) in TABLE_SUFFIXES
     data, task = _validate_settings(document, is_table=is_table)
     if data.folders:
-        paths = [each.path for each in list_folder(data.files[""]).images]
+        paths = [each.path for each in list_folder(data.files[""], data.behaviour).images]
         return _inspect_source(data, {"source": name}, task, paths)
     if not is_table:
         return _inspect_source(data, {"source": name}, task)

@@ -7,6 +7,7 @@ from typing import Final
 from tclearn.config.data_section import DataSection
 from tclearn.config.document import read_bytes
 from tclearn.crypto.digest import Digest, digest, sha256
+from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 
 FILE_SIZE_MAX: Final = 2**30
 """The largest data file or cost profile, in bytes."""
@@ -22,7 +23,7 @@ def source_digest(data: DataSection, path: Path) -> Digest:
         ScenarioError: A file cannot be read, or is too large.
     """
     if data.folders:
-        return folder_digest(path, legacy=data.legacy_images)
+        return folder_digest(path, data.behaviour)
     if data.image is None:
         return _hash_file(path)
     from tclearn.fl.data.images.sources import read_paths  # loads numpy
@@ -36,14 +37,14 @@ def source_digest(data: DataSection, path: Path) -> Digest:
     return digest("tclearn/image-table/v1", _hash_files(files))
 
 
-def folder_digest(folder: Path, *, legacy: bool = False) -> Digest:
+def folder_digest(folder: Path, semantics: Semantics = CURRENT_SEMANTICS) -> Digest:
     """Return the digest of the names and contents of the files that are read from a folder.
 
     Stray files do not change it. Raises like `source_digest`.
     """
     from tclearn.fl.data.images.folders import list_folder, relative_name  # loads numpy
 
-    files = list_folder(folder, legacy=legacy).files
+    files = list_folder(folder, semantics).files
     names = "\0".join(relative_name(folder, file) for file in files)
     return digest("tclearn/image-folder/v1", [sha256(names.encode()), _hash_files(files)])
 

@@ -45,7 +45,6 @@ from tclearn.config.plugins import (
     read_string_literals,
 )
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
-from tclearn.config.semantics import SECOND_SEMANTICS
 from tclearn.config.site_names import name_hospitals_by_site
 from tclearn.config.source import open_document
 from tclearn.config.task_checks import problems_in_targets
@@ -248,7 +247,7 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):
-        if not is_data(path) and scenario.data.semantics <= SECOND_SEMANTICS:  # before siblings
+        if not is_data(path) and not scenario.data.behaviour.hashes_sibling_modules:
             file_digest = sha256(read_content(file, FILE_SIZE_MAX))
         elif not is_data(path):
             file_digest = content_digest(file, FILE_SIZE_MAX)

@@ -44,5 +44,5 @@ def build_table_spec(data: DataSection) -> TableSpec:
         decimal=data.decimal,
         encoding=data.encoding,
         sheet=data.sheet,
-        codes_as_numbers=data.codes_as_numbers,
+        codes_as_numbers=not data.behaviour.reads_codes_as_text,
     )

@@ -13,6 +13,7 @@ MOVED: Final = {
     "config.data_digest": "loading.data_digest",
     "config.load": "loading.scenario",
     "config.own_task": "loading.own_task",
+    "config.semantics": "fl.semantics",
     "config.starter": "loading.starter",
     "config.timeline": "loading.timeline",
     "config.training_checks": "config.feature_checks",

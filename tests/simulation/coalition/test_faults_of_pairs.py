@@ -4,14 +4,14 @@ import numpy as np
 import pytest
 
 from tclearn.config.permission import code_allowed
-from tclearn.config.semantics import SECOND_SEMANTICS, SEMANTICS
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 
-OLD_AND_NEW = (SECOND_SEMANTICS, SEMANTICS)
+OLD_AND_NEW = (2, CURRENT_SEMANTICS.number)
 
 
 def play(folder, text, semantics, *settings):
@@ -132,6 +132,6 @@ faults: [{kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_ro
 def test_the_search_finds_a_poisoner_in_a_task_without_classes(tmp_path, task):
     a, b, noise = np.random.default_rng(1).normal(size=(3, 1500))
     write_table(tmp_path, a=a, b=b, y=2 * a + b + 0.3 * noise)
-    outcome = play(tmp_path, SEARCH + task, SEMANTICS)
+    outcome = play(tmp_path, SEARCH + task, CURRENT_SEMANTICS.number)
     assert len(accepted_scores(outcome)) == 4
     assert "hospital-4" not in outcome.rounds[-1].authors

@@ -14,7 +14,6 @@ from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
-from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
@@ -214,8 +213,8 @@ def bootstrap(
 
 
 def _count_operations(scenario: Scenario, model: ModelSpec) -> Operations:
-    if scenario.data.semantics == FIRST_SEMANTICS:
-        return Operations()  # all models took the same time
+    if not scenario.data.behaviour.times_models_by_size:
+        return Operations()
     if isinstance(scenario.model, ModuleModel) and model.net is not None:
         return count_any(model.net)
     return count_built_in(model)

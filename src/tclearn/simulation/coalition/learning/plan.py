@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 import torch
 
 from tclearn.config.rng import Secret, stream_seed
-from tclearn.config.semantics import SECOND_SEMANTICS, SEMANTICS
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
@@ -16,6 +15,7 @@ from tclearn.fl.errors import WeightsError
 from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import ModelSpec, Weights, from_bytes, initial_weights, to_bytes
 from tclearn.fl.round import Combination
+from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply
 from tclearn.fl.validate import (
@@ -84,8 +84,8 @@ class TrainingPlan:
     """The user's own checks of candidates."""
     server: FedAdam | None = None
     """The step that is taken with an aggregate; None adds it to the model."""
-    semantics: int = field(default=SEMANTICS, kw_only=True)
-    """The number of the rules by which the run's results are computed."""
+    semantics: Semantics = field(default=CURRENT_SEMANTICS, kw_only=True)
+    """The rules by which the run's results are computed."""
     random_secret: bytes | None = field(default=None, kw_only=True, repr=False)
     """With `secrets: random`, the secret of the run."""
     selection: SelectionRule | None = field(default=None, kw_only=True)
@@ -179,7 +179,7 @@ class TrainingPlan:
         if self.norm is None:
             return b""
         weights = from_bytes(self.model, base_file)
-        descent = steepest_descent if self.semantics > SECOND_SEMANTICS else cross_entropy_descent
+        descent = steepest_descent if self.semantics.directs_by_task_loss else cross_entropy_descent
         return self.norm.direction_of(descent(self.model, weights, self.global_set))
 
     def measure(self, file: bytes, claimed: ModelClaim) -> ScoredCandidate | Validation:

@@ -8,7 +8,6 @@ from tclearn.config.learning_sections import CombinationSection, ValidationSecti
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
-from tclearn.config.semantics import SECOND_SEMANTICS
 from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
 from tclearn.fl.aggregation.rules import Rule
@@ -48,15 +47,15 @@ def make_training_plan(
     validation = scenario.validation
     training = scenario.training
     model = build_architecture(scenario.model, cohort)
-    is_old = scenario.data.semantics <= SECOND_SEMANTICS
+    semantics = scenario.data.behaviour
     server = None
     if training.server is not None:
-        server = FedAdam(**training.server.model_dump(), limits_moments=not is_old)
+        server = FedAdam(**training.server.model_dump(), limits_moments=semantics.limits_moments)
     model = replace(
         model,
         has_moments=server is not None,
         evaluation_batch=validation.batch_size,
-        averages_log_variances=is_old,
+        averages_log_variances=not semantics.averages_variances,
     )
     thresholds = _thresholds(validation)
     check_public_sets(model, thresholds, cohort)
@@ -74,7 +73,7 @@ def make_training_plan(
         privacy=calibrate_privacy(scenario, model, cohort, norm),
         own_checks=_load_checks(validation),
         server=server,
-        semantics=scenario.data.semantics,
+        semantics=semantics,
         selection=_selection_rule(scenario),
     )
 

@@ -11,7 +11,6 @@ from tclearn.config.faults import Poison
 from tclearn.config.learning_sections import PrivacySection
 from tclearn.config.notices import Leave, Unlearn
 from tclearn.config.scenario import Scenario
-from tclearn.config.semantics import FIRST_SEMANTICS
 from tclearn.fl.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.dp import Level, Privacy, number_patients, step_count
@@ -109,7 +108,9 @@ def _level(section: PrivacySection, cohort: Cohort) -> Level:
 def _default_delta(scenario: Scenario, cohort: Cohort) -> float:
     """Delta is published, so it derives from a count as the ledger rounds it."""
     fewest = min(len(_row_counts(share.train)) for share in cohort.shares)
-    return 0.1 / (fewest if scenario.data.semantics == FIRST_SEMANTICS else rounded_count(fewest))
+    if scenario.data.behaviour.rounds_count_for_delta:
+        fewest = rounded_count(fewest)
+    return 0.1 / fewest
 
 
 def _row_counts(samples: Samples) -> list[int]:

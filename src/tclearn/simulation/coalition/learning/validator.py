@@ -9,7 +9,6 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from tclearn.config.semantics import SECOND_SEMANTICS
 from tclearn.fl.adaptive_thresholds import MeasuredChange
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
@@ -133,8 +132,7 @@ class Validator:
             return Validator(self.plan, self.local_set, threshold)
         on_g = self.plan.on_g(file)
         on_l = self._on_l.get(file) or self._score_on_l(file) or Estimate(0)
-        # Runs of earlier semantics did not count patients, and their verdicts must recompute.
-        counts_patients = self.plan.semantics > SECOND_SEMANTICS
+        counts_patients = self.plan.semantics.counts_patients_in_tolerance
         threshold = AcceptanceThreshold(
             best_global_ppm=best_score,
             last_local_ppm=on_l.ppm,

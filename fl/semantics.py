@@ -1,0 +1,96 @@
+"""The rules by which each release computes its results, as a table of named behaviours.
+
+They cover how data are read, divided and prepared, honest training, and validation. A run stores
+the number of its row in `data.semantics`, so that every later version can repeat it. Code asks for
+a behaviour, and never compares the number.
+
+To change a result, add a behaviour, and switch it off in the row of the last release.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Semantics:
+    """The behaviours in which releases differ; the defaults are those of new runs."""
+
+    number: int
+    """The value of `data.semantics` in a scenario, and of `semantics` in a genesis."""
+
+    # Tables
+    reads_codes_as_text: bool = True
+    """Whether ids and codes such as 1.1 and 1.10 differ, although they are the same number."""
+
+    # Images
+    pairs_masks_anywhere: bool = True
+    """Whether masks are found in every known layout; otherwise only in a neighbouring folder."""
+    interprets_descriptions: bool = True
+    """Whether `dataset.json` declares channels, regions and the background; otherwise it only
+    gives names to the labels."""
+    reads_masks_as_shown: bool = True
+    """Whether a mask's palette and transparency count; otherwise each stored value is a label."""
+    compares_mask_affines: bool = True
+    """Whether a mask must have the affine of its image; otherwise only its size."""
+    limits_padding: bool = True
+    """Whether volumes are refused if their common size would be mostly padding."""
+    compares_images: bool = True
+    """Whether images are compared with each other, to find copies and doubtful labels."""
+
+    # Training
+    rounds_count_for_delta: bool = True
+    """Whether the default delta of differential privacy derives from a rounded count."""
+    refuses_cox_batch_of_one: bool = True
+    """Whether the Cox loss, which compares patients, needs at least two in a batch."""
+
+    # Aggregation
+    limits_moments: bool = True
+    """Whether FedAdam limits how far one aggregate enters its moments."""
+    averages_variances: bool = True
+    """Whether running variances are averaged themselves; otherwise their logarithms are."""
+    directs_by_task_loss: bool = True
+    """Whether the direction in norm proofs descends the task's loss; otherwise cross-entropy."""
+
+    # Validation
+    counts_patients_in_tolerance: bool = True
+    """Whether the tolerance `auto` takes the number of patients into account."""
+
+    # Runs
+    times_models_by_size: bool = True
+    """Whether a larger model takes more simulated time."""
+    hashes_sibling_modules: bool = True
+    """Whether the digest of a user's file covers the modules that it imports from its folder."""
+
+
+CURRENT_SEMANTICS: Final = Semantics(number=3)
+"""The rules of new runs."""
+_RELEASE_0_3: Final = replace(
+    CURRENT_SEMANTICS,
+    number=2,
+    pairs_masks_anywhere=False,
+    interprets_descriptions=False,
+    reads_masks_as_shown=False,
+    compares_mask_affines=False,
+    limits_padding=False,
+    compares_images=False,
+    refuses_cox_batch_of_one=False,
+    limits_moments=False,
+    averages_variances=False,
+    directs_by_task_loss=False,
+    counts_patients_in_tolerance=False,
+    hashes_sibling_modules=False,
+)
+FIRST_SEMANTICS: Final = replace(
+    _RELEASE_0_3,
+    number=1,
+    reads_codes_as_text=False,
+    rounds_count_for_delta=False,
+    times_models_by_size=False,
+)
+"""The rules up to release 0.2.0, whose runs state no number."""
+
+SEMANTICS: Final[Mapping[int, Semantics]] = {
+    each.number: each for each in (FIRST_SEMANTICS, _RELEASE_0_3, CURRENT_SEMANTICS)
+}
+"""The rules of all releases and of new runs, by number."""
