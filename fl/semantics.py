@@ -63,10 +63,14 @@ class Semantics:
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
 
-CURRENT_SEMANTICS: Final = Semantics(number=3)
+CURRENT_SEMANTICS: Final = Semantics(number=4)
 """The rules of new runs."""
-_RELEASE_0_3: Final = replace(
+_RELEASE_0_4: Final = replace(
     CURRENT_SEMANTICS,
+    number=3,
+)
+_RELEASE_0_3: Final = replace(
+    _RELEASE_0_4,
     number=2,
     pairs_masks_anywhere=False,
     interprets_descriptions=False,
@@ -91,6 +95,6 @@ FIRST_SEMANTICS: Final = replace(
 """The rules up to release 0.2.0, whose runs state no number."""
 
 SEMANTICS: Final[Mapping[int, Semantics]] = {
-    each.number: each for each in (FIRST_SEMANTICS, _RELEASE_0_3, CURRENT_SEMANTICS)
+    each.number: each for each in (FIRST_SEMANTICS, _RELEASE_0_3, _RELEASE_0_4, CURRENT_SEMANTICS)
 }
 """The rules of all releases and of new runs, by number."""
