@@ -26,8 +26,8 @@ from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import RunDirectory, replica_name
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
+from tclearn.simulation.runs.measuring import summarise_outcome
 from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import summarise_outcome
 from tclearn.simulation.runs.summary import Summary
 
 SMALL = """
