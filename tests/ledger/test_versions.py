@@ -152,14 +152,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 8}, "format 8: get a newer tclearn"),
+        ({"version": 9}, "format 9: get a newer tclearn"),
         (
-            {"version": 8, "writer": "0.5.0"},
-            "format 8: get tclearn 0.5.0 or a later one",
+            {"version": 9, "writer": "0.6.0"},
+            "format 9: get tclearn 0.6.0 or a later one",
         ),
         (
-            {"version": 8, "body": ["another", "form"]},
-            "format 8: get a newer tclearn",
+            {"version": 9, "body": ["another", "form"]},
+            "format 9: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (

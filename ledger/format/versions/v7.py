@@ -1,5 +1,7 @@
-"""Format 7, which is written now."""
+"""Format 7, which tclearn 0.4.0 wrote."""
 
-from .format import Format
+from dataclasses import replace
 
-FORMAT_7 = Format(7)
+from .v8 import FORMAT_8
+
+FORMAT_7 = replace(FORMAT_8, number=7)
