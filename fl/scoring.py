@@ -10,6 +10,7 @@ from .data import Samples
 from .errors import DataError, SpecError
 from .model import ModelSpec, Weights, in_batches, scores
 from .tasks import Tallies
+from .tasks.base import Output
 
 Score: TypeAlias = str
 """The name of one of a task's scores."""
@@ -38,6 +39,16 @@ def tally(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> 
     if score not in task.scores:
         raise SpecError(f"a score of {task.name} is {', '.join(task.scores)}, not {score!r}")
     return task.tally_model(score, partial(scores, spec, weights), in_batches(spec, samples))
+
+
+def tally_constant(spec: ModelSpec, output: Output, samples: Samples, score: Score) -> Tallies:
+    """Return what a score needs of each row, for a model that always gives the same output."""
+    constant = torch.tensor(output, dtype=torch.float32)
+
+    def forward(features: torch.Tensor) -> torch.Tensor:
+        return constant.expand(len(features), *constant.shape)
+
+    return spec.task.tally_model(score, forward, in_batches(spec, samples))
 
 
 def loss(spec: ModelSpec, weights: Weights, samples: Samples) -> float:

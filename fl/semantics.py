@@ -55,6 +55,8 @@ class Semantics:
     # Validation
     counts_patients_in_tolerance: bool = True
     """Whether the tolerance `auto` takes the number of patients into account."""
+    protects_pretrained: bool = True
+    """Whether votes compare with a pretrained first model, until another model is accepted."""
 
     # Runs
     times_models_by_size: bool = True
@@ -68,6 +70,7 @@ CURRENT_SEMANTICS: Final = Semantics(number=4)
 _RELEASE_0_4: Final = replace(
     CURRENT_SEMANTICS,
     number=3,
+    protects_pretrained=False,
 )
 _RELEASE_0_3: Final = replace(
     _RELEASE_0_4,

@@ -21,6 +21,9 @@ Targets: TypeAlias = NDArray[Any]
 Tallies: TypeAlias = NDArray[np.float64]
 """[n, k]: the few numbers of each row that a score needs."""
 
+Output: TypeAlias = NDArray[np.float64]
+"""What a model returns for one row."""
+
 Counts: TypeAlias = NDArray[np.intp]
 """[resamples, n]: how often each row occurs in each resample."""
 
@@ -79,6 +82,10 @@ class Task(ABC):
         """Convert outputs into what a user reads, such as probabilities."""
         return outputs
 
+    def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
+        """Return the output that suits these targets if no feature is known; here zeros."""
+        return np.zeros(output_shape)
+
     def tally_model(self, name: str, model: Forward, batches: Iterable[Batch]) -> Tallies:
         """Run a model on some rows, and return the `tally` of its outputs."""
         return np.concatenate(
@@ -128,6 +135,11 @@ class Task(ABC):
 def as_array(tensor: "Tensor") -> NDArray[np.float64]:
     """Convert a tensor [n, ...] to float64[n, k]."""
     return tensor.detach().double().reshape(len(tensor), -1).numpy()
+
+
+def log_counts(counts: NDArray[Any]) -> NDArray[np.float64]:
+    """Return logits for outcomes that occurred this often; half a count keeps them finite."""
+    return np.log(counts.astype(np.float64) + 0.5)
 
 
 def check_columns(task: str, targets: Targets) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from .base import MILLION, Counts, Tallies, Targets, Task
+from .base import MILLION, Counts, Output, Tallies, Targets, Task, log_counts
 from .ranking import in_millionths, mean_auroc, resampled_auroc
 
 if TYPE_CHECKING:
@@ -54,6 +54,9 @@ class Classification(Task):
 
     def predict(self, outputs: "Tensor") -> "Tensor":
         return outputs.softmax(dim=1)
+
+    def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
+        return log_counts(np.bincount(targets, minlength=output_shape[0]))
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         if name == "auroc":

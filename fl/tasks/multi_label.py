@@ -6,7 +6,17 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
-from .base import Counts, Tallies, Targets, Task, as_array, check_columns, check_values
+from .base import (
+    Counts,
+    Output,
+    Tallies,
+    Targets,
+    Task,
+    as_array,
+    check_columns,
+    check_values,
+    log_counts,
+)
 from .ranking import mean_auroc, resampled_auroc
 
 if TYPE_CHECKING:
@@ -38,6 +48,10 @@ class MultiLabel(Task):
 
     def predict(self, outputs: "Tensor") -> "Tensor":
         return outputs.sigmoid()
+
+    def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
+        present = targets.sum(axis=0)
+        return log_counts(present) - log_counts(len(targets) - present)
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         logits, truth = as_array(outputs), as_array(targets)

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..errors import DataError
-from .base import MILLION, Counts, Tallies, Targets, Task
+from .base import MILLION, Counts, Output, Tallies, Targets, Task, log_counts
 from .ranking import in_millionths
 
 if TYPE_CHECKING:
@@ -87,6 +87,15 @@ class Segmentation(Task):
 
     def predict(self, outputs: "Tensor") -> "Tensor":
         return outputs.max(dim=1).indices
+
+    def constant_output(self, targets: Targets, output_shape: tuple[int, ...]) -> Output:
+        """Give every pixel the frequencies of the labels."""
+        label_count, *sides = output_shape
+        counts = np.zeros(label_count, np.int64)
+        for mask in targets:
+            annotated = mask.ravel() if self.ignored is None else mask[mask != self.ignored]
+            counts += np.bincount(annotated.astype(np.int64), minlength=label_count)
+        return np.multiply.outer(log_counts(counts), np.ones(sides))
 
     def tally(self, name: str, outputs: "Tensor", targets: "Tensor") -> Tallies:
         """For Dice: its sum over the labels that an image has, and their number."""

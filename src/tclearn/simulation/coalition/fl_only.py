@@ -96,7 +96,7 @@ class _Run:
             node: make_trainer(scenario, coalition, node, batch) for node in scenario.hospitals
         }
         self._validators = {
-            node: Validator(each.data.plan, each.data.local_set)
+            node: Validator(each.data.plan, each.data.local_set).with_model(self.model, None)
             for node, each in self._trainers.items()
         }
         self._liars: dict[NodeId, Interposer] = {}

@@ -59,11 +59,11 @@ class RunInputs:
     def validators(self) -> dict[NodeId, Validator]:
         """Each hospital's first validator; poisoners and twins validate like all others."""
         shares = zip(self.scenario.hospitals, self.coalition.cohort.shares, strict=True)
-        plan = self.coalition.plan
-        return {
-            node: Validator(for_one_hospital(self.scenario, plan), each.local)
-            for node, each in shares
-        }
+        validators = {}
+        for node, share in shares:
+            validator = Validator(for_one_hospital(self.scenario, self.coalition.plan), share.local)
+            validators[node] = validator.with_model(self.coalition.first_model.file, None)
+        return validators
 
 
 def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:

@@ -29,11 +29,12 @@ from tclearn.ledger.state import ChainState
 from ..workers import NO_WORKERS, Pending, Workers
 from .candidates import make_candidate
 from .committed_data import CommittedData, FileOf
+from .first_model import is_reference
 from .local_data import LocalData
 from .plan import TrainingPlan
 
 FIRST_THRESHOLD: Final = AcceptanceThreshold(best_global_ppm=0, last_local_ppm=0)
-"""The threshold before a model was accepted, which every score reaches."""
+"""The threshold of an untrained model, which every score reaches."""
 _ESTIMATES_MAX: Final = 2
 """Scores on L that are remembered: those of the current model and of one candidate."""
 
@@ -122,19 +123,19 @@ class Validator:
         """The validator for the candidates that follow a current model.
 
         `best_score` is the best score on G of an accepted model, in millionths; None if there is
-        no accepted model.
+        no accepted model. Only a pretrained model then sets a threshold.
 
         Raises:
             WeightsError: The file does not hold the plan's model.
         """
-        if best_score is None:
+        if best_score is None and not is_reference(self.plan, file):
             threshold = replace(FIRST_THRESHOLD, changes=self.threshold.changes)
             return Validator(self.plan, self.local_set, threshold)
         on_g = self.plan.on_g(file)
         on_l = self._on_l.get(file) or self._score_on_l(file) or Estimate(0)
         counts_patients = self.plan.semantics.counts_patients_in_tolerance
         threshold = AcceptanceThreshold(
-            best_global_ppm=best_score,
+            best_global_ppm=on_g.global_ppm if best_score is None else best_score,
             last_local_ppm=on_l.ppm,
             last_global_ppm=on_g.global_ppm,
             model=file,
@@ -142,6 +143,7 @@ class Validator:
             global_replicates=on_g.replicates,
             local_replicates=on_l.replicates,
             global_patients=count_patients(self.plan.global_set) if counts_patients else 0,
+            is_pretrained=best_score is None,
         )
         following = Validator(self.plan, self.local_set, threshold)
         following._on_l[file] = on_l
@@ -149,6 +151,8 @@ class Validator:
 
     def with_accepted(self, file: bytes, global_score: int) -> "Validator":
         """The validator after the coalition has accepted a model; raises as `with_model`."""
+        if self.threshold.is_pretrained:  # its score is forgotten: the ledger does not keep it
+            return self.with_model(file, global_score)
         # G compares with the best model so far, so that tolerated losses cannot add up.
         best_score = max(self.threshold.best_global_ppm, global_score)
         return self.with_model(file, best_score)

@@ -1,0 +1,53 @@
+"""Decides whether votes compare candidates with the first model of a run.
+
+A pretrained model deserves that protection. Random weights do not: if they happen to score well on
+G, they block every round of honest training. No score tells the two apart, so the seed does.
+"""
+
+from typing import Final
+
+import torch
+
+from tclearn.config.plugins import PluginError
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, from_bytes
+from tclearn.fl.scoring import Score, tally_constant
+
+from .plan import TrainingPlan
+
+_UNWEIGHTED_SCORES: Final = ("accuracy", "likelihood")
+"""The scores that training with class weights lowers on purpose."""
+
+
+def is_reference(plan: TrainingPlan, file: bytes) -> bool:
+    """Whether candidates must measure up to the first model in this file, until one is accepted.
+
+    Raises:
+        WeightsError: The file does not hold the plan's model.
+    """
+    score = plan.thresholds.score
+    if not plan.semantics.protects_pretrained or not _is_pretrained(plan.model, file):
+        return False
+    if plan.training.class_weights is not None and score in _UNWEIGHTED_SCORES:
+        return False
+    constant_ppm = score_constant(plan, plan.global_set, score)
+    return constant_ppm is not None and plan.on_g(file).global_ppm > constant_ppm
+
+
+def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | None:
+    """Score the prediction that fits G without seeing any feature, in millionths; or None."""
+    spec = plan.model
+    output = spec.task.constant_output(plan.global_set.truth, spec.output_shape)
+    try:
+        return spec.task.score(score, tally_constant(spec, output, samples, score))
+    except PluginError:
+        return None  # a user's score, such as a correlation, may be undefined for a constant
+
+
+def _is_pretrained(spec: ModelSpec, file: bytes) -> bool:
+    """Whether a module that was built from another seed has the weights in this file too."""
+    if spec.net is None:
+        return False
+    first = from_bytes(spec, file)
+    other = spec.net.read(spec.net.module)
+    return all(torch.equal(first[name], other[name]) for name in first)
