@@ -13,6 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from tclearn import system
 from tclearn.ledger.format.record import frame
 from tclearn.ledger.storage.segments import LedgerWriter
 
@@ -37,7 +38,7 @@ def grouped(directory: Path, payload: bytes, seconds: float) -> float:
         start = time.perf_counter()
         while time.perf_counter() - start < seconds:
             os.write(descriptor, b"".join(frame(payload) for _ in range(GROUP_SIZE)))
-            os.fdatasync(descriptor)
+            system.flush_data(descriptor)
             count += GROUP_SIZE
         return count / (time.perf_counter() - start)
     finally:

@@ -19,7 +19,7 @@ from typing import Any
 
 from ruamel.yaml import YAML
 
-from tclearn.config.provenance import PACKAGES, digest_of_modules
+from tclearn.config.provenance import MODULES, PACKAGES, digest_of_modules
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.studies.identity import differences
 from tclearn.studies.measures import BESIDE, MEASURES
@@ -86,7 +86,8 @@ def commit_of(repository: Path, name: str, definition: str, sources: str) -> str
             (module, _sha256(repository, blob))
             for path, blob in blobs.items()
             if path.endswith(".py")
-            and (module := path.removeprefix("src/tclearn/")).partition("/")[0] in PACKAGES
+            and (module := path.removeprefix("src/tclearn/")).partition("/")[0]
+            in MODULES + PACKAGES
         )
         if not digest_of_modules(modules).hex().startswith(sources):
             continue

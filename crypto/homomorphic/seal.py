@@ -174,7 +174,7 @@ def _header(body: bytes) -> bytes:
 
 @contextmanager
 def _file() -> Iterator[Path]:
-    if hasattr(os, "memfd_create"):
+    if hasattr(os, "memfd_create") and Path("/proc/self/fd").is_dir():
         descriptor = os.memfd_create("tclearn")
         try:
             yield Path(f"/proc/self/fd/{descriptor}")

@@ -13,12 +13,13 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from tclearn import system
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, sha256
 from tclearn.crypto.encrypted_file import KEY_SIZE, decrypt_file, encrypt_file
 from tclearn.crypto.errors import EncryptedFileError
 
 from ..errors import BlobError, StoreError
-from .durability import flush_directory, open_regular, read_regular, replace_file, without_leftover
+from .durability import open_regular, read_regular, replace_file, without_leftover
 
 BLOB_SIZE_MAX = 1024 * 1024 * 1024
 """Bytes of the largest blob that is read: twice the largest model that is learned."""
@@ -84,8 +85,8 @@ class BlobStore:
         try:
             if not path.parent.is_dir():
                 path.parent.mkdir(parents=True, exist_ok=True)
-                flush_directory(self._root)
-                flush_directory(self._directory)
+                system.flush_directory(self._root)
+                system.flush_directory(self._directory)
             if self._key is not None:
                 content = encrypt_file(self._key, name, content)
             replace_file(path, content, mode=0o444)

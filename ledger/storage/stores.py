@@ -8,11 +8,12 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Protocol
 
+from tclearn import system
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import Value, decode, encode
 
 from ..errors import BlobError, StoreError
-from .durability import flush_directory, flush_file, replace_file
+from .durability import replace_file
 from .frames import StoredRecord
 from .segments import (
     CHECKPOINT_FILE,
@@ -146,9 +147,9 @@ class DiskLedger:
         try:
             self._writer.flush()
             for path in notes:
-                flush_file(path)
+                system.flush_file(path)
             for folder in dict.fromkeys(path.parent for path in notes):
-                flush_directory(folder)
+                system.flush_directory(folder)
         except OSError as error:
             raise self._cannot_write(error) from None
         finally:

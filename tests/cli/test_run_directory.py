@@ -74,7 +74,7 @@ def test_a_failure_that_cannot_be_written_down_keeps_the_first_summary(
 ) -> None:
     directory = RunDirectory(tmp_path)
     directory.create("scenario: x\n", {"status": "running"})
-    monkeypatch.setattr("os.fsync", refusing(errno.ENOSPC))
+    monkeypatch.setattr("tclearn.system.flush", refusing(errno.ENOSPC))
     with pytest.raises(StoreError, match="No space left"):
         directory.write_summary({"status": "failed"})
     assert '"running"' in (tmp_path / "run.json").read_text()

@@ -37,6 +37,7 @@ def modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     for name in PACKAGES:
         (tmp_path / name / "inner").mkdir(parents=True)
         (tmp_path / name / "inner" / "module.py").write_text("x = 1\n")
+    (tmp_path / "system.py").touch()
     monkeypatch.setattr(provenance, "_ROOT", tmp_path)
     return tmp_path
 
@@ -46,6 +47,7 @@ def modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     [
         (lambda root: (root / "fl/inner/module.py").write_text("x = 2\n"), True),
         (lambda root: (root / "fl/inner/module.py").rename(root / "fl/module.py"), True),
+        (lambda root: (root / "system.py").write_text("x = 2\n"), True),
         (lambda root: (root / "crypto/more.py").touch(), True),
         (lambda root: (root / "ledger/inner/module.pyc").touch(), False),
         (lambda root: (root / "tests.py").touch(), False),

@@ -19,6 +19,7 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 import tclearn.ledger.storage.segments
+from tclearn import system
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.format.block import encode_block
 from tclearn.ledger.format.record import HEADER_SIZE, MAGIC, frame
@@ -136,7 +137,7 @@ def test_no_acknowledged_record_is_in_a_file_whose_name_the_disk_has_not(
         if stat.S_ISDIR(os.fstat(descriptor).st_mode):
             names[os.fstat(descriptor).st_ino] = set(os.listdir(descriptor))
 
-    monkeypatch.setattr(os, "fsync", flush)
+    monkeypatch.setattr(system, "flush", flush)
     monkeypatch.setattr(tclearn.ledger.storage.segments, "SEGMENT_SIZE_MAX", 100)
     with LedgerWriter(tmp_path / "ledger") as writer:
         for number in range(4):

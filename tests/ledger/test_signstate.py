@@ -15,6 +15,7 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 import tclearn.ledger.storage.journal
 import tclearn.ledger.storage.sign_state
+from tclearn import system
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import Value, encode
 from tclearn.ledger.errors import LedgerError, StoreError, Violation
@@ -122,7 +123,7 @@ def test_a_signature_is_on_the_disk_before_it_is_released(
         return b"signed bytes"
 
     with SignState(path) as guard:
-        monkeypatch.setattr(os, "fdatasync", note)
+        monkeypatch.setattr(system, "flush_data", note)
         guard.release(1, "vote", b"a", sign)
         order.append("released")
     assert order == ["signed", "flushed", "released"]
@@ -131,7 +132,7 @@ def test_a_signature_is_on_the_disk_before_it_is_released(
 def test_a_guard_that_need_not_last_flushes_no_record(
     path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(os, "fdatasync", lambda _: pytest.fail("flushed"))
+    monkeypatch.setattr(system, "flush_data", lambda _: pytest.fail("flushed"))
     with SignState(path, durable=False) as guard:
         first = guard.release(1, "vote", b"a", fresh)
         guard.forget_before(1)
@@ -199,14 +200,14 @@ def failing(*_: object, **__: object) -> int:
     raise OSError(28, "No space left on device")
 
 
-@pytest.mark.parametrize("call", ["write", "fdatasync"])
+@pytest.mark.parametrize("call", ["os.write", "tclearn.system.flush_data"])
 def test_a_full_disk_is_one_clear_error_and_releases_nothing(
     path: Path, monkeypatch: pytest.MonkeyPatch, call: str
 ) -> None:
     guard = SignState(path)
     kept = guard.release(1, "vote", b"a", fresh)
     with monkeypatch.context() as broken:
-        broken.setattr(os, call, failing)
+        broken.setattr(call, failing)
         with pytest.raises(StoreError, match="No space left on device; no signature was released"):
             guard.release(2, "vote", b"a", fresh)
     with pytest.raises(StoreError, match="closed"):
@@ -268,7 +269,7 @@ def test_an_interrupt_while_writing_closes_the_guard(
 
     guard = SignState(path)
     with monkeypatch.context() as broken:
-        broken.setattr(os, "fdatasync", interrupted)
+        broken.setattr(system, "flush_data", interrupted)
         with pytest.raises(KeyboardInterrupt):
             guard.release(1, "vote", b"a", fresh)
     with pytest.raises(StoreError, match="closed"):
@@ -390,7 +391,7 @@ def test_a_power_failure_before_the_flush_loses_only_what_was_not_released(
 
     guard = SignState(path)
     with monkeypatch.context() as broken:
-        broken.setattr(os, "fdatasync", power_fails)
+        broken.setattr(system, "flush_data", power_fails)
         with pytest.raises(KeyboardInterrupt):  # noqa: PT012 (at which slot is the point)
             for slot in range(1, 10):
                 released += [guard.release(slot, "vote", b"a", fresh)]

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 import tclearn.ledger.storage.journal
 import tclearn.ledger.storage.sign_state
+from tclearn import system
 from tclearn.consensus.proofs.forensics import contradiction
 from tclearn.consensus.protocols.scp.order import contradicts, find_defect
 from tclearn.consensus.statements import (
@@ -317,7 +318,7 @@ def test_a_statement_is_on_the_disk_before_its_signature_is_released(
         return b"signed bytes"
 
     with SignState(path) as guard:
-        monkeypatch.setattr(os, "fdatasync", note)
+        monkeypatch.setattr(system, "flush_data", note)
         guard.release_statement(Vote(1, A), b"a", sign)
         order.append("released")
     assert order == ["signed", "flushed", "released"]

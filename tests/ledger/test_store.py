@@ -11,6 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import tclearn.ledger.storage.segments
+from tclearn import system
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.encoding import encode
 from tclearn.ledger.errors import BlobError, StoreError, Violation
@@ -198,7 +199,7 @@ def test_a_failed_flush_closes_the_writer_and_loses_nothing_acknowledged(
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as broken:
-        broken.setattr(os, "fdatasync", fail)
+        broken.setattr(system, "flush_data", fail)
         with pytest.raises(StoreError, match="No space left"):
             writer.append(PAYLOADS[1])
     with pytest.raises(StoreError, match="closed"):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tclearn import system
 from tclearn.consensus.statements import Vote
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.errors import BlobError, StoreError
@@ -106,8 +107,10 @@ def flushed_during(monkeypatch, act):
     """The inodes that are flushed, in order."""
     found = []
     with monkeypatch.context() as patch:
-        for name in ("fsync", "fdatasync"):
-            patch.setattr(os, name, lambda descriptor: found.append(os.fstat(descriptor).st_ino))
+        for name in ("flush", "flush_data"):
+            patch.setattr(
+                system, name, lambda descriptor: found.append(os.fstat(descriptor).st_ino)
+            )
         act()
     return found
 
@@ -139,7 +142,7 @@ def test_a_full_segment_is_flushed_before_the_next_begins(tmp_path, monkeypatch)
     store.close()
 
 
-@pytest.mark.parametrize("call", ["fsync", "fdatasync"])
+@pytest.mark.parametrize("call", ["flush", "flush_data"])
 def test_a_ledger_that_cannot_be_flushed_says_so_and_is_released(tmp_path, monkeypatch, call):
     def fail(_):
         raise OSError(errno.ENOSPC, "No space left")
@@ -149,7 +152,7 @@ def test_a_ledger_that_cannot_be_flushed_says_so_and_is_released(tmp_path, monke
     store.append(b"first")
     store.mark_head(b"one")
     with monkeypatch.context() as patch:
-        patch.setattr(os, call, fail)
+        patch.setattr(system, call, fail)
         with pytest.raises(StoreError, match="No space left"):
             store.close()
     store.open()

@@ -20,7 +20,6 @@ import hashlib
 import io
 import logging
 import os
-import platform
 import threading
 import warnings
 from collections.abc import Iterator
@@ -218,10 +217,9 @@ def _is_installed(folder: Path) -> bool:
     The same places as ``oqs.oqs._load_liboqs``; in another order, because asking the system takes
     tens of milliseconds and only whether one loads matters here.
     """
-    system = platform.system()
-    folders = (folder / "bin",) if system == "Windows" else (folder / "lib", folder / "lib64")
-    names = {"Darwin": ("liboqs.dylib",), "Windows": ("oqs.dll", "liboqs.dll")}
-    files = [where / name for where in folders for name in names.get(system, ("liboqs.so",))]
+    # The names of every system are tried: a library for another system does not load.
+    files = [folder / "bin" / name for name in ("oqs.dll", "liboqs.dll")]
+    files += [folder / lib / f"liboqs.{end}" for lib in ("lib", "lib64") for end in ("so", "dylib")]
     return any(_can_load(str(file.absolute())) for file in files if file.exists()) or any(
         _can_load(library)
         for name in ("oqs", "liboqs")

@@ -143,8 +143,8 @@ def _packages(part: str | None = None) -> dict[str, str | None]:
     names = [] if part else ["tclearn"]
     for text in requires("tclearn") or []:
         wanted, _, condition = text.partition(";")
-        extra = condition.strip(" ()").removeprefix("extra == ").strip("'\"") or None
-        if extra == part:
+        extra = re.search(r"extra == ['\"](\w+)", condition)
+        if (extra[1] if extra else None) == part:
             names.append(re.split(r"[^A-Za-z0-9._-]", wanted)[0])
     return {name: _version(name) for name in sorted(names)}
 

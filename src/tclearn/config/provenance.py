@@ -33,6 +33,8 @@ PACKAGES: Final = (
     "studies",
 )
 """The packages whose modules `sources` covers."""
+MODULES: Final = ("system.py",)
+"""The modules outside these packages that `sources` covers."""
 
 _ROOT: Final = Path(__file__).parents[1]
 _DISTRIBUTIONS: Final = ("networkx", "numpy", "scipy", "simpy")
@@ -78,6 +80,8 @@ def digest_of_modules(modules: Iterable[tuple[str, Digest]]) -> Digest:
 
 
 def _modules() -> Iterator[tuple[str, Digest]]:
+    for module in MODULES:
+        yield module, sha256((_ROOT / module).read_bytes())
     for package in PACKAGES:
         for folder, _, files in os.walk(_ROOT / package):
             place = Path(folder)

@@ -4,8 +4,9 @@
 """
 
 import ctypes
-import platform
 from typing import Final
+
+from tclearn import system
 
 _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_MAX: Final = -4
@@ -20,7 +21,7 @@ def reuse_freed_memory() -> None:
     By default it returns each to the kernel, which clears the next one page by page. With a large
     model that takes a third of a run's time. The peak of memory grows by about a sixth.
     """
-    if platform.libc_ver()[0] != "glibc":
+    if not system.has_glibc():
         return
     mallopt = ctypes.CDLL(None).mallopt
     mallopt(_M_MMAP_MAX, 0)

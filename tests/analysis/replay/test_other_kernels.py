@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 import torch
 
+from tclearn import system
 from tclearn.analysis.replay.distance import measure_distance
 from tclearn.config.provenance import provenance
 from tclearn.fl.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
@@ -162,7 +163,7 @@ tclearn.run("small.yaml", "mine")
 """
 
 
-@pytest.mark.skipif("avx2" not in numerics.read_processor_flags(), reason="nothing is pinned")
+@pytest.mark.skipif("avx2" not in system.processor_flags(), reason="nothing is pinned")
 def test_a_run_after_torch_was_used_warns_and_is_reproduced_with_its_kernels(tmp_path):
     (tmp_path / "small.yaml").write_text(SMALL)
     clean = {name: value for name, value in os.environ.items() if name not in VARIABLES}
@@ -188,7 +189,7 @@ def test_a_run_after_torch_was_used_warns_and_is_reproduced_with_its_kernels(tmp
 )
 def test_a_run_chooses_only_known_kernels_that_the_processor_has(monkeypatch, stated, adopted):
     monkeypatch.setattr(os, "environ", {})
-    monkeypatch.setattr(numerics, "read_processor_flags", lambda: frozenset({"avx2", "fma"}))
+    monkeypatch.setattr(system, "processor_flags", lambda: frozenset({"avx2", "fma"}))
     numerics.adopt_kernels(stated)
     found = [os.environ.get(name) for name in VARIABLES]
     monkeypatch.undo()

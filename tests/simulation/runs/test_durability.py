@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tclearn import system
 from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.storage import segments
 from tclearn.loading.scenario import load
@@ -46,8 +47,8 @@ def test_every_file_is_on_the_disk_before_a_run_says_so(tmp_path, monkeypatch, p
             )
             unflushed.append([path for path in needed if version(path.stat()) not in flushed])
 
-    monkeypatch.setattr(os, "fsync", fsync)
-    monkeypatch.setattr(os, "fdatasync", fsync)
+    monkeypatch.setattr(system, "flush", fsync)
+    monkeypatch.setattr(system, "flush_data", fsync)
     withdraw = "withdraw=[{patients: 5 %, from_round: 2}]"
     run(small("rounds=4", "ledger.barrier_every=3", withdraw), folder)
     assert len([*folder.glob("hospitals/*/records.json"), *folder.glob("metrics/*.csv")]) == 10

@@ -11,7 +11,8 @@ from typing import Any, Final, TypeVar
 
 from tclearn.config.permission import allow_code, code_is_allowed, code_read
 from tclearn.config.plugins import PluginError
-from tclearn.osutil.workers import WORKERS_MAX, WorkerPool
+from tclearn.osutil.workers import WorkerPool
+from tclearn.system import WORKERS_MAX
 
 from .system import ExplorationError
 

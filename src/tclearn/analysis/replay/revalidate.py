@@ -162,7 +162,7 @@ class _Replica:
         except BlobError as error:
             work.skipped.update(seal.node for seal in step.block.seal.verdicts)
             path = work.blobs.path(candidate.model.file)
-            expected = f"the model in {path.relative_to(work.run)}"
+            expected = f"the model in {path.relative_to(work.run).as_posix()}"
             actual = str(error) if path.exists() else "nothing"
             violation = Violation("CANDIDATE_UNREADABLE", expected, actual)
             work.tally.add(finding_at("L4", violation, work.run, step, self._name))

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 from typing import Final
 
-from ..workers import WORKERS_MAX, usable_cpus
+from tclearn.system import WORKERS_MAX
+
+from ..workers import usable_cpus
 from .engine import Engine, EngineError, EngineName
 from .local import LocalEngine
 

@@ -25,9 +25,10 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.units import format_fraction
 from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.loading.scenario import scenario_digest
-from tclearn.osutil.workers import POLL_S, WORKERS_MAX, WorkerPool
+from tclearn.osutil.workers import POLL_S, WorkerPool
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.system import WORKERS_MAX
 
 from ..cell import versions
 from ..errors import StudyError
