@@ -4,7 +4,7 @@ An observer measures this. No hospital has T, and nothing of it is in a message 
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
@@ -15,8 +15,9 @@ from tclearn.fl.data import Samples
 from tclearn.fl.model import Weights, from_bytes
 from tclearn.fl.performance import Evaluation
 from tclearn.fl.scoring import evaluate
+from tclearn.fl.tasks import Tallies
 
-from .baselines import ScoredBaselines, measure_baselines
+from .baselines import ScoredBaselines, measure_baselines, score_run_baselines
 from .bootstrap import Coalition
 from .held_out import score_held_out
 from .learning.scorable import reported_score
@@ -40,6 +41,8 @@ class HeldOutScores:
     """Baselines with the same training budget: on G alone (`global`), at each hospital alone
     (`local`, their mean), and on pooled data (`pooled`). Empty with `baselines: none`, and
     after an interruption."""
+    tallies: Tallies = field(compare=False, repr=False)
+    """What the run's `quality_score` needs of each row, for the last accepted model."""
     baselines: ScoredBaselines | None = field(default=None, compare=False, repr=False)
     """The results of their models; None if the scores came from the cache."""
     rows: Evaluation | None = field(default=None, compare=False, repr=False)
@@ -72,9 +75,19 @@ def evaluate_on_test(
         triggered=trigger_success(coalition, weights),
         certified=_certify(coalition, weights, updates),
         without=without,
+        tallies=own.tallies,
         baselines=baselines,
         rows=own.rows,
     )
+
+
+def with_baseline_models(
+    on_test: HeldOutScores, scenario: Scenario, coalition: Coalition, workers: Workers
+) -> HeldOutScores:
+    """Add the results of each baseline's models, if the cache gave only their mean scores."""
+    if on_test.baselines is not None:
+        return on_test
+    return replace(on_test, baselines=score_run_baselines(scenario, coalition, workers))
 
 
 def score_on_test(coalition: Coalition, weights: Weights) -> int:

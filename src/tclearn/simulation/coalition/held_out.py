@@ -7,9 +7,11 @@ import numpy as np
 from tclearn.fl.cut_off import choose_cut_off
 from tclearn.fl.model import Weights
 from tclearn.fl.performance import Evaluation, Metric, evaluate_rows, list_metrics
-from tclearn.fl.scoring import evaluate
+from tclearn.fl.scoring import Score, evaluate, tally
+from tclearn.fl.tasks import CLASSIFICATION, Tallies
 
 from .bootstrap import Coalition
+from .learning.plan import TrainingPlan
 from .learning.scorable import reported_score
 
 
@@ -23,6 +25,20 @@ class HeldOutModel:
     """By class, in millionths; for a policy, the expected outcome. Empty without classes."""
     rows: Evaluation | None
     """Its results on each row; None for a policy, which predicts nothing."""
+    tallies: Tallies
+    """What the run's `quality_score` needs of each row."""
+
+
+def quality_score(plan: TrainingPlan) -> Score:
+    """The score that tells a good model from a bad one.
+
+    For classes it is the balanced accuracy: a useful model of a rare class may be less accurate
+    than a constant.
+    """
+    task = plan.model.task
+    if task is CLASSIFICATION:
+        return "balanced-accuracy"
+    return reported_score(task, plan.thresholds.score)
 
 
 def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
@@ -34,6 +50,7 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
     spec = coalition.plan.model
     test_set = coalition.cohort.test_set
     reported = reported_score(spec.task, coalition.plan.thresholds.score)
+    quality = quality_score(coalition.plan)
     labels = np.unique(test_set.labels).tolist() if spec.task.has_classes else []
     classes = {coalition.cohort.class_names[label]: label for label in labels}
     if spec.task.is_policy:
@@ -41,10 +58,11 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
         for name, label in classes.items():
             patients = test_set.take(np.flatnonzero(test_set.labels == label))
             outcomes[name] = evaluate(spec, weights, patients, reported)
-        return HeldOutModel(evaluate(spec, weights, test_set, reported), outcomes, None)
+        tallies = tally(spec, weights, test_set, quality)
+        return HeldOutModel(evaluate(spec, weights, test_set, reported), outcomes, None, tallies)
     metrics = list_metrics(spec, reported)
     by_class = [Metric(name, "accuracy", label) for name, label in classes.items()]
-    rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class])
+    rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class, Metric(quality, quality)])
     rows = replace(rows, cut_off=choose_cut_off(spec, weights, coalition.cohort.global_set))
     recalls = {metric.name: rows.score_all(metric) for metric in by_class}
-    return HeldOutModel(rows.score_all(metrics[0]), recalls, rows)
+    return HeldOutModel(rows.score_all(metrics[0]), recalls, rows, rows.tallies[quality])

@@ -11,6 +11,7 @@ from math import isfinite
 from tclearn.config.scenario import Scenario
 
 from ..coalition.bootstrap import Coalition
+from ..coalition.evaluation import with_baseline_models
 from ..coalition.learning.scorable import reported_score
 from ..coalition.outcome import Outcome
 from ..coalition.workers import Workers
@@ -41,16 +42,19 @@ def write_results(
 ) -> Summary:
     """Write the tables of a simulation that has stopped, and return its summary."""
     write_tables(outcome, directory.metrics)
+    if outcome.stopped_by is None and outcome.on_test is not None:
+        on_test = with_baseline_models(outcome.on_test, scenario, coalition, workers)
+        outcome = replace(outcome, on_test=on_test)
     screened = _screen(scenario, coalition, outcome)
     summary = summarise_outcome(beginning, outcome, screened)
     summary = _with_measurements(summary, scenario, coalition, outcome)
-    summary = replace(summary, warnings=tuple(list_warnings(scenario, outcome)) or None)
+    summary = replace(summary, warnings=tuple(list_warnings(scenario, coalition, outcome)) or None)
     summary = replace(summary, wire=None if meter is None else meter.counted)
     summary = replace(summary, dimensions=measure_dimensions(scenario, coalition))
     if outcome.stopped_by is None:
         summary = replace(summary, records=measure_records(scenario, coalition, directory.path))
         summary = replace(summary, rows=published_row_counts(scenario, coalition))
-        performance = write_performance(directory, scenario, coalition, outcome, workers)
+        performance = write_performance(directory, scenario, coalition, outcome)
         summary = replace(summary, performance=performance)
     if scenario.recall is not None and outcome.stopped_by is None:
         summary = replace(summary, drill=measure_drill(directory, coalition, outcome))

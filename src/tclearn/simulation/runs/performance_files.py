@@ -24,11 +24,9 @@ from tclearn.fl.resampling import count_resamples
 from tclearn.fl.text import csv_text
 from tclearn.ledger.storage.record_list import write_private
 
-from ..coalition.baselines import score_run_baselines
 from ..coalition.bootstrap import Coalition
 from ..coalition.learning.scorable import reported_score
 from ..coalition.outcome import Outcome
-from ..coalition.workers import Workers
 from ..engine.directory import RunDirectory
 from .performance import PREDICTIONS_FILE, SCORE_COLUMNS, SCORES_FILE, Performance, SiteScore
 from .summary import Dimensions
@@ -55,11 +53,7 @@ def measure_dimensions(scenario: Scenario, coalition: Coalition) -> Dimensions:
 
 
 def write_performance(
-    directory: RunDirectory,
-    scenario: Scenario,
-    coalition: Coalition,
-    outcome: Outcome,
-    workers: Workers,
+    directory: RunDirectory, scenario: Scenario, coalition: Coalition, outcome: Outcome
 ) -> Performance | None:
     """Write the scores and the predictions; nothing without T, or for a dosing policy."""
     spec, cohort = coalition.plan.model, coalition.cohort
@@ -68,9 +62,7 @@ def write_performance(
         return None
     metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
     own = outcome.on_test.rows
-    models = outcome.on_test.baselines
-    if models is None:
-        models = score_run_baselines(scenario, coalition, workers)
+    models = outcome.on_test.baselines or {}
     baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
     resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
     for number, (site, rows) in enumerate(group_by_site(cohort)):
