@@ -1,6 +1,5 @@
 """Runs that are stopped, killed, or run out of disk: what they recorded is there and audits."""
 
-import resource
 import signal
 from contextlib import suppress
 from pathlib import Path
@@ -91,6 +90,8 @@ def test_a_run_that_was_killed_audits_as_unfinished(tmp_path: Path) -> None:
 
 
 def test_a_full_disk_is_a_sentence_and_earlier_blocks_stay(tmp_path: Path) -> None:
+    resource = pytest.importorskip("resource", reason="Windows lacks ulimit")
+
     def small_files() -> None:
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_SIZE_MAX, FILE_SIZE_MAX))

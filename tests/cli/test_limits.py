@@ -1,7 +1,6 @@
 """Too little disk, memory or address space gives a sentence, and a long run says so first."""
 
 import json
-import resource
 import shutil
 
 import pytest
@@ -102,6 +101,7 @@ def test_the_estimate_of_the_disk_is_near_what_a_run_writes(place):
 
 
 def test_charts_under_a_limit_on_address_space_give_a_sentence(place, monkeypatch):
+    resource = pytest.importorskip("resource", reason="Windows lacks ulimit")
     monkeypatch.setattr(resource, "getrlimit", lambda _: (2**35, 2**35))
     sentence = "ulimit -v allows 32.0 GiB"
     done = tclearn("report", "own", cwd=place)

@@ -1,7 +1,6 @@
 """Whole runs and their audits as a user sees them: results, statuses, directories, bad data."""
 
 import os
-import pty
 import re
 import subprocess
 from collections.abc import Callable
@@ -217,6 +216,7 @@ def test_what_is_no_ledger_is_a_finding(tmp_path: Path, content: bytes, code: st
 def test_a_terminal_sees_that_the_program_loads_and_no_colour_where_none_is_wanted(
     tmp_path: Path,
 ) -> None:
+    pty = pytest.importorskip("pty", reason="Windows lacks pseudo-terminals")
     controller, terminal = pty.openpty()
     process = subprocess.Popen(
         [PROGRAM, "run", "quickstart", *SHORT],

@@ -6,7 +6,6 @@ begun, as on a real one.
 
 import json
 import os
-import resource
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -37,6 +36,7 @@ Words = tuple[str, ...]
 @contextmanager
 def full_disk(size_bytes: int = 100) -> Iterator[None]:
     """No file grows beyond this size."""
+    resource = pytest.importorskip("resource", reason="Windows lacks ulimit")
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (size_bytes, limits[1]))
     try:

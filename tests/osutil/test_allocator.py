@@ -1,7 +1,6 @@
 """A process that tclearn owns does not ask the kernel again for memory that it has freed."""
 
 import platform
-import resource
 
 import pytest
 
@@ -13,6 +12,8 @@ SIZE = 2**26
 
 def count_new_pages():
     """The pages that the second of two large allocations touches for the first time."""
+    import resource  # which Windows lacks
+
     bytearray(SIZE)
     before = resource.getrusage(resource.RUSAGE_SELF).ru_minflt
     bytearray(SIZE)

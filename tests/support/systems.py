@@ -1,0 +1,51 @@
+"""Marks for tests that need something which a system may lack; each names what that is."""
+
+import os
+import shutil
+import sys
+from importlib.util import find_spec
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+
+WINDOWS = sys.platform == "win32"
+
+
+def windows_lacks(what):
+    return pytest.mark.skipif(WINDOWS, reason=f"Windows lacks {what}")
+
+
+def needs_path(path):
+    return pytest.mark.skipif(WINDOWS or not Path(path).exists(), reason=f"there is no {path}")
+
+
+def needs_program(name):
+    return pytest.mark.skipif(shutil.which(name) is None, reason=f"{name} is not installed")
+
+
+def needs_library(name):
+    """For the libraries that have no wheel for the newest Python."""
+    return pytest.mark.skipif(find_spec(name) is None, reason=f"{name} is not installed")
+
+
+def _can_make(make, name="probe"):
+    with TemporaryDirectory() as folder:
+        try:
+            make(Path(folder, name))
+        except (OSError, ValueError):
+            return False
+        return os.path.lexists(Path(folder, name))
+
+
+needs_links = pytest.mark.skipif(
+    not _can_make(lambda path: path.symlink_to("target")), reason="symbolic links cannot be made"
+)
+needs_any_name = pytest.mark.skipif(
+    not _can_make(Path.touch, '"\n\udcff'), reason="names of files cannot hold every byte"
+)
+needs_modes = windows_lacks("file modes")
+needs_fifos = windows_lacks("pipes in folders")
+needs_signals = windows_lacks("signals between processes")
+needs_ulimit = windows_lacks("ulimit")
+needs_posix_shell = windows_lacks("a POSIX shell")
