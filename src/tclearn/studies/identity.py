@@ -4,15 +4,19 @@ Studies with the same identity have the same cells. Expectations and description
 """
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import fields
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 from tclearn.config.document import canonical, is_file, is_folder
+from tclearn.config.models import ModuleModel
 from tclearn.config.plugin_refs import file_part
 from tclearn.config.plugins import content_digest
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import digest, sha256
+from tclearn.errors import Error
 from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
 from tclearn.loading.data_digest import FILE_SIZE_MAX, folder_digest, source_digest
 from tclearn.loading.scenario import FILES
@@ -20,9 +24,11 @@ from tclearn.loading.scenario import FILES
 from .cell import versions
 from .plan import StudyPlan
 from .source import CALIBRATION_SUFFIXES, resolved
+from .task import replication_seed
 
 _LABEL: Final = "tclearn/study/v1"
 _TASK_LABEL: Final = "tclearn/study-task/v1"
+_WEIGHTS_LABEL: Final = "tclearn/study-weights/v1"
 
 _APART: Final = ("description", "expect")
 """The keys that change no cell."""
@@ -41,6 +47,8 @@ def compute_identity(plan: StudyPlan) -> str:
     tree = {key: value for key, value in resolved(plan.file).items() if key not in _APART}
     if any(images := _digest_images(plan)):
         tree["images"] = images
+    if any(weights := _digest_own_models(plan)):
+        tree["weights"] = weights
     content = canonical(_by_content(tree, cache(_digest_file)))
     return digest(_LABEL, [content, versions(plan.study.fidelity)]).hex()
 
@@ -54,12 +62,14 @@ def digest_tasks(plan: StudyPlan) -> list[str]:
     digest_file = cache(_digest_file)
     environment = versions(plan.study.fidelity)
     digests = []
-    for family, images in zip(plan.families, _digest_images(plan), strict=True):
+    inputs = zip(plan.families, _digest_images(plan), _digest_own_models(plan), strict=True)
+    for family, images, weights in inputs:
         task = family.task
         settings = {field.name: getattr(task, field.name) for field in fields(task)}
         settings["scenario"] = task.scenario.model_dump(mode="json")
         settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
         settings["images"] = images
+        settings["weights"] = weights
         content = repr(_by_content(settings, digest_file))
         digests.append(digest(_TASK_LABEL, [content, environment]).hex())
     return digests
@@ -93,6 +103,36 @@ def _digest_images(plan: StudyPlan) -> list[list[str]]:
         for key, data in distinct.items()
     }
     return [digests.get(repr(data), []) for data in sections]
+
+
+def _digest_own_models(plan: StudyPlan) -> list[str]:
+    """For each family, the digest of the weights that a user's code loads; empty without any."""
+    known: dict[str, str] = {}
+    digests = []
+    for family in plan.families:
+        scenario = family.task.scenario
+        key = repr((scenario.model, scenario.data, scenario.task))
+        is_trained = isinstance(scenario.model, ModuleModel) and plan.study.fidelity != "protocol"
+        if is_trained and key not in known:
+            with suppress(Error):  # `check_cells` reports it, with the name of the cell
+                known[key] = _digest_weights(scenario, replication_seed(family.task.seed, 0))
+        digests.append(known.get(key, ""))
+    return digests
+
+
+def _digest_weights(scenario: Scenario, seed: int) -> str:
+    """The digest of a model's first and frozen weights; only its code knows their files."""
+    from tclearn.fl.frozen import frozen_digest  # loads torch
+    from tclearn.fl.model import initial_weights, to_bytes
+    from tclearn.fl.training.numerics import pin
+    from tclearn.loading.data import split_cohort
+    from tclearn.simulation.coalition.learning.architecture import build_architecture
+
+    pin()
+    cohort = split_cohort(scenario.model_copy(update={"seed": seed}))
+    model = build_architecture(scenario.model, cohort)
+    first = sha256(to_bytes(initial_weights(model, 0)))
+    return digest(_WEIGHTS_LABEL, [first, frozen_digest(model) or b""]).hex()
 
 
 def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:

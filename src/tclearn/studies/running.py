@@ -242,7 +242,7 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
         for name, before, now in differences(tree, resolved(planned.file)):
             return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here"
-    return "another study: one of its input files differs"
+    return "another study: one of its input files differs, or the weights that its model loads"
 
 
 def _shown(value: object) -> str:
