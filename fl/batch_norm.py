@@ -37,6 +37,18 @@ def is_frozen(layer: nn.Module) -> bool:
     return bool(parameters) and not any(each.requires_grad for each in parameters)
 
 
+def pin_frozen_statistics(module: nn.Module) -> None:
+    """Make the frozen layers use their stored statistics, even after a call of `train()`."""
+    for layer in module.modules():
+        takes_hooks = not isinstance(layer, torch.jit.ScriptModule)
+        if tracks_statistics(layer) and is_frozen(layer) and takes_hooks:
+            layer.register_forward_pre_hook(_leave_training_mode)
+
+
+def _leave_training_mode(layer: nn.Module, _inputs: object) -> None:
+    layer.eval()
+
+
 def tracking_layers(module: nn.Module, *, frozen: bool = False) -> Iterator[tuple[str, nn.Module]]:
     """Yield the layers with statistics, `frozen` ones too, each with the prefix of its names."""
     for path, layer in module.named_modules():

@@ -4,10 +4,13 @@ Only matrix products, convolutions and attention count, with two operations for 
 counts follow from shapes, so they are the same on every machine.
 """
 
+import inspect
 import math
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from types import MethodType
 from typing import Any, Final
 
 import torch
@@ -69,6 +72,7 @@ def count_any(net: Net) -> Operations:
     module = net.load(net.read(net.module))
     try:
         with torch.random.fork_rng(devices=[]), _without_fused_kernels(), counter:
+            _keep_compiler_out(counter)
             outputs = net.run(module, torch.zeros(_ROWS, *net.input_shape))
             forward = counter.get_total_flops()
             net.guard(outputs.sum().backward, "in the backward pass")
@@ -76,6 +80,17 @@ def count_any(net: Net) -> Operations:
         forward = 2 * sum(math.prod(shape) for _, shape in net.shapes)
         return Operations(forward, 3 * forward)
     return Operations(forward // _ROWS, counter.get_total_flops() // _ROWS)
+
+
+def _keep_compiler_out(counter: object) -> None:
+    """Remove the decorator that hides the counter from torch's compiler, and loads it for that.
+
+    torch has no switch for this. If it arranges its counter differently, only time is lost.
+    """
+    mode: Any = getattr(counter, "mode", None)
+    dispatch = getattr(type(mode), "__torch_dispatch__", None)
+    if dispatch is not None and "torch._dynamo" not in sys.modules:
+        mode.__torch_dispatch__ = MethodType(inspect.unwrap(dispatch), mode)
 
 
 @contextmanager

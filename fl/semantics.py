@@ -20,6 +20,8 @@ class Semantics:
     """The value of `data.semantics` in a scenario, and of `semantics` in a genesis."""
 
     # Tables
+    knows_lettered_missing: bool = True
+    """Whether Stata's `.a` and SAS's `.U` are missing values; otherwise they are names."""
     reads_codes_as_text: bool = True
     """Whether ids and codes such as 1.1 and 1.10 differ, although they are the same number."""
 
@@ -35,10 +37,16 @@ class Semantics:
     """Whether a mask must have the affine of its image; otherwise only its size."""
     limits_padding: bool = True
     """Whether volumes are refused if their common size would be mostly padding."""
+    limits_masks: bool = True
+    """Whether a huge mask among small ones is refused before it is decoded."""
     compares_images: bool = True
     """Whether images are compared with each other, to find copies and doubtful labels."""
 
     # Training
+    guards_frozen_layers: bool = True
+    """Whether frozen statistics stay in use, and a change outside the update stops the run."""
+    shares_class_weights: bool = True
+    """Whether all hospitals have the same class weights; otherwise each scales them by its rows."""
     rounds_count_for_delta: bool = True
     """Whether the default delta of differential privacy derives from a rounded count."""
     refuses_cox_batch_of_one: bool = True
@@ -70,6 +78,10 @@ CURRENT_SEMANTICS: Final = Semantics(number=4)
 _RELEASE_0_4: Final = replace(
     CURRENT_SEMANTICS,
     number=3,
+    knows_lettered_missing=False,
+    limits_masks=False,
+    guards_frozen_layers=False,
+    shares_class_weights=False,
     protects_pretrained=False,
 )
 _RELEASE_0_3: Final = replace(

@@ -92,11 +92,15 @@ def _weigh_classes(training: TrainingSpec, samples: Samples, count: int) -> torc
     """The weight of each class. The mean row weighs 1, so the learning rate keeps its meaning."""
     if training.class_weights is None:
         return None
+    shared = training.class_counts
+    labels = samples.labels if shared is None else np.repeat(np.arange(count), shared)
     if training.class_weights == "balanced":
-        weights = 1 / np.bincount(samples.labels, minlength=count).clip(min=1)
+        counts = np.bincount(labels, minlength=count)
+        # A class whose rows arrive later weighs as much as the rarest one.
+        weights = 1 / counts.clip(min=1 if shared is None else counts[counts > 0].min())
     else:
         weights = np.array(training.class_weights)
-    return torch.tensor(weights / weights[samples.labels].mean(), dtype=torch.float32)
+    return torch.tensor(weights / weights[labels].mean(), dtype=torch.float32)
 
 
 @dataclass(frozen=True)

@@ -184,9 +184,10 @@ class SiblingImporter:
         path = next((each for each in _paths_of(name) if each in self._sources), None)
         if path is not None:  # a folder needs no __init__.py
             module.__package__ = f"{self._root}.{_package_of(path)}".rstrip(".")
+            module.__file__ = str(self._file.parent / path)
             vars(module)["__builtins__"] = self.built_in
             try:
-                code = compile(self._sources[path], str(self._file.parent / path), "exec")
+                code = compile(self._sources[path], module.__file__, "exec")
                 exec(code, vars(module))  # noqa: S102 (a person allowed it)
             except BaseException:
                 del self._modules[name]

@@ -166,7 +166,10 @@ def bootstrap(
     pin()
     costs = load_profile(scenario.costs)
     cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
-    plan = make_training_plan(scenario, cohort, None if recorded is None else recorded.norm)
+    first_cohort = cohort if data is None else data.timeline.first
+    plan = make_training_plan(
+        scenario, cohort, first_cohort, None if recorded is None else recorded.norm
+    )
     plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
     operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort)

@@ -3,12 +3,14 @@
 from functools import partial
 from typing import Literal
 
+import numpy as np
 import torch
 from torch import nn
 
 from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.learning_sections import TrainingSection
 from tclearn.config.plugins import Plugin, load_plugin
+from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.model import ModelSpec
 from tclearn.fl.text import format_names
@@ -17,13 +19,14 @@ from tclearn.fl.training.loop_memory import find_state_fault
 from tclearn.fl.training.spec import TrainingSpec
 
 
-def make_training_spec(section: TrainingSection, model: ModelSpec, cohort: Cohort) -> TrainingSpec:
+def make_training_spec(scenario: Scenario, model: ModelSpec, cohort: Cohort) -> TrainingSpec:
     """Return the settings of local training.
 
     Raises:
         MisfitError: The batches are too small for the model, or a weighted class does not exist.
         PluginError: A user's loop cannot be loaded.
     """
+    section = scenario.training
     net = model.net
     if section.batch_size == 1 and net is not None and net.statistics and not net.takes_one_row:
         why = "the batch normalisation of this model needs at least 2 rows"
@@ -44,7 +47,21 @@ def make_training_spec(section: TrainingSection, model: ModelSpec, cohort: Cohor
         loop,
         section.device,
         class_weights=_list_class_weights(section, cohort.class_names),
+        class_counts=_count_classes(scenario, cohort),
+        guards_frozen=scenario.data.behaviour.guards_frozen_layers,
     )
+
+
+def _count_classes(scenario: Scenario, cohort: Cohort) -> tuple[int, ...] | None:
+    """The rows of each class from which all hospitals derive the same class weights."""
+    if scenario.training.class_weights is None or not scenario.data.behaviour.shares_class_weights:
+        return None
+    if scenario.privacy is None:
+        # G would not do: a given validation set is often balanced on purpose.
+        labels = np.concatenate([share.train.labels for share in cohort.shares])
+    else:
+        labels = cohort.global_set.labels  # no privacy budget covers the hospitals' counts
+    return tuple(np.bincount(labels, minlength=len(cohort.class_names)).tolist())
 
 
 def _list_class_weights(

@@ -41,9 +41,14 @@ COST_TOLERANCE: Final = 100
 
 
 def make_training_plan(
-    scenario: Scenario, cohort: Cohort, recorded: NormRule | None = None
+    scenario: Scenario, cohort: Cohort, first: Cohort, recorded: NormRule | None = None
 ) -> TrainingPlan:
-    """The settings of learning that all hospitals share; `recorded` is the rule of a stored run."""
+    """The settings of learning that all hospitals share.
+
+    Args:
+        first: The data before any arrival or withdrawal.
+        recorded: The rule of a stored run.
+    """
     validation = scenario.validation
     training = scenario.training
     model = build_architecture(scenario.model, cohort)
@@ -60,7 +65,7 @@ def make_training_plan(
     thresholds = _thresholds(validation)
     check_public_sets(model, thresholds, cohort)
     norm = make_norm(scenario, model, recorded)
-    training_spec = make_training_spec(training, model, cohort)
+    training_spec = make_training_spec(scenario, model, first)
     return TrainingPlan(
         seed=scenario.seed,
         model=model,

@@ -1,0 +1,139 @@
+"""A cache of the outputs of a model's large frozen parts, such as a pretrained backbone.
+
+It changes no result. G and L come in the same batches in every round, so their outputs are kept by
+batch. Training shuffles its rows, so theirs are kept by row, where `frozen_trials` allows that.
+"""
+
+import copy
+from collections.abc import Hashable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, Final
+
+import torch
+from torch import nn
+from torch.overrides import has_torch_function
+
+from .batch_norm import is_frozen, tracking_layers
+from .frozen_trials import Reuse, digest_settings, digest_tensor, find_reuse, probe_rounding
+
+KEPT_BYTES_MAX: Final = 2**28
+"""Of one model in one process; further outputs are computed each time."""
+PARAMETERS_MIN: Final = 100_000
+"""A smaller part is computed about as fast as it is looked up."""
+_ENTRY_BYTES: Final = 1024
+"""An allowance for the key and the objects of each kept output."""
+_TRIALS_MAX: Final = 128
+"""A part whose attributes change in every call would otherwise be tried each time."""
+
+
+def find_frozen_parts(module: nn.Module) -> list[str]:
+    """Return the paths of the large submodules of which no update carries anything."""
+    return [
+        path
+        for path, part in module.named_modules()
+        if is_frozen(part)
+        and not any(tracking_layers(part))
+        and "forward" not in vars(part)
+        and sum(each.numel() for each in part.parameters()) >= PARAMETERS_MIN
+    ]
+
+
+class FrozenOutputs:
+    """The outputs that all copies of one module share."""
+
+    def __init__(self, paths: Sequence[str]) -> None:
+        self._paths = paths
+        self._reuse: dict[Hashable, Reuse] = {}
+        self._roundings: dict[Hashable, bytes | None] = {}
+        self._outputs: dict[Hashable, torch.Tensor] = {}
+        self._kept_bytes = 0
+        self._is_inside_part = False
+
+    @contextmanager
+    def reused_in(self, module: nn.Module, *, by_row: bool) -> Iterator[None]:
+        """Let the frozen parts of a module use the cache; their weights must stay as they are."""
+        parts = {path: module.get_submodule(path) for path in self._paths}
+        for path, part in parts.items():
+            vars(part)["forward"] = partial(FrozenOutputs._forward, self, path, part, by_row)
+        try:
+            yield
+        finally:
+            for part in parts.values():
+                del vars(part)["forward"]
+
+    def _forward(
+        self, path: str, part: nn.Module, by_row: bool, /, *args: Any, **kwargs: Any
+    ) -> Any:
+        if not self._is_inside_part and not kwargs and len(args) == 1 and _is_plain(args[0]):
+            # Only the outermost part that allows it is kept.
+            self._is_inside_part = True
+            try:
+                output = self._look_up(path, part, args[0], by_row)
+            finally:
+                self._is_inside_part = False
+            if output is not None:
+                return output
+        return type(part).forward(part, *args, **kwargs)
+
+    def _look_up(
+        self, path: str, part: nn.Module, rows: torch.Tensor, by_row: bool
+    ) -> torch.Tensor | None:
+        """Return the output of a part, kept or computed; None if it cannot be reused."""
+        settings = digest_settings(part)
+        if settings is None:
+            return None
+        call = (path, settings, torch.is_grad_enabled(), rows.shape[1:], rows.stride())
+        if call not in self._reuse and len(self._reuse) < _TRIALS_MAX:
+            self._reuse[call] = find_reuse(copy.deepcopy(part, {id(self): self}), rows[0])
+        reuse = self._reuse.get(call, "never")
+        if by_row:
+            return self._look_up_rows(call, part, rows) if reuse == "rows" else None
+        return None if reuse == "never" else self._look_up_batch(call, part, rows)
+
+    def _look_up_batch(self, call: Hashable, part: nn.Module, rows: torch.Tensor) -> torch.Tensor:
+        key = (call, digest_tensor(rows))
+        if key in self._outputs:
+            return _copy_with_layout(self._outputs[key])
+        output: torch.Tensor = part.forward(rows)
+        self._keep(key, output)
+        return output
+
+    def _look_up_rows(
+        self, call: Hashable, part: nn.Module, rows: torch.Tensor
+    ) -> torch.Tensor | None:
+        if (call, len(rows)) not in self._roundings:
+            self._roundings[call, len(rows)] = probe_rounding(part, rows)
+        rounding = self._roundings[call, len(rows)]
+        if rounding is None:
+            return None
+        keys = [(call, rounding, digest_tensor(row)) for row in rows]
+        if all(key in self._outputs for key in keys):
+            return torch.stack([self._outputs[key] for key in keys])
+        # The missing rows alone would be a batch of another size, which may round differently.
+        outputs: torch.Tensor = part.forward(rows)
+        for key, output in zip(keys, outputs, strict=True):
+            self._keep(key, output.clone())
+        return outputs
+
+    def _keep(self, key: Hashable, output: torch.Tensor) -> None:
+        size_bytes = output.untyped_storage().nbytes() + _ENTRY_BYTES
+        if key not in self._outputs and self._kept_bytes + size_bytes <= KEPT_BYTES_MAX:
+            self._outputs[key] = _copy_with_layout(output)
+            self._kept_bytes += size_bytes
+
+
+def _copy_with_layout(output: torch.Tensor) -> torch.Tensor:
+    """The next layer may work in place, and its rounding may depend on the strides."""
+    storage = output.untyped_storage().clone()  # type: ignore[no-untyped-call]  # torch
+    return output.new_empty(0).set_(storage, output.storage_offset(), output.shape, output.stride())
+
+
+def _is_plain(rows: object) -> bool:
+    """Whether an input is a batch of float32 that needs no gradient, under the usual arithmetic."""
+    if not isinstance(rows, torch.Tensor) or has_torch_function((rows,)):
+        return False
+    if rows.requires_grad or rows.is_nested or torch.is_autocast_enabled("cpu"):
+        return False
+    is_dense = rows.layout == torch.strided and rows.dim() > 1 and rows.numel() > 0
+    return is_dense and rows.is_cpu and rows.dtype == torch.float32

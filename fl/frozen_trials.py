@@ -1,0 +1,128 @@
+"""Trials that show whether the outputs of a frozen part of a model can be reused, bit for bit."""
+
+import hashlib
+import io
+import pickle
+import re
+import weakref
+from collections.abc import Callable
+from typing import Any, Final, Literal
+
+import torch
+from torch import nn
+from torch.overrides import TorchFunctionMode
+
+from .generators import read_generators, seeded
+
+Reuse = Literal["never", "batches", "rows"]
+"""Whether an output holds for the same batch only, or for the same row in any batch."""
+
+_ROW_WISE: Final = re.compile(
+    r"conv\dd|linear|batch_norm|(adaptive_)?(max|avg)_pool\dd|interpolate|mean|dropout"
+    r"|relu|hardtanh|i?(add|sub|mul)|div|cat|flatten|view(_as)?|reshape|expand|repeat"
+    r"|dim|size|len|get"
+)
+"""Functions that round exactly, or by an order of summation that a probe shows. Others, such as
+`sigmoid`, round a few values differently at the end of a batch, which a probe would miss."""
+
+_PROBE_VALUES_MIN: Final = 64
+"""Fewer different outputs could be equal by chance after another order of summation."""
+
+_NO_SETTINGS: Final = frozenset({*vars(nn.Module()), "forward"} - {"training"})
+
+
+def digest_tensor(tensor: torch.Tensor) -> bytes:
+    """Return the SHA-256 of a tensor's values."""
+    return hashlib.sha256(tensor.contiguous().numpy().data).digest()
+
+
+def digest_settings(part: nn.Module) -> bytes | None:
+    """Return a digest of the modes and attributes of all layers; None if one is no plain value."""
+    settings = [
+        {name: value for name, value in vars(layer).items() if name not in _NO_SETTINGS}
+        for layer in part.modules()
+    ]
+    file = io.BytesIO()
+    try:
+        _PlainPickler(file).dump(settings)
+    except (pickle.PicklingError, TypeError, AttributeError):
+        return None
+    return hashlib.sha256(file.getvalue()).digest()
+
+
+def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
+    """Call a part, and see whether it does anything but compute its output. It may be changed."""
+    # Whatever mixes the rows of a batch spreads NaN to the one in the middle.
+    rows = torch.stack((row * torch.nan, row, row * torch.nan))
+
+    def read_state() -> list[bytes | None]:
+        tensors = (rows, *part.buffers())
+        return [read_generators(), digest_settings(part), *map(digest_tensor, tensors)]
+
+    recorder = _Recorder()
+    try:
+        with seeded(0):
+            before = read_state()
+            with recorder:
+                # The view is recorded, so that a stored input is noticed too.
+                output = part.forward(rows.view_as(rows))
+            output = output.clone()  # frees the recorded tensor
+            has_effects = read_state() != before or recorder.has_survivors()
+    except Exception:
+        return "never"
+    if has_effects or output.requires_grad or output.dtype != torch.float32:
+        return "never"
+    keeps_rows_apart = output.shape[:1] == rows.shape[:1] and bool(output[1].isfinite().all())
+    return "rows" if keeps_rows_apart and recorder.is_row_wise else "batches"
+
+
+def probe_rounding(part: nn.Module, rows: torch.Tensor) -> bytes | None:
+    """Identify how a part rounds in batches of this size and layout, by its output for a fixed row.
+
+    Returns:
+        None if that depends on the place in the batch, or cannot be told.
+    """
+    steps = zip(rows.shape[1:], rows.stride()[1:], strict=True)
+    if sum((size - 1) * stride for size, stride in steps) >= rows.stride(0):
+        return None  # the rows are interleaved in memory
+    row = torch.randn(rows.stride(0), generator=torch.Generator().manual_seed(0))
+    outputs = part.forward(row.repeat(len(rows)).as_strided(rows.shape, rows.stride()))
+    if len(outputs) != len(rows) or outputs.stride() != torch.stack([*outputs]).stride():
+        return None
+    digests = set(map(digest_tensor, outputs))
+    is_telling = outputs.isfinite().all() and len(outputs[0].unique()) >= _PROBE_VALUES_MIN
+    return digests.pop() if len(digests) == 1 and is_telling else None
+
+
+class _PlainPickler(pickle.Pickler):
+    def reducer_override(self, value: object) -> Any:
+        if isinstance(value, torch.Tensor | nn.Module):
+            raise pickle.PicklingError("it may belong to a trained layer")
+        return NotImplemented
+
+
+class _Recorder(TorchFunctionMode):
+    """Watches the functions of torch that are called, and the tensors that they return."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.is_row_wise = True
+        self._results: list[weakref.ref[torch.Tensor]] = []
+
+    def has_survivors(self) -> bool:
+        """Whether a result was stored somewhere, as by a hook that collects features."""
+        return any(each() is not None for each in self._results)
+
+    def __torch_function__(
+        self,
+        func: Callable[..., Any],
+        types: object,
+        args: tuple[Any, ...] = (),
+        kwargs: dict[str, Any] | None = None,
+    ) -> Any:
+        result = func(*args, **(kwargs or {}))
+        if not _ROW_WISE.fullmatch(func.__name__.strip("_")):
+            self.is_row_wise = False
+        results = result if isinstance(result, tuple) else (result,)
+        self._results += [weakref.ref(each) for each in results if isinstance(each, torch.Tensor)]
+        return result

@@ -1,0 +1,47 @@
+"""Finds out whether `copy.deepcopy` of a module can stand in for a call of its constructor."""
+
+import copy
+import io
+import pickle
+from types import FunctionType
+
+import torch
+from torch import nn
+
+
+def is_copyable(module: nn.Module) -> bool:
+    """Whether a deep copy behaves like the module, and shares nothing with it."""
+    try:
+        _Inspector().dump(module)
+        copy.deepcopy(module)
+    except Exception:
+        return False
+    return True
+
+
+class _Inspector(pickle.Pickler):
+    """Visits all that a module holds, and raises `PicklingError` where a copy would differ."""
+
+    def __init__(self) -> None:
+        super().__init__(io.BytesIO())
+        self._by_storage: dict[int, torch.Tensor] = {}
+
+    def persistent_id(self, value: object) -> int | None:
+        if isinstance(value, FunctionType):
+            if "<locals>" in value.__qualname__:
+                raise pickle.PicklingError("a local function may refer to the original's layers")
+        elif isinstance(value, torch.Tensor):
+            self._check_tensor(value)
+        elif not isinstance(value, type):
+            return None
+        return id(value)
+
+    def _check_tensor(self, tensor: torch.Tensor) -> None:
+        # torch has no public way to list the hooks of a tensor.
+        hooks = ("_backward_hooks", "_post_accumulate_grad_hooks")
+        has_attributes = any(not name.startswith("_") for name in vars(tensor))
+        if has_attributes or any(getattr(tensor, name) for name in hooks):
+            raise pickle.PicklingError("a copied parameter loses its hooks and attributes")
+        address = tensor.untyped_storage().data_ptr()
+        if address and self._by_storage.setdefault(address, tensor) is not tensor:
+            raise pickle.PicklingError("a copied parameter no longer shares its memory")

@@ -1,0 +1,111 @@
+"""Runs and studies with pretrained weights, and with class weights at unequal sites."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import tclearn
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+NETS = """
+from pathlib import Path
+
+import numpy as np
+import torch
+from torch import nn
+
+import places
+
+class Model(nn.Sequential):
+    def __init__(self, frozen=True):
+        super().__init__(nn.Linear(3, 1, bias=False), nn.Linear(1, 2))
+        assert Path(places.__file__).parent == Path(__file__).parent
+        self[0].weight.data = torch.tensor(np.load(Path(__file__).with_name("body.npy")))
+        self[0].requires_grad_(not frozen)
+
+def train(model, round):
+    model[0].requires_grad_(round.number > 2)
+    for each in model.parameters():
+        each.data += 0.01 * each.requires_grad
+"""
+SETTINGS = (
+    "rounds: 3, hospitals: 4, data: {source: data.npz}, model: {kind: module, file: nets.py}, "
+    "training: {scheme: fedavg, learning_rate: 0.3, epochs: 2, baselines: none}"
+)
+RUN = ("run", "project/run.yaml", "--allow-code", "--out", "out")
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("project").mkdir()
+    features = np.random.default_rng(0).normal(size=(400, 3))
+    np.savez("project/data.npz", features=features, labels=features[:, 0] > 0)
+    np.save("project/body.npy", np.float32([[1, 0, 0]]))
+    Path("project/nets.py").write_text(NETS)
+    Path("project/places.py").touch()
+    Path("project/run.yaml").write_text(f"{{scenario: mine, {SETTINGS}}}")
+
+
+def test_a_model_finds_the_weights_beside_its_file_in_the_run_and_in_the_audit():
+    assert called(*RUN)[0] == 0
+    predictions = tclearn.load_run("out").predictions
+    truth = np.load("project/data.npz")["labels"][predictions.row - 1]
+    assert ((predictions.probability_1 > 0.5) == truth).mean() > 0.9
+    audit = ("audit", "out", "--level", "L5", "--allow-code")
+    assert "copy it there" in " ".join(called(*audit)[1].split())
+    Path("project/body.npy").rename("out/inputs/body.npy")
+    assert called(*audit)[0] == 0
+
+
+def test_a_layer_that_is_unfrozen_in_a_later_round_stops_the_run():
+    status, _, err = called(*RUN, "--set", "training.loop=project/nets.py")
+    assert status == 2
+    assert "training changed the frozen '0.weight'" in " ".join(err.split())
+
+
+def test_an_own_model_does_not_load_the_compiler():
+    words = [sys.executable, "-X", "importtime", "-m", "tclearn", *RUN, "--set", "rounds=1"]
+    imports = subprocess.run(words, capture_output=True, text=True, check=True).stderr
+    assert "torch.utils.flop_counter" in imports
+    assert "torch._dynamo" not in imports
+
+
+@pytest.mark.parametrize("frozen", ["true", "false"])
+def test_a_study_does_not_resume_with_another_checkpoint(frozen):
+    settings = SETTINGS.replace("nets.py", f"nets.py, arguments: {{frozen: {frozen}}}")
+    Path("project/study.yaml").write_text(
+        f"{{study: mine, fidelity: learning, scenario: {{{settings}}}, replications: 2, "
+        "question: {kind: mean, of: test_score}}"
+    )
+    words = ("study", "project/study.yaml", "--allow-code", "--workers", "1", "--out", "out")
+    assert called(*words)[0] == 0
+    assert called(*words, "--resume")[0] == 0
+    np.save("project/body.npy", np.float32([[0, 1, 0]]))
+    status, _, err = called(*words, "--resume")
+    assert status == 2
+    assert "the weights that its model loads" in " ".join(err.split())
+
+
+@pytest.mark.parametrize("weights", ["balanced", {"1": 9}])
+@pytest.mark.parametrize(("semantics", "expected"), [(3, 0.1), (4, 0.5)])
+def test_class_weights_take_effect_at_sites_with_one_class(weights, semantics, expected):
+    sites = np.repeat(["north", "south", "west", "referral"], [300, 300, 300, 100])
+    frame = pd.DataFrame({"site": sites, "constant": 1.0, "ill": sites == "referral"})
+    settings = {
+        "rounds": 6,
+        "model": {"kind": "logistic"},
+        "training": {"scheme": "fedavg", "steps": 1, "learning_rate": 2, "baselines": "none"},
+        "training.class_weights": weights,
+        "validation": {"score": "balanced-accuracy", "checks": ["global"]},
+        "data.semantics": semantics,
+    }
+    run = tclearn.run("fedavg", data=frame, label="ill", site="site", settings=settings)
+    # Without any information, a model learns the weighted share of the class.
+    assert run.predictions.probability_1.mean() == pytest.approx(expected, abs=0.03)
