@@ -7,7 +7,7 @@ import logging
 import math
 import warnings
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
@@ -65,6 +65,8 @@ class Header:
     """The edges of a voxel."""
     affine: npt.NDArray[np.float64] | None = None
     """Of a volume, float64[4, 4]: from the index of a voxel, along R, A and S, to its place."""
+    qform: npt.NDArray[np.float64] | None = None
+    """The same map by the file's quaternion, which is less precise; None if it has none."""
     loses_depth: bool = False
     """Whether it is a colour picture of 16 bits, of which Pillow reads the upper 8."""
 
@@ -252,6 +254,7 @@ def _upright(picture: "Image") -> "Image":
 def _volume_header(path: Path) -> Header:
     from nibabel.affines import voxel_sizes
     from nibabel.orientations import inv_ornt_aff, io_orientation
+    from nibabel.spatialimages import HeaderDataError
 
     volume = _open_volume(path)
     if volume.get_data_dtype().kind not in "iuf":
@@ -261,12 +264,17 @@ def _volume_header(path: Path) -> Header:
         raise DataError(f"{path}: its affine gives the voxels no extent; save it with a valid one")
     order = np.argsort(orientation[:, 0])
     spacing = voxel_sizes(volume.affine)  # type: ignore[no-untyped-call]  # nibabel
+    to_stored = inv_ornt_aff(orientation, _sides(volume))  # type: ignore[no-untyped-call]  # nibabel
+    qform = None
+    with suppress(ValueError, HeaderDataError):  # beside an sform, a broken one does no harm
+        qform, _ = volume.get_qform(coded=True)
     return Header(
         channels=math.prod(volume.shape[3:]),
         size=tuple(_sides(volume)[axis] for axis in order),
         dtype=np.float32,
         spacing=tuple(spacing[order].tolist()),
-        affine=volume.affine @ inv_ornt_aff(orientation, _sides(volume)),  # type: ignore[no-untyped-call]  # nibabel
+        affine=volume.affine @ to_stored,
+        qform=None if qform is None else qform @ to_stored,
     )
 
 

@@ -39,6 +39,8 @@ def check_same_grid(
         )
     if only_size or header.affine is None or expected.affine is None:
         return
+    if _share_qform(header, expected):
+        return
     # An affine moves no voxel further than it moves a corner.
     corners = np.array([*product(*((0, side - 1) for side in header.size), [1])]).T
     moved = np.linalg.solve(expected.affine, header.affine @ corners)
@@ -49,6 +51,14 @@ def check_same_grid(
             f"{path}: by its affine it lies up to {offset:.3g} voxels off the grid of {whose}, "
             f"with {cause}; resample it to that grid, or copy that affine if only its own is wrong"
         )
+
+
+def _share_qform(one: Header, other: Header) -> bool:
+    """Whether two files have the same qform, and one of them states no other grid."""
+    if one.qform is None or other.qform is None or not np.allclose(one.qform, other.qform):
+        return False
+    affines = (each.affine for each in (one, other) if each.affine is not None)
+    return any(np.allclose(affine, one.qform) for affine in affines)
 
 
 def check_padding(paths: Sequence[Path], sizes: Sequence[Size]) -> None:

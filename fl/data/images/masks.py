@@ -4,9 +4,11 @@ A mask means what a viewer shows. Black and transparent pixels are background, u
 declares another.
 """
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from statistics import median_low
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -20,7 +22,7 @@ from ...text import fold_text, format_names
 from ..dataset import Dataset
 from ..mapped import gather
 from .description import DESCRIPTION, Description
-from .formats import COLOUR, LOSES_DEPTH, TRANSPARENT, Header, read_header, read_mask
+from .formats import COLOUR, LOSES_DEPTH, TRANSPARENT, Header, format_size, read_header, read_mask
 from .grids import Size, centre, check_same_grid, resize_nearest
 
 LABEL_COUNT_MAX: Final = 128
@@ -28,6 +30,11 @@ LABEL_COUNT_MAX: Final = 128
 
 IGNORED: Final = LABEL_MAX
 """The target of the pixels that `dataset.json` says to ignore."""
+
+HUGE_PIXELS: Final = 2**25
+HUGE_FACTOR: Final = 16
+"""A picture is huge if it has more pixels than `HUGE_PIXELS`, which take 1 GB to decode as a mask,
+and this many times those of the median mask."""
 
 _BLACK: Final = 0
 _BACKGROUND: Final = "background"
@@ -80,6 +87,8 @@ def with_masks(
         check_same_grid(
             path, header, grid, "its image", only_size=not semantics.compares_mask_affines
         )
+    if semantics.limits_masks and not is_volume(paths[0]):
+        _refuse_huge(paths, headers)
     as_shown = semantics.reads_masks_as_shown
     surveys = [_survey(path, with_transparency=as_shown) for path in paths]
     by_index = not as_shown or _are_indices_labels(surveys, description)
@@ -109,9 +118,23 @@ def with_masks(
     )
 
 
+def _refuse_huge(paths: Sequence[Path], headers: Sequence[Header]) -> None:
+    pixels = [math.prod(each.size) for each in headers]
+    largest = pixels.index(max(pixels))
+    if pixels[largest] > max(HUGE_PIXELS, HUGE_FACTOR * median_low(pixels)):
+        raise DataError(
+            f"{paths[largest]} ({format_size(headers[largest].size)}) is far larger than the other "
+            "masks; cut it and its image into tiles, scale them down, or remove them"
+        )
+
+
 def _survey(path: Path, *, with_transparency: bool) -> _Survey:
-    mask = read_mask(path, with_transparency=with_transparency)
-    codes, counts = np.unique(mask.codes, return_counts=True)
+    try:
+        mask = read_mask(path, with_transparency=with_transparency)
+        codes, counts = np.unique(mask.codes, return_counts=True)
+    except MemoryError:
+        advice = "cut it into tiles or scale it down"
+        raise DataError(f"{path}: the mask does not fit into memory; {advice}") from None
     if len(codes) > 2 * LABEL_COUNT_MAX:  # more than any palette has
         raise _too_many_values(path)
     shown = {code: mask.palette[code] if mask.palette else code for code in codes.tolist()}
