@@ -64,11 +64,19 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
             "targets": list(data.target_names),
         },
         "image_shape": list(data.image_shape),
+        **({"layout": _describe_layout(*data.image_shape)} if data.is_time_series else {}),
         "divide_by": data.pixel_max,
         "features": features,
         "clip": None if fitted.scale is None else DEVIATIONS_MAX,
         **({} if fitted.images is None else {"normalise": _describe_scaling(fitted.images)}),
     }
+
+
+def _describe_layout(channels: int, steps: int) -> str:
+    return (
+        f"a flat row holds all steps of one channel after the other: for time series [n, {steps} "
+        f"steps, {channels} channels], give series.transpose(0, 2, 1).reshape(n, -1)"
+    )
 
 
 def _describe_scaling(scaling: ImageScaling) -> dict[str, Any]:
@@ -99,6 +107,15 @@ def _own_moments(values: torch.Tensor, present: torch.Tensor) -> tuple[torch.Ten
     squares = torch.where(present, values - mean, 0).square().sum(2, keepdim=True)
     deviation = (squares / count).sqrt()
     return mean, torch.where(deviation > CONSTANT_BELOW * mean.abs(), deviation, 1)
+
+
+def _check_series(shape: list[int], channels: int, steps: int) -> None:
+    has_one_order = 1 in (channels, steps) and shape[1:] == [channels, steps]
+    if shape[1:] != [steps, channels] and not has_one_order:
+        advice = "; exchange the last two axes" if shape[1:] == [channels, steps] else ""
+        raise DataError(
+            f"expected time series [n, {steps} steps, {channels} channels], found {shape}{advice}"
+        )
 
 
 class PreprocessingModel(nn.Module):
@@ -152,11 +169,12 @@ class PreprocessingModel(nn.Module):
         """Return the scores of patients as they were measured.
 
         Raises:
-            DataError: The number of columns is wrong.
+            DataError: The number of columns is wrong, or the axes of time series are.
         """
         shape = self.preprocessing["image_shape"]
         if measured.ndim == len(shape) + 1 == 3:
-            measured = measured.movedim(-1, 1)  # time series are [n, steps, channels]
+            _check_series(list(measured.shape), *shape)
+            measured = measured.movedim(-1, 1)
         elif measured.ndim == len(shape) + 1 >= 4 and list(measured.shape[1:]) != shape:
             measured = measured.movedim(-1, 1)  # colours last, as in MedMNIST
         if measured.ndim < 2 or measured.flatten(1).shape[1] != len(self.columns):

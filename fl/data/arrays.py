@@ -335,12 +335,8 @@ def _join_parts(
             )
         if part.pixel_max != first.pixel_max:
             raise DataError(f"{part.path}: {part.name} are bytes in some sets and not in others")
-        if part.values.dtype.kind == "f" and not all(
-            np.isfinite(x).all() for x in _blocks(part.values)
-        ):
-            raise DataError(
-                f"{part.path}: some {part.name} are not finite; only tables can have missing values"
-            )
+        if part.values.dtype.kind == "f":
+            _check_finite(part)
     count = sum(len(part.labels) for part in parts)
     if not ROW_COUNT_MIN <= count <= ROW_COUNT_MAX:
         raise DataError(f"{path}: {count} rows; give {ROW_COUNT_MIN} to {ROW_COUNT_MAX}")
@@ -372,6 +368,17 @@ def _join_parts(
         targets=targets,
         target_names=() if targets is None else _name_targets(targets),
     )
+
+
+def _check_finite(part: _Part) -> None:
+    where = f"{part.path}: some {part.name}"
+    is_series = len(part.shape) == 2
+    for block in _blocks(part.values):
+        if not is_series and not np.isfinite(block).all():
+            advice = "only tables and data.time_series can have missing values"
+            raise DataError(f"{where} are not finite; {advice}")
+        if is_series and np.isinf(block).any():
+            raise DataError(f"{where} are infinite; save NaN for a missing value")
 
 
 def _join_targets(parts: Sequence[_Part]) -> _Array | None:
@@ -407,7 +414,7 @@ def _names(path: Path, what: str, values: Sequence[_Array]) -> Names:
     )
     texts = tuple(map(normalise_text, words.tolist()))
     for text in texts:
-        if is_missing_marker(text) and fold_text(text) not in AMBIGUOUS_MARKERS:
+        if is_missing_marker(text, lettered=False) and fold_text(text) not in AMBIGUOUS_MARKERS:
             raise DataError(f"{path}: some {what} are missing ({text!r}); leave such rows out")
     return rename_names(Names(codes.astype(np.int64), texts, ()), {})
 

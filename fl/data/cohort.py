@@ -97,7 +97,9 @@ def build_cohort(
         DataError: A column has no value where the preparation looks.
     """
     ready = fit_on_division(dataset, division, preparation)
-    missing = None if ready.columns is None else np.isnan(dataset.measurements).mean(axis=1)
+    has_series_gaps = dataset.is_time_series and dataset.gaps(slice(None)).any()
+    is_imputed = ready.columns is not None or has_series_gaps
+    missing = np.isnan(dataset.measurements).mean(axis=1) if is_imputed else None
 
     def take(rows: Rows) -> Samples:
         gaps = None if missing is None else missing[rows]

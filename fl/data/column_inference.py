@@ -24,7 +24,7 @@ from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
 from ..tasks import TASKS
-from ..text import fold_text, format_names, split_words
+from ..text import fold_text, format_names
 from .column_meanings import (
     NO,
     YES,
@@ -47,6 +47,7 @@ from .columns import (
 from .dataset import Dataset
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .partition import SAMPLES_MIN, Iid
+from .role_names import find_patient_columns, find_site_columns
 from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
 from .splits import Fractions, check_rows, hospital_count
@@ -67,24 +68,6 @@ VALUES_MIN: Final = 30
 """With fewer values, a mostly empty column may have none in G to impute from."""
 
 _PADDED_CODE: Final = re.compile(r"0\d+(\.\d+)?")
-
-_IDENTIFYING: Final = ("id", "no", "nr", "nbr", "num", "number", "code", "name", "study", "record")
-"""Words that may accompany `site` or `patient`: `patient_no` is an id, `patient_age` is not."""
-_SITES: Final = (
-    *("site", "hospital", "clinic", "centre", "center", "institution", "institute", "facility"),
-    *("klinik", "standort", "hopital", "ziekenhuis"),
-)
-_PATIENTS: Final = (
-    "patient",
-    "subject",
-    "participant",
-    "person",
-    "mrn",
-    "pid",
-    "pat",
-    "case",
-    "id",
-)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -120,7 +103,7 @@ def infer_columns(
         declared: The declarations so far; a label without a name is searched for.
         fractions: How much of the data goes where.
         task: The built-in task that the user named, if any.
-        only_label: Whether to propose neither targets nor a test fold.
+        only_label: Whether to propose no targets.
 
     Raises:
         DataError: Nothing is left to learn from, or the table does not fit the named task.
@@ -139,7 +122,7 @@ def infer_columns(
     if not proposal.obstacle:
         spec = _leave_out(spec, find_named_endpoints(table, spec, proposal.task), remarks)
     spec = _infer_site_and_patient(table, spec, remarks)
-    spec = spec if only_label or spec.test else _infer_test_fold(table, spec, remarks)
+    spec = spec if spec.test else _infer_test_fold(table, spec, remarks)
     sign, complete = (
         cache(partial(infer_decimal_separator, table)),
         drop_incomplete_rows(table, spec),
@@ -277,8 +260,8 @@ def _infer_label(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec
     """Find the outcome among the columns with few classes, and say if it is a guess."""
     if spec.label:
         return _infer_classes(table, spec)
-    roles = (spec.site, spec.patient, *_find_named(table, _SITES), *_find_named(table, _PATIENTS))
-    assigned = {*roles, *table.index, *spec.drop}
+    named = (*find_site_columns(table.names), *find_patient_columns(table.names))
+    assigned = {spec.site, spec.patient, *named, *table.index, *spec.drop}
     candidates = rank_outcomes(
         [name for name in table.names if name not in assigned and _has_classes(table, name, spec)]
     )
@@ -321,14 +304,21 @@ def _infer_classes(table: Table, spec: TableSpec) -> TableSpec:
 def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -> TableSpec:
     """Find the columns of site and patient by their names."""
     assigned = (*spec.outcomes, spec.site, spec.patient, *spec.drop, *spec.categories)
-    for name in _find_named(table, _SITES, assigned) if spec.site is None else (spec.site,):
+    free = [name for name in table.names if name not in assigned]
+    for name in find_site_columns(free) if spec.site is None else (spec.site,):
         tried = drop_if_incomplete(table, replace(spec, site=name), name)
         with suppress(DataError):
             _, names = read_sites({"": drop_incomplete_rows(table, tried)}, tried)
             if 1 < len(names) <= len(table) / SAMPLES_MIN:
                 spec = tried
                 break
-    for name in _find_named(table, _PATIENTS, assigned) if spec.patient is None else ():
+            if spec.site is None and 1 < len(names) <= len(table) / 2:
+                remarks.append(
+                    f"{name!r} may name the sites, but {len(names)} sites are too many for "
+                    f"{len(table)} rows: drop it, or set data.site and join them with data.merge"
+                )
+    unrepeated = None
+    for name in find_patient_columns(free) if spec.patient is None else ():
         tried, complete = replace(spec, patient=name), drop_incomplete_rows(table, spec)
         try:
             whose, _ = read_patients([complete], tried, *read_sites({"": complete}, tried))
@@ -336,29 +326,12 @@ def _infer_site_and_patient(table: Table, spec: TableSpec, remarks: list[str]) -
             remarks.append(f"{name!r} is left out: {state_reason(table, error)}")
             spec = replace(spec, drop=(*spec.drop, name))
             continue
-        if whose is not None and len(np.unique(whose)) > CLASSES_MAX:
+        count = 0 if whose is None else len(np.unique(whose))
+        if CLASSES_MAX < count < len(complete):
             return tried
-    return spec
-
-
-def _find_named(
-    table: Table, words: Sequence[str], assigned: Sequence[str | None] = ()
-) -> list[str]:
-    """Return the columns that are named after one of some words, the likeliest first."""
-    matching = [
-        name
-        for name in table.names
-        if name not in assigned
-        and _rank(name, words) < len(words)
-        and split_words(name) <= {*words, *_IDENTIFYING}
-    ]
-    return sorted(matching, key=lambda name: _rank(name, words))
-
-
-def _rank(name: str, words: Sequence[str]) -> int:
-    """Return the index of the first word that is part of a name, or the number of words."""
-    parts = split_words(name)
-    return next((rank for rank, word in enumerate(words) if word in parts), len(words))
+        if count > CLASSES_MAX:  # it may number the rows, beside a column that groups them
+            unrepeated = unrepeated or name
+    return replace(spec, patient=spec.patient or unrepeated)
 
 
 def _infer_feature(

@@ -23,6 +23,9 @@ NEARLY_ALL: Final = 0.995
 UNIT_FACTOR: Final = 5.0
 """Between the medians of two sites, from which on they may measure in other units."""
 
+_CHANCE_MAX: Final = 1e-9
+"""That all rows with one value share their outcome; strong risk factors reach far below 1 %."""
+_IMPLYING_ROWS_MIN: Final = 20
 _EXAMPLES_MAX: Final = 3
 _ROW_COUNTER: Final = "counts the rows: drop it unless it measures something"
 _ID: Final = re.compile(r"(^|[^a-z])(id|ids|nr|no|number|mrn|code|index|key)([^a-z]|$)")
@@ -116,6 +119,41 @@ def warn_of_categories(codes: Labels, names: Sequence[str], labels: Labels) -> I
     accuracy = table.max(axis=1).sum() / len(rows)
     if accuracy >= NEARLY_ALL > table.sum(axis=0).max() / len(rows) and len(names) <= len(rows) / 5:
         yield _alone(accuracy)
+
+
+def warn_of_later_fact(
+    column: Measurements, categories: Sequence[str], dataset: Dataset
+) -> Iterator[str]:
+    """Remark on a flag or category that always implies one outcome, as a death in hospital does."""
+    if dataset.targets is None:
+        outcomes = dataset.labels
+        meanings = [f"have the class {name!r}" for name in dataset.class_names]
+    elif dataset.task.name == "survival":
+        outcomes = dataset.targets[:, 1].astype(np.int64)
+        meanings = ["are censored", "have the event"]
+    else:
+        return
+    rows = np.flatnonzero(~np.isnan(column))
+    values, codes = np.unique(column[rows], return_inverse=True)
+    # The highest grade of a finding may well leave no doubt, so other numbers are not judged.
+    if len(values) < 2 or (len(values) > 2 and not categories):
+        return
+    counts = np.zeros((len(values), len(meanings)), np.int64)
+    np.add.at(counts, (codes, outcomes[rows]), 1)
+    if counts.max(axis=1).sum() >= NEARLY_ALL * len(column) > counts.sum(axis=0).max():
+        return  # it has the remark that it predicts the outcome alone
+    whose = rows if dataset.patients is None else dataset.patients[rows]
+    for code in np.flatnonzero(np.count_nonzero(counts, axis=1) == 1):
+        outcome = counts[code].argmax()
+        patient_count = len(np.unique(whose[codes == code]))
+        chance = (counts[:, outcome].sum() / len(rows)) ** patient_count
+        if patient_count >= _IMPLYING_ROWS_MIN and chance <= _CHANCE_MAX:
+            value = repr(categories[int(values[code])]) if categories else f"{values[code]:g}"
+            yield (
+                f"all {counts[code, outcome]} rows with {value} {meanings[outcome]}: if it is "
+                "known only later, list it under data.columns.drop"
+            )
+            return
 
 
 def warn_of_classes(counts: Mapping[str, int]) -> Iterator[str]:

@@ -224,13 +224,18 @@ class Dataset:
         return self.targets is not None and self.targets.ndim > 2
 
     @property
+    def is_time_series(self) -> bool:
+        """Whether `image_shape` is that of channels and steps."""
+        return len(self.image_shape) == 2
+
+    @property
     def is_many_images(self) -> bool:
         """Whether the rows are images whose features are too large to be kept in memory."""
         return bool(self.image_shape) and 4 * self.measurements.size > EAGER_BYTES_MAX
 
     def gaps(self, rows: Rows | slice) -> npt.NDArray[np.bool_]:
         """Return which values of some rows are missing, bool[k, d]; an image lacks none."""
-        if self.image_shape:
+        if self.image_shape and not self.is_time_series:
             return np.broadcast_to(False, (len(self.labels[rows]), self.measurements.shape[1]))
         missing: npt.NDArray[np.bool_] = np.isnan(self.measurements[rows])
         return missing

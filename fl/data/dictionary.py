@@ -4,8 +4,9 @@ It is computed from the parsed data, so it shows how every cell was read.
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import islice
 from typing import TYPE_CHECKING, Final, Literal
 
 import numpy as np
@@ -13,6 +14,7 @@ import numpy as np
 from .column_warnings import (
     warn_of_categories,
     warn_of_classes,
+    warn_of_later_fact,
     warn_of_numbers,
     warn_of_positive,
     warn_of_site_names,
@@ -20,6 +22,8 @@ from .column_warnings import (
     warn_of_target,
 )
 from .dataset import Dataset, Labels, Measurements, Rows
+from .id_inference import COLUMNS_MAX, ROWS_MAX, warn_of_patient_column
+from .series import read_channels
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -99,10 +103,13 @@ def build_dictionary(
         name: _describe_feature(dataset, index, by_site)
         for index, name in enumerate(() if dataset.image_shape else dataset.feature_names)
     }
+    for name, series in read_channels(dataset) if dataset.is_time_series else ():
+        features[name] = _describe_numeric_column(name, "feature", series, by_site)
     if not tables or spec is None:
         outcome = _describe_names(OUTCOME, "outcome", dataset.labels, dataset.class_names, by_site)
         return ColumnDictionary((*features.values(), outcome), dataset.remarks)
     from ..readers.cells import read_names  # Arrow loads here
+    from ..readers.dates import looks_like_date
     from ..readers.names import concatenate_names
     from .columns import drop_incomplete_rows
     from .targets import count_events
@@ -118,9 +125,11 @@ def build_dictionary(
     }
     events = count_events(tables, spec) if dataset.task.name == "survival" else None
     entries = []
+    columns = {}
     for name in tables[0].names:
         if name in features:
             entries.append(_add_missing_markers(features[name], dataset, tables))
+            columns[name] = dataset.measurements[:ROWS_MAX, dataset.feature_names.index(name)]
         elif name == spec.arrival and dataset.days is not None:
             distinct, values = len(np.unique(dataset.days)), _describe_numbers(dataset.days)
             entries.append(ColumnSummary(name, "arrival", "dates", distinct, values))
@@ -138,7 +147,24 @@ def build_dictionary(
                 name, roles.get(name, "dropped"), cell_names.codes, cell_names.texts, by_site
             )
             entries.append(_add_remarks(entry, spec))
-    return ColumnDictionary(tuple(entries), dataset.remarks, events)
+            # The rows of one date agree in its weekday and its season.
+            if not any(map(looks_like_date, cell_names.texts[:1])):
+                codes = cell_names.codes[:ROWS_MAX]
+                columns[name] = np.where(codes < 0, np.nan, codes)
+    remarks = (*dataset.remarks, *_warn_of_undeclared_patients(dataset, columns, roles))
+    return ColumnDictionary(tuple(entries), remarks, events)
+
+
+def _warn_of_undeclared_patients(
+    dataset: Dataset, columns: Mapping[str, Measurements], assigned: Container[str | None]
+) -> Iterator[str]:
+    """Look for the ids of patients, unless a declared column already groups the rows."""
+    if dataset.patients is not None and len(np.unique(dataset.patients)) < len(dataset):
+        return
+    first = dict(islice(columns.items(), COLUMNS_MAX))
+    candidates = [name for name in first if name not in assigned]
+    sites = np.zeros(len(dataset), np.int64) if dataset.sites is None else dataset.sites
+    yield from warn_of_patient_column(first, candidates, sites[:ROWS_MAX])
 
 
 def _describe_target(name: str, column: Measurements, by_site: Mapping[str, Rows]) -> ColumnSummary:
@@ -160,11 +186,15 @@ def _describe_feature(dataset: Dataset, index: int, by_site: Mapping[str, Rows])
         entry = _describe_names(name, "feature", codes, texts, by_site)
         remarks = (
             *warn_of_categories(codes, texts, dataset.labels),
+            *warn_of_later_fact(column, texts, dataset),
             *warn_of_sites({site: values.names for site, values in entry.sites.items()}),
         )
         return replace(entry, kind="categories", remarks=remarks)
     entry = _describe_numeric_column(name, "feature", column, by_site)
-    remarks = tuple(warn_of_numbers(name, column, dataset.labels, _site_medians(entry)))
+    remarks = (
+        *warn_of_numbers(name, column, dataset.labels, _site_medians(entry)),
+        *warn_of_later_fact(column, (), dataset),
+    )
     return replace(entry, remarks=remarks)
 
 
@@ -188,7 +218,7 @@ def _site_medians(entry: ColumnSummary) -> dict[str, float | None]:
 
 def _describe_numbers(column: Measurements) -> ValueSummary:
     present = column[~np.isnan(column)]
-    gaps = len(column) - len(present)
+    gaps = column.size - len(present)
     if not len(present):
         return ValueSummary(gaps)
     return ValueSummary(gaps, float(present.min()), float(np.median(present)), float(present.max()))

@@ -2,7 +2,7 @@
 
 `channel` suits photographs, whose values mean the same in every image. `image` suits MRI, whose
 intensities have no unit. `ct` spends the range on the tissue that is labelled, instead of air and
-bone. NaN is padding: it enters no statistic, and becomes 0.
+bone. NaN is padding, or a gap in a time series: it enters no statistic, and becomes 0.
 
 Source: Isensee et al., "nnU-Net", 2021 (the scaling of CT, and the names of channels).
 """
@@ -14,6 +14,7 @@ from typing import Final, Literal
 import numpy as np
 import numpy.typing as npt
 
+from ..errors import DataError
 from .dataset import Dataset, Measurements, Normalisation, Rows
 from .mapped import row_blocks
 
@@ -147,6 +148,11 @@ def _channel_moments(
     for values in map(read, blocks):
         count += (~np.isnan(values)).sum(axis=(0, 2))[:, None]
         total += np.nansum(values, axis=(0, 2))[:, None]
+    if dataset.is_time_series and not count.all():
+        raise DataError(
+            f"{dataset.name}: channel {count.argmin()} has no value in the rows that it is scaled "
+            "by; remove it or raise data.global_fraction"
+        )
     mean = total / np.maximum(1, count)
     for values in map(read, blocks):
         squares += np.nansum((values - mean) ** 2, axis=(0, 2))[:, None]

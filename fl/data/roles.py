@@ -24,12 +24,13 @@ from ..readers.codes import (
     remark_on_merges,
     sort_codes,
 )
-from ..readers.missing_values import MissingValues, as_number, is_missing_marker, may_be_name
+from ..readers.missing_values import MissingValues, as_number, may_be_name
 from ..readers.names import Names, concatenate_names, rename_names, sort_names
 from ..readers.redcap import explain_row
 from ..readers.table import Table, is_text
 from ..text import group_spellings, quote_cell
-from .dataset import Labels
+from .dataset import Labels, Measurements
+from .id_inference import COLUMNS_MAX, restart_at_each_site
 from .spec import TableSpec
 
 CLASS_COUNT_MAX: Final = 256
@@ -121,8 +122,8 @@ def read_patients(
 ) -> tuple[Labels | None, tuple[str, ...]]:
     """Return whose row each is, and what a reader should know of it.
 
-    Files of several sites count their patients each by itself. Where the number of a patient is
-    declared to be missing, each row is of another one.
+    Files of several sites count their patients each by itself, and so do the sites of one file if
+    its values show that. Where an id is declared to be missing, each row is of another patient.
 
     Raises:
         DataError: A number is missing or rounded, or a patient appears at two sites.
@@ -137,13 +138,28 @@ def read_patients(
         per_table.append(codes + count)
         count, alone = count + len(codes), alone + unknown
     whose = np.concatenate(per_table)
-    if places is not None:
+    if places is not None and restart_at_each_site(whose, places, _other_columns(tables, spec)):
+        whose = np.unique(whose * len(site_names) + places, return_inverse=True)[1]
+        remarks.append(
+            f"{name}: the ids seem to restart at each site, so equal ids of two sites count as "
+            "different patients; if they are the same people, merge the sites"
+        )
+    elif places is not None:
         _check_one_site(tables, name, whose, places, site_names)
     remarks += _warn_of_placeholder(tables, name, whose)
     remarks += _warn_of_shared_ids(tables, name, spec.gaps(name))
     if alone:
         remarks.append(f"{alone} rows have no {name!r}; each counts as a separate patient")
     return whose, tuple(remarks)
+
+
+def _other_columns(tables: Sequence[Table], spec: TableSpec) -> Iterator[Measurements]:
+    """Yield the codes of each column but the ids, with NaN for a missing value."""
+    for name in tables[0].names[:COLUMNS_MAX]:
+        if name != spec.patient and all(name in table.names for table in tables):
+            parts = [read_names(table.cells(name), spec.gaps(name)) for table in tables]
+            codes = concatenate_names(parts).codes
+            yield np.where(codes < 0, np.nan, codes)
 
 
 def _warn_of_placeholder(tables: Sequence[Table], name: str, whose: Labels) -> Iterator[str]:
@@ -177,7 +193,7 @@ def _number_patients(table: Table, name: str, spec: TableSpec) -> tuple[Labels, 
             return codes, 0, []
     names = read_names(column, gaps)
     for text in names.texts:
-        if is_missing_marker(text):
+        if spec.looks_missing(text):
             _refuse_unknown(table, name, text)
         if "+" in text and _ROUNDED.fullmatch(text) and is_text(column):
             row = int(np.flatnonzero(names.codes == names.texts.index(text))[0])
@@ -210,11 +226,11 @@ def _read_required(
     gaps = spec.gaps(name)
     parts = [read_names(table.cells(name), gaps) for table in tables]
     names = concatenate_names(parts)
-    words = any(as_number(text) is None and not is_missing_marker(text) for text in names.texts)
+    words = any(as_number(text) is None and not spec.looks_missing(text) for text in names.texts)
     suspect = [
         text
         for text in names.texts
-        if is_missing_marker(text)
+        if spec.looks_missing(text)
         and text not in sure
         and not (words and may_be_name(text, names.texts))
     ]

@@ -13,6 +13,7 @@ from .arrays import read_npz
 from .builtin_datasets import HEART, HEART_COLUMNS
 from .dataset import Dataset
 from .images.sources import read_folders, with_comparisons, with_listed_images
+from .series import warn_of_series
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -47,6 +48,8 @@ def read_described(
     dataset, tables, spec = _read_by_suffix(files, spec, image_size, semantics, time_series)
     if semantics.compares_images:
         dataset = with_comparisons(dataset)
+    if dataset.is_time_series:
+        dataset = replace(dataset, remarks=(*dataset.remarks, *warn_of_series(dataset)))
     return dataset, tables, spec
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ..readers.missing_values import MissingValues
+from ..readers.missing_values import MissingValues, is_missing_marker
 from ..readers.rules import ColumnRule, DateOrder, DecimalSeparator
 
 
@@ -67,6 +67,8 @@ class TableSpec:
     """At most one column, with the values that reserve a row for T."""
     codes_as_numbers: bool = False
     """Whether ids and codes that are the same number are one, as under semantics 1."""
+    knows_lettered_missing: bool = True
+    """Whether `.a` and `.U` look like missing values; up to semantics 3 they are names."""
 
     @property
     def outcomes(self) -> tuple[str, ...]:
@@ -76,6 +78,10 @@ class TableSpec:
     def gaps(self, name: str) -> MissingValues:
         """Return the markers of missing values in a column."""
         return MissingValues((*self.missing, *self.missing_where.get(name, ())))
+
+    def looks_missing(self, text: str) -> bool:
+        """Whether a text is a usual marker of a missing value, declared or not."""
+        return is_missing_marker(text, lettered=self.knows_lettered_missing)
 
     def rule(self, name: str) -> ColumnRule:
         """Return how the cells of a feature are read."""

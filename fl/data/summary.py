@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from .dataset import Dataset, Rows
+from .series import read_channels
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +32,9 @@ def summarise_set(dataset: Dataset, rows: Rows) -> SetSummary:
 
 def missing_by_column(dataset: Dataset, rows: Rows) -> dict[str, int]:
     """Count the missing values of each column that has any in the whole data set."""
+    if dataset.is_time_series:
+        by_channel = ((name, np.isnan(values)) for name, values in read_channels(dataset))
+        return {name: int(each[rows].sum()) for name, each in by_channel if each.any()}
     gaps = dataset.gaps(slice(None))
     return {
         dataset.feature_names[column]: int(gaps[rows, column].sum())

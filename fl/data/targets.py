@@ -123,7 +123,7 @@ def _flag_of(text: str, name: str, spec: TableSpec) -> float | None:
         return np.nan
     if not spec.event:
         return plain_flag(text)
-    return None if spec.censored or is_missing_marker(text) else 0.0
+    return None if spec.censored or spec.looks_missing(text) else 0.0
 
 
 def _advise_on_flag(spec: TableSpec) -> str:

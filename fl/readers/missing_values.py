@@ -23,13 +23,21 @@ AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})
 NUMBER_CHARACTERS_MAX: Final = 15
 """Characters of a name that is a number; of more, it is a name."""
 
+_LETTERED: Final = re.compile(r"\.[A-Za-z]")
+
 # Narrower than float(): no "1_000", no digits of other scripts, no "nan" and no "inf".
 _NUMBER: Final = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?", re.ASCII)
 
 
-def is_missing_marker(text: str) -> bool:
-    """Whether a text is one that people write for a missing value."""
-    return not text[-1:].isdigit() and fold_text(text) in MISSING_MARKERS  # quick for a million ids
+def is_missing_marker(text: str, *, lettered: bool = True) -> bool:
+    """Whether a text is one that people write for a missing value.
+
+    Args:
+        lettered: Whether Stata's `.a` to `.z` and SAS's `.A` to `.Z` count.
+    """
+    if text[-1:].isdigit():  # quick for a million ids
+        return False
+    return fold_text(text) in MISSING_MARKERS or (lettered and bool(_LETTERED.fullmatch(text)))
 
 
 def may_be_name(text: str, column: Collection[str]) -> bool:

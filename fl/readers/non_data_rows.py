@@ -127,9 +127,7 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
         if not words or _repeats(table.columns[words[0][0]], word := words[0][1]):
             return  # "Average" is a category where other rows have it too
         others = (
-            _repeats(table.columns[at], cell)
-            for at, cell in words[1:]
-            if not is_missing_marker(cell)
+            _repeats(table.columns[at], cell) for at, cell in words[1:] if not _is_blank(cell)
         )
         if words[0] == filled[0] and _TOTALS.fullmatch(fold_text(word)) and not any(others):
             yield row, f"totals ({quote_cell(word)})"
@@ -142,7 +140,7 @@ def _rows_without_data(table: Table) -> Iterator[tuple[int, str]]:
 def _begins_with_units(table: Table) -> bool:
     """Whether the first row has words above the numbers, and no value that other rows have."""
     cells = zip(table.columns, _cells(table, 0), strict=True)
-    filled = [(column, cell) for column, cell in cells if not is_missing_marker(cell)]
+    filled = [(column, cell) for column, cell in cells if not _is_blank(cell)]
     if any(looks_like_number(cell) or _VALUE.match(cell) for _, cell in filled):
         return False
     if any(_repeats(column, cell) for column, cell in filled):
@@ -154,9 +152,7 @@ def _is_numeric(column: Column) -> bool:
     """Whether a column of text holds mostly numbers below its first row."""
     if not is_text(column):
         return False
-    sample = [
-        cell for cell in column[1:_SAMPLE].to_pylist() if cell and not is_missing_marker(cell)
-    ]
+    sample = [cell for cell in column[1:_SAMPLE].to_pylist() if cell and not _is_blank(cell)]
     return bool(sample) and sum(map(looks_like_number, sample)) > 0.8 * len(sample)
 
 
@@ -171,3 +167,8 @@ def _cells(table: Table, row: int) -> list[str]:
 def _is_empty(column: Column) -> BoolArray:
     missing = to_mask(column.is_null())
     return missing | equals(column, "") if is_text(column) else missing
+
+
+def _is_blank(cell: str) -> bool:
+    """Stata and SAS write no rows of units or totals, so their `.a` is a sign of data."""
+    return is_missing_marker(cell, lettered=False)

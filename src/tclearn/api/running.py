@@ -61,7 +61,12 @@ def run_from_source(
         chosen = (*write_frame(data, Path(f"{place}.csv"), roles), *chosen)
     scenario = scenario_from(document, chosen)
     with document.locating():
-        for warning in scenario_warnings(scenario):
+        remarks: list[str] = []
+        if data is not None:
+            from tclearn.loading.frame_check import review_frame
+
+            scenario, remarks = review_frame(scenario)
+        for warning in dict.fromkeys((*scenario_warnings(scenario), *remarks)):
             write_stderr(warning)
     repeat = None
     if data is None and is_named(source):

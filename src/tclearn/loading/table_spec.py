@@ -45,4 +45,5 @@ def build_table_spec(data: DataSection) -> TableSpec:
         encoding=data.encoding,
         sheet=data.sheet,
         codes_as_numbers=not data.behaviour.reads_codes_as_text,
+        knows_lettered_missing=data.behaviour.knows_lettered_missing,
     )

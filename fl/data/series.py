@@ -1,0 +1,96 @@
+"""The channels of time series, and warnings about values that may mean something else."""
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from .column_warnings import UNIT_FACTOR, missing_codes
+from .dataset import Dataset, Measurements
+
+CHANNELS_MAX: Final = 200
+"""The channels that are described and checked."""
+
+_SAMPLE_VALUES_MAX: Final = 10**6
+_SITE_ROWS_MIN: Final = 10
+"""Fewer patients may all be unusual."""
+_STEPS_MIN: Final = 8
+"""A shorter axis is not taken for time by its values alone."""
+
+
+def read_channels(dataset: Dataset) -> Iterator[tuple[str, Measurements]]:
+    """Yield the name of each channel with its values, float64[n, steps]."""
+    series = dataset.measurements.reshape(len(dataset), *dataset.image_shape)
+    for index in range(min(series.shape[1], CHANNELS_MAX)):
+        yield f"channel {index}", series[:, index].astype(np.float64)
+
+
+def warn_of_series(dataset: Dataset) -> Iterator[str]:
+    """Remark on exchanged axes, or else on the values of each channel."""
+    channels, steps = dataset.image_shape
+    if _has_exchanged_axes(dataset):
+        yield (
+            f"the series are read as {steps} steps of {channels} channels, but the last axis looks "
+            "like time: if the axes are exchanged, save features.transpose(0, 2, 1), which is "
+            "[n, steps, channels]"
+        )
+        return
+    for name, values in read_channels(dataset):
+        yield from (f"{name}: {remark}" for remark in _warn_of_channel(values, dataset))
+    if channels > CHANNELS_MAX:
+        yield f"only the first {CHANNELS_MAX} of the {channels} channels are checked"
+
+
+def _has_exchanged_axes(dataset: Dataset) -> bool:
+    """A measurement differs less from the next one in time than from that of another channel."""
+    channels, steps = dataset.image_shape
+    if min(channels, steps) == 1:
+        return channels > steps
+    rows = slice(None, None, 1 + dataset.measurements.size // _SAMPLE_VALUES_MAX)
+    series = dataset.measured(rows).reshape(-1, channels, steps)
+    between_channels = _typical_change(series, axis=1)
+    between_steps = _typical_change(series, axis=2)
+    if channels > steps:  # unusual enough that a tie is suspect
+        return between_channels < 1.1 * between_steps
+    return channels >= _STEPS_MIN and between_channels < 0.2 * between_steps
+
+
+def _typical_change(series: Measurements, axis: int) -> float:
+    changes = np.abs(np.diff(series, axis=axis))
+    changes = changes[changes > 0]
+    return float(np.median(changes)) if len(changes) else np.nan
+
+
+def _warn_of_channel(values: Measurements, dataset: Dataset) -> Iterator[str]:
+    present = values[~np.isnan(values)]
+    if not len(present) or present.min() == present.max():
+        yield "has one value in all rows" if len(present) else "has no value: remove it"
+        return
+    codes = missing_codes(present)
+    for code in codes:
+        yield (
+            f"is {code:g} at {(present == code).sum()} steps, far from all others: if that marks a "
+            "missing value, save NaN instead"
+        )
+    yield from _warn_of_sites(np.where(np.isin(values, codes), np.nan, values), dataset)
+
+
+def _warn_of_sites(values: Measurements, dataset: Dataset) -> Iterator[str]:
+    # Signals such as an ECG have a median near 0 in any unit, so magnitudes are compared.
+    low, median, high = {}, {}, {}
+    for number, site in enumerate(dataset.site_names):
+        own = np.abs(values[dataset.sites == number])
+        if np.isnan(own).all():
+            yield f"has no value at {site}"
+        elif (own > 0).any(axis=1).sum() >= _SITE_ROWS_MIN:
+            low[site], median[site], high[site] = np.percentile(own[own > 0], (5, 50, 95))
+    if not median:
+        return
+    least = min(median, key=median.__getitem__)
+    most = max(median, key=median.__getitem__)
+    # Celsius and Fahrenheit differ by a small factor, but their ranges do not meet.
+    if median[most] >= UNIT_FACTOR * median[least] or low[most] > high[least]:
+        yield (
+            f"has a typical size of {median[least]:.3g} at {least} and {median[most]:.3g} at "
+            f"{most}: another unit?"
+        )

@@ -1,0 +1,71 @@
+"""Gives a run on a stored data frame the guesses and remarks that `data check` has for a file."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from tclearn.config.data_section import DataSection
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data.column_inference import InferredTable, infer_columns
+from tclearn.fl.data.sources import read_table
+from tclearn.fl.errors import DataError
+from tclearn.fl.text import format_names
+
+from .data import fractions_of
+from .data_check import inspect_scenario_data
+from .table_spec import build_table_spec
+
+
+def review_frame(scenario: Scenario) -> tuple[Scenario, list[str]]:
+    """Return the scenario with the frame's own test fold, and the remarks on its data.
+
+    Other guesses only get a remark, so that a call decides what its model takes.
+
+    Raises:
+        DataError: The data cannot be read.
+    """
+    data = scenario.data
+    remarks = []
+    if inferred := _infer(data):
+        chooses_test_set = bool({"test", "test_fraction_ppm"} & data.model_fields_set)
+        for name, values in () if chooses_test_set else inferred.spec.test.items():
+            data = data.model_copy(update={"test": {name: values}})
+            remarks.append(f"the rows with {format_names(values)} in {name!r} are the test set T")
+        remarks += _remark_on_guesses(data, inferred)
+    scenario = scenario.model_copy(update={"data": data})
+    dictionary = inspect_scenario_data(scenario).dictionary
+    remarks += dictionary.remarks
+    for entry in dictionary.entries:
+        if entry.role == "feature":
+            remarks += (f"{entry.name}: {remark}" for remark in entry.remarks)
+    return scenario, [f"data: {remark}" for remark in remarks]
+
+
+def _infer(data: DataSection) -> InferredTable | None:
+    """What `data check` would propose; None if it finds nothing to learn from."""
+    if len(data.files) != 1 or data.image is not None:
+        return None
+    (file,) = data.files.values()
+    # Every text column of a frame is declared as categories, which would hide ids and folds.
+    declared = replace(build_table_spec(data), categories=())
+    try:
+        table = read_table(file, declared)
+        return infer_columns(
+            table, file.stem, declared, fractions_of(data), only_label=not data.targets
+        )
+    except DataError:
+        return None
+
+
+def _remark_on_guesses(data: DataSection, inferred: InferredTable) -> Iterator[str]:
+    spec = inferred.spec
+    if spec.patient != data.patient:
+        yield (
+            f"{spec.patient!r} is a feature, but seems to identify patients: give "
+            f"patient={spec.patient!r}, so that the rows of each stay in one set"
+        )
+    if spec.site != data.site:
+        yield f"{spec.site!r} is a feature: if it names the hospitals, give site={spec.site!r}"
+    for name in spec.test.keys() - data.test.keys():
+        yield f"{name!r} is a feature, but seems to mark the test rows: drop it, or set data.test"
+    for remark in inferred.remarks:
+        yield remark.replace(" is left out: ", " is a feature, but tclearn.check leaves it out: ")
