@@ -91,6 +91,8 @@ def test_a_study_does_not_resume_with_another_checkpoint(frozen):
     status, _, err = called(*words, "--resume")
     assert status == 2
     assert "the weights that its model loads" in " ".join(err.split())
+    _, _, err = called(*words, "--resume", "--set", "replications=3")
+    assert "no cell has the same settings, files and model weights" in " ".join(err.split())
 
 
 @pytest.mark.parametrize("weights", ["balanced", {"1": 9}])

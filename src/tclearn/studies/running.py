@@ -238,10 +238,13 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     there, here = stored.get("environment"), versions(planned.study.fidelity)
     for name, before, now in differences(there if isinstance(there, dict) else {}, here):
         return f"another version: made with {name} {before}, and this is {now}"
+    # A new value on an axis alone would keep the other cells, so it must not take all the blame.
+    has_own_model = any(each.task.scenario.model.kind == "module" for each in planned.families)
+    also = ", and no cell has the same settings, files and model weights" if has_own_model else ""
     with suppress(Exception):  # however that file is damaged, it is another study
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
         for name, before, now in differences(tree, resolved(planned.file)):
-            return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here"
+            return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here{also}"
     return "another study: one of its input files differs, or the weights that its model loads"
 
 
