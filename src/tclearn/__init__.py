@@ -359,4 +359,12 @@ def _check_links() -> None:
     raise ImportError(sentence, name=__name__)
 
 
+def _preset_kernels() -> None:
+    """Pin MKL before anything loads numpy."""
+    from tclearn.fl.training import mkl  # needs the links
+
+    mkl.preset()
+
+
 _check_links()
+_preset_kernels()

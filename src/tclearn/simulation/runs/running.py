@@ -54,9 +54,9 @@ if TYPE_CHECKING:
 Progress = Callable[["RoundRow"], None]
 """Receives each height as the first hospital records it."""
 _LATE_KERNELS = (
-    "torch was used before tclearn, and has chosen its {} kernels. The run records them, but its "
-    "models differ in the last digits from those of a new process. To avoid that, call tclearn.run "
-    "before using torch."
+    "torch, or numpy under conda, was used before tclearn, and has chosen its {} kernels. The run "
+    "records them, but its models differ in the last digits from those of a new process. To avoid "
+    "that, import tclearn first, and call tclearn.run before using torch."
 )
 
 

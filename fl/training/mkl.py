@@ -1,0 +1,52 @@
+"""The setting that pins the kernels of MKL, which reads it once, when it first computes.
+
+Under conda, numpy and torch share one MKL, and importing numpy already computes. The setting is
+therefore made when tclearn is imported, and this module loads neither library before it must.
+"""
+
+import os
+import sys
+from typing import Final
+
+from tclearn import system
+
+VARIABLE: Final = "MKL_CBWR"
+PINNED: Final = "AVX2"
+
+_QUERIES: Final = ("MKL_CBWR_Get", "mkl_serv_cbwr_get")
+"""`mkl_cbwr_get`, as a shared MKL exports it, and as PyTorch's wheels for Linux do."""
+_CBWR_BRANCH: Final = 1
+_CBWR_BRANCH_OFF: Final = 1
+
+_is_preset = False
+
+
+def preset() -> None:
+    """Ask for the pinned kernels, unless the user has chosen, or torch may have."""
+    global _is_preset
+    if VARIABLE in os.environ or "torch" in sys.modules:
+        return
+    if "avx2" in system.processor_flags():
+        os.environ[VARIABLE] = PINNED
+        _is_preset = True
+
+
+def choose(kernels: str) -> None:
+    """Ask for some kernels in place of the preset. The user's or an earlier choice stays."""
+    global _is_preset
+    if VARIABLE not in os.environ or (_is_preset and os.environ[VARIABLE] == PINNED):
+        os.environ[VARIABLE] = kernels
+    _is_preset = False
+
+
+def is_pinned() -> bool | None:
+    """Whether torch's MKL obeys a setting; None if it cannot be asked. Asking makes it choose."""
+    import ctypes
+
+    import torch
+
+    library = ctypes.CDLL(torch._C.__file__)
+    for name in _QUERIES:
+        if hasattr(library, name):
+            return bool(getattr(library, name)(_CBWR_BRANCH) != _CBWR_BRANCH_OFF)
+    return None
