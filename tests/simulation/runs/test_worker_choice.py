@@ -29,7 +29,7 @@ HEAVY = {
 
 @pytest.fixture(autouse=True)
 def _eight_cpus(monkeypatch):
-    monkeypatch.setattr(worker_choice, "usable_cpus", lambda: 8)
+    monkeypatch.setattr(worker_choice, "default_worker_count", lambda: 8)
 
 
 def count(scenario, choice=DEFAULT_ENGINE):

@@ -149,7 +149,7 @@ def calibrate(
     from tclearn.loading.scenario import load
     from tclearn.osutil.directories import ResultDirectory
     from tclearn.osutil.files import check_new, write_new
-    from tclearn.osutil.workers import usable_cpus
+    from tclearn.osutil.workers import default_worker_count
     from tclearn.simulation.coalition.costs import load_profile
 
     loaded = load(scenario, with_seed(overrides, seed))
@@ -166,7 +166,7 @@ def calibrate(
         from tclearn.studies.calibration.result import to_yaml
 
         bar.step("running", total=runs)
-        count = workers or usable_cpus()
+        count = workers or default_worker_count()
         rates = measure.calibrate(loaded, runs, count, partial(bar.step, "running"), stop.asked)
     if rates is None:
         return Output(status=128 + (stop.signal() or 0), notes=["interrupted; nothing was written"])

@@ -5,7 +5,7 @@ from typing import Final
 
 from tclearn.system import WORKERS_MAX
 
-from ..workers import usable_cpus
+from ..workers import default_worker_count
 from .engine import Engine, EngineError, EngineName
 from .local import LocalEngine
 
@@ -35,7 +35,7 @@ class EngineChoice:
         Raises:
             EngineError: It cannot be started.
         """
-        count = self.workers or usable_cpus()
+        count = self.workers or default_worker_count()
         match self.name:
             case "local":
                 return LocalEngine(count)

@@ -5,6 +5,7 @@ is useful only for trying this engine.
 """
 
 import logging
+import multiprocessing
 import signal
 import threading
 import time
@@ -17,6 +18,7 @@ from typing import Any, Final
 
 from tclearn.installing import pip_install
 
+from ..signals import write_stderr
 from .engine import CALLS_PER_WORKER, EngineError, WorkersLost
 from .versions import check_versions, describe_versions
 
@@ -30,7 +32,7 @@ STARTS_MAX: Final = 3
 """How often the library's event loop is started before it is given up."""
 
 COUNT_S: Final = 2
-"""How often the workers of a scheduler are counted, in seconds."""
+"""How often the workers of a scheduler are counted and asked for their state, in seconds."""
 
 _CALLING: Final = threading.Lock()
 """Held by the call that a worker is making."""
@@ -59,6 +61,7 @@ def start(scheduler: str | None, workers: int, *, learning: bool) -> "DaskEngine
                     n_workers=workers,
                     threads_per_worker=1,
                     processes=True,
+                    memory_limit=0,  # or a worker pauses at one core's share of the memory
                     dashboard_address=None,
                     silence_logs=logging.CRITICAL,
                 )
@@ -121,8 +124,45 @@ def _interrupts_ignored() -> Iterator[None]:
 
 def _call_alone(function: Callable[..., Any], *arguments: Any) -> Any:
     """Make one call at a time: threads would share the global generators that training seeds."""
-    with _CALLING:
+    with _CALLING, _children_allowed():
         return function(*arguments)
+
+
+@contextmanager
+def _children_allowed() -> Iterator[None]:
+    """Let a DataLoader start processes, which Python forbids a daemon such as Dask's worker.
+
+    They cannot be orphaned: each exits when its parent is gone.
+    """
+    process = multiprocessing.current_process()
+    was_daemon = process.daemon
+    process.daemon = False
+    try:
+        yield
+    finally:
+        process.daemon = was_daemon
+
+
+def _is_paused(dask_worker: Any) -> bool:
+    """Whether a worker takes no calls for lack of memory. Dask fills in this argument by name."""
+    return bool(dask_worker.status.name == "paused")
+
+
+def _report_pauses(client: Any, closed: threading.Event) -> None:
+    """Say once of each worker that it has paused: Dask would wait for it in silence."""
+    reported: set[str] = set()
+    while not closed.wait(COUNT_S):
+        try:
+            answers = client.run(_is_paused, on_error="ignore")
+        except Exception:  # noqa: S112 (whoever waits for a result reports a lost scheduler)
+            continue
+        paused = {worker for worker, is_paused in answers.items() if is_paused}
+        for worker in sorted(paused - reported):
+            write_stderr(
+                f"the worker {worker} has paused, because it is near its memory limit; if it does "
+                "not go on, start it again with more: dask worker ADDRESS --memory-limit SIZE"
+            )
+        reported |= paused
 
 
 class DaskEngine:
@@ -135,6 +175,11 @@ class DaskEngine:
         self._executor = client.get_executor(pure=False)
         self._capacity = 0
         self._counted_s = -inf
+        self._closed = threading.Event()
+        self._watcher = threading.Thread(
+            target=_report_pauses, args=(client, self._closed), daemon=True
+        )
+        self._watcher.start()
 
     def check(self, *, learning: bool) -> None:
         """Check that there are workers, and that they have our versions and kernels.
@@ -211,6 +256,8 @@ class DaskEngine:
 
     def close(self) -> None:
         """End, at once; workers that we did not start go on without our tasks."""
+        self._closed.set()
+        self._watcher.join(COUNT_S)
         with suppress(OSError):
             self._executor.shutdown(wait=False)
         self._client.close()

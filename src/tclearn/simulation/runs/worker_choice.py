@@ -13,7 +13,7 @@ from tclearn.fl.training.numerics import depends_on_alignment
 from tclearn.loading.scenario import read_plugin_sources
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.engines.engine import CALLS_PER_WORKER
-from tclearn.osutil.workers import usable_cpus
+from tclearn.osutil.workers import default_worker_count
 
 from ..coalition.baselines import count_authors
 from ..coalition.bootstrap import Coalition
@@ -63,7 +63,7 @@ def open_workers(
 def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str | None:
     """What keeps other processes from computing the same as this one, if anything does."""
     if depends_on_alignment():
-        return "the usual cause is that torch was used before tclearn"
+        return "the kernels are not pinned, as when torch was used before tclearn"
     if loop_remembers(scenario, coalition.plan, coalition.cohort):
         return "the training loop does not repeat its results; does it use global variables?"
     return None
@@ -87,7 +87,7 @@ def count_workers(
     if choice.workers is not None:
         return choice.workers, choice.workers
     # Each worker holds a model and its data, so there are no more than a round can keep busy.
-    most = min(usable_cpus(), len(scenario.hospitals))
+    most = min(default_worker_count(), len(scenario.hospitals))
     if choice.name == "dask":
         return most, most
     training_s, proof_s = _estimate_update(coalition)
