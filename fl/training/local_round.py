@@ -48,6 +48,7 @@ class LocalRound:
         self._spec = spec
         self._net = net
         self._samples = samples
+        self._rows = _Rows(samples, net.input_shape)
         self._training = training
         self._key = key
         self._class_weights = _weigh_classes(training, samples, spec.class_count)
@@ -55,7 +56,7 @@ class LocalRound:
     @property
     def dataset(self) -> Dataset[Batch]:
         """The training set on the CPU, for a `DataLoader`."""
-        return _Rows(self, len(self._samples))
+        return self._rows
 
     def batches(self) -> Iterator[Batch]:
         """Yield the shuffled batches of all epochs, or as many as the round has steps."""
@@ -73,9 +74,7 @@ class LocalRound:
 
     def take(self, rows: torch.Tensor) -> Batch:
         """Return a copy of some rows, int64[n], with inputs in the shape that the model takes."""
-        samples, numbers = self._samples, rows.numpy()
-        inputs = torch.tensor(samples.features[numbers]).reshape(-1, *self._net.input_shape)
-        return inputs, torch.tensor(samples.truth[numbers])
+        return self._rows.take(rows)
 
     def _batch_rows(self) -> Iterator[torch.Tensor]:
         size, training, net = len(self._samples), self._training, self._net
@@ -103,14 +102,21 @@ def _weigh_classes(training: TrainingSpec, samples: Samples, count: int) -> torc
     return torch.tensor(weights / weights[labels].mean(), dtype=torch.float32)
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class _Rows(Dataset[Batch]):
-    local_round: LocalRound
-    size: int
+    """Holds the data alone, because a DataLoader may send it to processes of its own."""
+
+    samples: Samples
+    input_shape: tuple[int, ...]
 
     def __len__(self) -> int:
-        return self.size
+        return len(self.samples)
 
     def __getitem__(self, index: int) -> Batch:
-        inputs, targets = self.local_round.take(torch.tensor([int(index)]))
+        inputs, targets = self.take(torch.tensor([int(index)]))
         return inputs[0], targets[0]
+
+    def take(self, rows: torch.Tensor) -> Batch:
+        numbers = rows.numpy()
+        inputs = torch.tensor(self.samples.features[numbers]).reshape(-1, *self.input_shape)
+        return inputs, torch.tensor(self.samples.truth[numbers])

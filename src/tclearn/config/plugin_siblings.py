@@ -16,6 +16,8 @@ from typing import Any, Final, NamedTuple
 from .errors import ScenarioError
 
 SIBLINGS_MAX: Final = 200
+PACKAGE_SUFFIX: Final = "_folder"
+"""After the name of a file's module, it names the package of its siblings."""
 
 _ALWAYS_INSTALLED: Final = frozenset({*sys.stdlib_module_names, "numpy", "tclearn", "torch"})
 _PACKAGE_FILE: Final = "__init__.py"
@@ -81,7 +83,11 @@ def _holds(folder: Path, path: str) -> bool:
     """Whether a folder has a file. A link that leaves it does not count: a run may be anybody's."""
     with suppress(OSError):
         file = folder / path
-        return file.is_file() and file.resolve().is_relative_to(folder.resolve())
+        if not file.is_file() or not file.resolve().is_relative_to(folder.resolve()):
+            return False
+        # On macOS and Windows, `from nets import UNet` would also find nets/unet.py.
+        steps = (file, *file.parents[: path.count("/")])
+        return all(step.name in (each.name for each in step.parent.iterdir()) for step in steps)
     return False
 
 
@@ -145,7 +151,7 @@ class SiblingImporter:
         self._import_installed = built_in["__import__"]
         self._file = file
         self._sources = {file.name: source, **siblings}
-        self._root = f"{main.__name__}_folder"
+        self._root = main.__name__ + PACKAGE_SUFFIX
         self._modules = {"": ModuleType(self._root), file.stem: main}
         sys.modules[self._root] = self._modules[""]
         setattr(self._modules[""], file.stem, main)

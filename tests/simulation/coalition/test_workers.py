@@ -3,7 +3,6 @@
 import json
 import os
 import signal
-import sys
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
@@ -151,7 +150,6 @@ def test_what_a_users_task_keeps_of_the_targets_travels(workers, monkeypatch, tm
         check_same(load(tmp_path / "own.yaml"), workers, monkeypatch)
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a DataLoader never forks")
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_data_loader_may_have_processes_of_its_own(workers, monkeypatch, tmp_path):
     (tmp_path / "loop.py").write_text(LOADING_LOOP)

@@ -9,6 +9,7 @@ from torch import nn
 
 from tclearn.config.errors import MisfitError, sanitise_input
 from tclearn.config.learning_sections import TrainingSection
+from tclearn.config.plugin_children import importable_by_children
 from tclearn.config.plugins import Plugin, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
@@ -92,7 +93,8 @@ def check_device(section: TrainingSection) -> None:
 
 def _run_loop(loop: Plugin, model: nn.Module, local_round: LocalRound, *, pipeline: bool) -> None:
     """Call a user's loop, and check the state that it leaves."""
-    loop(model, local_round)
+    with importable_by_children(loop):
+        loop(model, local_round)
     if fault := find_state_fault(local_round.state):
         loop.fail(f"expected tensors by name in round.state, found {fault}")
     if pipeline and local_round.state:

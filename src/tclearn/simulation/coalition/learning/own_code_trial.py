@@ -14,6 +14,7 @@ import numpy as np
 import torch
 
 from tclearn.config.models import ModuleModel
+from tclearn.config.plugin_children import importable_by_children
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.plugins import Plugin, PluginError, load_plugin
 from tclearn.config.scenario import Scenario
@@ -96,7 +97,8 @@ def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bo
     with torch.random.fork_rng(devices=[]), suppress(PluginError):
         copy = load_plugin(scenario.training.loop, "train", repeatable=False, fresh=True)
         with_copy = replace(plan, training=replace(plan.training, loop=copy))
-        return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is not None
+        with importable_by_children(copy):
+            return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is not None
     return False
 
 
