@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from tclearn.installing import pip_install
+from tclearn.installing import how_to_install
 
 from .errors import SpecError
 
@@ -105,7 +105,6 @@ def _import_library() -> Any:
         import dp_accounting.pld
     except ImportError:
         raise SpecError(
-            "privacy accounting needs dp-accounting; install it with: "
-            + pip_install("dp-accounting")
+            "privacy accounting needs dp-accounting: " + how_to_install("dp-accounting")
         ) from None
     return dp_accounting

@@ -22,7 +22,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from tclearn.installing import pip_install
+from tclearn.installing import how_to_install
 
 from ..errors import HomomorphicError
 
@@ -68,7 +68,7 @@ def sealapi() -> Any:
         import tenseal.sealapi
     except ImportError as error:
         raise HomomorphicError(
-            f"homomorphic encryption needs TenSEAL: {pip_install('tenseal')} ({error})"
+            f"homomorphic encryption needs TenSEAL: {how_to_install('tenseal')} ({error})"
         ) from error
     return tenseal.sealapi
 

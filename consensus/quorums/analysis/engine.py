@@ -5,7 +5,7 @@ from enum import StrEnum
 from importlib.util import find_spec
 from typing import TypeVar
 
-from tclearn.installing import pip_install
+from tclearn.installing import explain_missing_wheel, how_to_install
 
 from . import cp, sat
 from .deadline import Deadline
@@ -43,7 +43,8 @@ def solver_wanted(engine: Engine, module: str, gain: str) -> bool:
     if is_installed(module):
         return True
     if engine is Engine.SOLVER:
-        raise SolverMissingError(f"{module} is not installed; {installation_hint(gain)}")
+        advice = explain_missing_wheel(module) or installation_hint(gain)
+        raise SolverMissingError(f"{module} is not installed; {advice}")
     return False
 
 
@@ -54,7 +55,7 @@ def is_installed(module: str) -> bool:
 
 def installation_hint(gain: str) -> str:
     """The command that installs a solver, and its benefit."""
-    return f"{pip_install('ortools', 'python-sat')} {gain}"
+    return f"{how_to_install('ortools', 'python-sat')} {gain}"
 
 
 def missing_solvers() -> tuple[str, ...]:

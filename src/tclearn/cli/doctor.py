@@ -11,7 +11,7 @@ from tclearn.crypto.errors import ProviderError
 from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_ml_kem
 from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, good, unsure
-from tclearn.installing import pip_install
+from tclearn.installing import explain_missing_wheel, how_to_install, pip_install
 from tclearn.reports.address_space import explain_address_limit
 
 from .libraries import MODULES, find_import_failures
@@ -47,7 +47,10 @@ def examine(*, load: bool = True) -> Output:
         _find_broken_packages([name for name, state in everything.items() if state]) if load else {}
     )
     missing = sorted(name for name, state in needed.items() if state is None)
-    healthy = signer is not None and not missing and not broken
+    # Only single features need these, so the rest of the program is ready without them.
+    unavailable = {name: why for name in missing if (why := explain_missing_wheel(name))}
+    installable = [name for name in missing if name not in unavailable]
+    healthy = signer is not None and not installable and not broken
     ml_kem = "liboqs" if signer is not None and liboqs_ml_kem() else "openssl"
     address_limit = explain_address_limit()
     data = {
@@ -71,8 +74,10 @@ def examine(*, load: bool = True) -> Output:
     ]
     parts: list[Part] = [f"Python {platform.python_version()} on {platform.machine()}", ""]
     parts.append(Table(("package", "version"), rows))
-    if missing:
-        parts += ["", f"install what is missing: {pip_install(*missing)}", *_hints(missing)]
+    if unavailable:
+        parts += ["", *unavailable.values()]
+    if installable:
+        parts += ["", f"install what is missing: {pip_install(*installable)}", *_hints(missing)]
     for part, packages in optional.items():
         if not packages.keys() <= needed.keys():
             parts += ["", f"{part}, for {PARTS[part]}", _state(packages, broken, loaded=load)]
@@ -95,8 +100,8 @@ def _hints(names: Sequence[str]) -> list[str]:
 
 
 def _state(packages: Mapping[str, str | None], broken: Mapping[str, str], *, loaded: bool) -> Text:
-    if None in packages.values():
-        return unsure("  not installed"), f": {pip_install(*packages)}"
+    if missing := [name for name, state in packages.items() if state is None]:
+        return unsure("  not installed"), f": {how_to_install(*missing)}"
     if broken.keys() & packages.keys():
         return bad("  cannot be loaded")
     versions = ", ".join(f"{name} {version}" for name, version in packages.items())
