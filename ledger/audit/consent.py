@@ -18,6 +18,7 @@ from ..errors import StoreError, Violation
 from ..format.block import decode_block
 from ..format.candidate import ModelCandidate
 from ..format.data_blocks import FirstBlocks, salted_root
+from ..storage.folder_names import private_file
 from ..storage.frames import StoredRecord
 from ..storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, RecordList, read_record_list
 from ..storage.segments import read_records
@@ -67,7 +68,7 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
     opened: list[RecordList] = []
     closed: dict[str, list[str]] = {}
     for node in sorted(newest, key=natural_sort_key):
-        name, commitment = f"{HOSPITALS_FOLDER}/{node}/{RECORDS_FILE}", newest[node]
+        name, commitment = private_file(run, node, RECORDS_FILE), newest[node]
         try:
             listed = _read_records_behind(commitment, run / name)
         except StoreError as error:

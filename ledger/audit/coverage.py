@@ -13,6 +13,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from ..errors import StoreError, Violation
 from ..format.checkpoint import log_origin
 from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
+from ..storage.folder_names import replica_name
 from ..storage.segments import WITNESS_STATE_FILE
 from ..storage.sign_state import read_cosigned_sizes
 from ..transparency.anchor import Anchor
@@ -72,7 +73,9 @@ _KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
 def missing_replicas(chains: Chains, folders: Iterable[str]) -> tuple[NodeId, ...]:
     """Current and former members without a folder, sorted; a twin's folder does not count."""
     members = {node for each in chains.counting for node in each.members}
-    return tuple(sorted(members - {*folders}, key=natural_sort_key))
+    present = set(map(replica_name, folders))
+    missing = (node for node in members if replica_name(node) not in present)
+    return tuple(sorted(missing, key=natural_sort_key))
 
 
 def measure_coverage(

@@ -17,6 +17,7 @@ from ..errors import StoreError, Violation
 from ..format.block import decode_block
 from ..format.genesis import Genesis
 from ..keyring import follow
+from ..storage.folder_names import find_folder
 from ..storage.frames import StoredRecord
 from ..storage.segments import read_records
 from .target import replica_directories
@@ -46,7 +47,8 @@ def choose_reference(run: Path) -> Reference:
 
     def founders(directory: Path) -> int:
         launch_id, genesis = geneses[directory]
-        return sum(launch_ids.get(node) == launch_id for node in genesis.nodes)
+        folders = (find_folder(directory.parent, node) for node in genesis.nodes)
+        return sum(launch_ids.get(each.name) == launch_id for each in folders)
 
     main, _ = geneses[max(geneses, key=founders)]
     on_it = [each for each in geneses if launch_ids[each.name] == main]

@@ -23,6 +23,7 @@ from tclearn.crypto.merkle import LEAVES_MAX
 from ..errors import LedgerError, Violation
 from ..format.checkpoint import Checkpoint, Note, format_note, log_origin, parse_note
 from ..format.note_fields import CheckpointError
+from ..storage.folder_names import owner_of
 
 ANCHOR_SIZE_MAX: Final = 64 * 1024 * 1024
 """The most bytes of an anchor."""
@@ -35,8 +36,6 @@ _REPLICA_KEYS: Final = ("replica", "size", "root", "chain_head", "note")
 _REPLICA: Final = re.compile(r"[a-z0-9][a-z0-9._-]{0,127}")
 _HEX: Final = re.compile(rf"[0-9a-f]{{{2 * DIGEST_SIZE}}}")
 _SHOWN_MAX: Final = 80
-_INSTANCE: Final = "."
-"""Comes after the node in the name of a folder; replicas of one node share the name of its log."""
 _ReadNote = Callable[[Any, str], Note]
 """Parses the value under ``note``, given the name of its replica."""
 
@@ -144,7 +143,7 @@ def _read_replica(value: Any, chain_id: Digest, read_note: _ReadNote) -> Anchore
     if type(size) is not int or not 1 <= size <= LEAVES_MAX:
         raise _mismatch(f"a size of {name} of 1 to {LEAVES_MAX}", size)
     note = read_note(entry["note"], name)
-    origin = log_origin(chain_id, name.partition(_INSTANCE)[0])
+    origin = log_origin(chain_id, owner_of(name))
     if note.checkpoint.origin != origin:
         raise _mismatch(f"a note of the log {origin}", note.checkpoint.origin)
     root = _read_digest(entry["root"], f"the root of {name}")

@@ -10,10 +10,12 @@ from contextlib import suppress
 import pytest
 import zstandard
 
+from tclearn import system
 from tclearn.ledger.errors import StoreError
 from tclearn.osutil import archive
 from tclearn.osutil.unpacked import Unpacked
 from tests.support.campaign import CAMPAIGN
+from tests.support.systems import windows_lacks
 
 
 def member(name, kind=tarfile.REGTYPE, content=b"", **fields):
@@ -41,7 +43,7 @@ def unpack(tmp_path, monkeypatch):
             with Unpacked() as unpacked:
                 folder = unpacked.open(file)
                 paths = (path for path in folder.rglob("*") if path.is_file())
-                return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+                return {path.relative_to(folder).as_posix(): path.read_bytes() for path in paths}
         finally:
             assert list(tmp_path.iterdir()) == [file]
 
@@ -81,6 +83,21 @@ def test_a_bad_archive_is_refused_with_its_reason(case, unpack):
     content, reason = REFUSED[case]
     with pytest.raises(StoreError, match=rf"a\.tar\.zst .*{reason}"):
         unpack(content)
+
+
+NOT_ON_WINDOWS = [r"..\..\outside", "C:outside", "a:stream", "aux/a", "NUL.txt", ".. /a", "a."]
+
+
+@pytest.mark.parametrize("name", NOT_ON_WINDOWS)
+def test_windows_refuses_backslashes_drives_and_devices(name, unpack, monkeypatch):
+    monkeypatch.setattr(system, "_WINDOWS", True)
+    with pytest.raises(StoreError, match="a path that this system cannot hold"):
+        unpack(packed(member(f"run/{name}")))
+
+
+@windows_lacks("these names")
+def test_other_systems_open_an_archive_with_such_names(unpack):
+    assert unpack(packed(*map(member, NOT_ON_WINDOWS))).keys() == set(NOT_ON_WINDOWS)
 
 
 def test_the_folders_above_a_run_are_skipped_as_tar_stores_them(unpack):

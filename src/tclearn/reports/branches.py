@@ -8,12 +8,12 @@ from pathlib import Path
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.ledger.audit import AuditReport
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
-from tclearn.ledger.audit.replica import owner_of
 from tclearn.ledger.audit.target import LEDGER_FOLDER
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.notice import Misconduct
+from tclearn.ledger.storage.folder_names import owner_of
 
 from .blocks import ReplicaBlocks, StoredBlock, read_blocks
 

@@ -12,8 +12,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tclearn.ledger.audit.finding import Finding
-from tclearn.ledger.audit.target import replica_directories
-from tclearn.simulation.engine.directory import TRACE_FILE, replica_name
+from tclearn.ledger.audit.target import LEDGER_FOLDER, replica_directories
+from tclearn.ledger.storage.folder_names import find_folder
+from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import WHOLE, Ending
 from tclearn.simulation.runs.summary import read_summary_or_unknown
 from tclearn.simulation.runs.walk import ChainStep, walk
@@ -165,7 +166,7 @@ def _replay(
         tally.not_reproduced(f"{TRACE_FILE} from line {trace.parting.line} on", causes)
     if status not in frozenset(Ending):
         tally.leave(f"the run reports that it is {status}: a truncated ledger would look the same")
-    names = {replica_name(each): end for each, end in ends.items()}
+    names = {find_folder(run / LEDGER_FOLDER, each).name: end for each, end in ends.items()}
     pairs = {
         name: ReplicaPair(*recorded.get(name, _NOTHING), *names.get(name, _NOTHING))
         for name in sorted(recorded.keys() | names.keys())

@@ -27,7 +27,8 @@ from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
-from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE, read_record_list
+from tclearn.ledger.storage.folder_names import private_file
+from tclearn.ledger.storage.record_list import RECORDS_FILE, read_record_list
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import make_batch_training, make_trainer
@@ -102,7 +103,7 @@ class _Retraining:
         self._opened: dict[tuple[NodeId, int], Records] = {}
         for node in () if coalition.data is None else coalition.data.secrets:
             with suppress(StoreError):  # level L3 reports it
-                listed = read_record_list(work.run / HOSPITALS_FOLDER / node / RECORDS_FILE)
+                listed = read_record_list(work.run / private_file(work.run, node, RECORDS_FILE))
                 self._opened[node, listed.round_number] = listed.records
 
     def check_block(self, step: ChainStep, signers: Signers) -> bool:
@@ -249,7 +250,7 @@ class _Retraining:
             "L5", Violation("RECORDS_DIFFER", expected, actual), work.run, step, None
         )
         if file is not None:
-            path = f"{HOSPITALS_FOLDER}/{author}/{file}"
+            path = private_file(work.run, author, file)
             finding = replace(finding, file=path, offset=None, found="others in this file")
         work.add_difference(Kind.RECORDS, author, finding, answers=answers)
 

@@ -189,8 +189,10 @@ def _instances(scenario: "Scenario", run: Path, node: str | None) -> frozenset[s
     Raises:
         ReportError: No instance has that name.
     """
+    from tclearn.ledger.storage.folder_names import (
+        replica_name,
+    )
     from tclearn.simulation.adversaries import expand_faults
-    from tclearn.simulation.engine.directory import replica_name
     from tclearn.simulation.runs.errors import ReportError
 
     by_name = {replica_name(each): each for each in expand_faults(scenario).instances}

@@ -21,6 +21,7 @@ from tclearn.ledger.format.block import Block
 from tclearn.ledger.storage.barrier import read_barrier
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore, encrypt_store
 from tclearn.ledger.storage.durability import flush_tree, read_regular
+from tclearn.ledger.storage.folder_names import find_folder, replica_name
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, write_private
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
 from tclearn.osutil.directories import REMEDY, ResultDirectory
@@ -149,7 +150,7 @@ class RunDirectory(ResultDirectory):
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
-        return self.path / LEDGER_FOLDER / replica_name(instance)
+        return find_folder(self.path / LEDGER_FOLDER, instance)
 
     @property
     def models(self) -> BlobStore:
@@ -269,8 +270,3 @@ class RunDirectory(ResultDirectory):
     def write_summary(self, summary: Mapping[str, Any]) -> None:
         """Replace ``run.json``."""
         self.write(SUMMARY_FILE, (json.dumps(summary, indent=2) + "\n").encode())
-
-
-def replica_name(instance: str) -> str:
-    """The folder of an instance's replica."""
-    return instance.replace("/", ".")

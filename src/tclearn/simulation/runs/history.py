@@ -22,6 +22,7 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.frames import StoredRecord
 from tclearn.ledger.storage.segments import read_records
 from tclearn.osutil.signals import write_stderr
@@ -55,9 +56,10 @@ def replica_directory(run: Path, replica: str | None) -> Path:
             write_stderr(f"{', '.join(reference.others)} begin with another genesis; {advice}")
         return reference.directory
     directories = {each.name: each for each in replica_directories(run)}
-    if replica not in directories:
+    name = replica if replica in directories else replica_name(replica)
+    if name not in directories:
         raise StoreError(f"{run} has no replica {replica!r}; it has {', '.join(directories)}")
-    return directories[replica]
+    return directories[name]
 
 
 def entries(directory: Path) -> Iterator[Entry]:

@@ -9,13 +9,14 @@ from dataclasses import fields, replace
 from math import isfinite
 
 from tclearn.config.scenario import Scenario
+from tclearn.ledger.storage.folder_names import replica_name
 
 from ..coalition.bootstrap import Coalition
 from ..coalition.evaluation import with_baseline_models
 from ..coalition.learning.scorable import reported_score
 from ..coalition.outcome import Outcome
 from ..coalition.workers import Workers
-from ..engine.directory import RunDirectory, replica_name
+from ..engine.directory import RunDirectory
 from ..screening.result import Screening
 from .defences import search_result
 from .dosing import measure_dosing_baselines

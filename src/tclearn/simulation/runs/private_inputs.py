@@ -11,6 +11,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, read_salt_secrets
 from tclearn.loading.consent import listed_ids
@@ -28,7 +29,7 @@ class PrivateInputs:
         """The files that got a substitute, in words."""
         self._run = run
         self._lists = {
-            number: (each.hospital, f"{HOSPITALS_FOLDER}/{each.hospital}/{each.file.name}")
+            number: (each.hospital, private_file(run, str(each.hospital), each.file.name))
             for number, each in enumerate(scenario.withdraw)
             if each.file is not None
         }
@@ -68,7 +69,7 @@ class PrivateInputs:
             files = [file for owner, file in self._lists.values() if owner == node]
             if node in self._without_secrets or not all((self._run / e).is_file() for e in files):
                 continue
-            files += [f"{HOSPITALS_FOLDER}/{node}/{SALTS_FILE}"] * (self.secrets is not None)
+            files += [private_file(self._run, node, SALTS_FILE)] * (self.secrets is not None)
             if files:
                 expected = "the withdrawal lists and secrets that the genesis commits to"
                 actual = f"a change in {' or '.join(files)}"
@@ -78,7 +79,7 @@ class PrivateInputs:
     def _read_secrets(self) -> Mapping[NodeId, SaltSecrets]:
         secrets = dict(draw_secrets(self.scenario.hospitals))
         for node in secrets:
-            file = f"{HOSPITALS_FOLDER}/{node}/{SALTS_FILE}"
+            file = private_file(self._run, node, SALTS_FILE)
             try:
                 secrets[node] = read_salt_secrets(self._run / file)
             except StoreError as error:

@@ -7,11 +7,11 @@ from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
 from tclearn.osutil.unpacked import check_changeable
 
 from ..adversaries import expand_faults
-from ..engine.directory import replica_name
 from ..engine.findings import Ending
 from .inputs import RunInputs, rebuild
 from .scenario_check import IncomparableError

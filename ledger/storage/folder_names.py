@@ -1,0 +1,52 @@
+"""The names of a hospital's folders in `ledger/` and `hospitals/` of a run.
+
+The instance ``lyon/twin`` has ``lyon.twin``. Windows takes some names for devices, so the hospital
+``aux`` has ``aux_``; no hospital's own name has an underscore.
+"""
+
+import re
+from pathlib import Path
+from typing import Final
+
+from tclearn import system
+from tclearn.crypto.keys.identity import NodeId
+
+from .record_list import HOSPITALS_FOLDER
+
+_INSTANCE: Final = "."
+_ESCAPE: Final = "_"
+_UNESCAPED: Final = re.compile(r"[a-z][a-z0-9-]*(\.twin)?")
+
+
+def replica_name(instance: str) -> str:
+    """The name of an instance's folders in a new run. The name of such a folder stays as it is."""
+    node, dot, suffix = instance.replace("/", _INSTANCE).partition(_INSTANCE)
+    escape = "" if system.is_portable_name(node) else _ESCAPE
+    return f"{node}{escape}{dot}{suffix}"
+
+
+def owner_of(folder: str) -> NodeId:
+    """The node that owns a replica folder: ``hospital-5.twin`` belongs to ``hospital-5``."""
+    name = folder.partition(_INSTANCE)[0]
+    unescaped = name.removesuffix(_ESCAPE)
+    return NodeId(name if system.is_portable_name(unescaped) else unescaped)
+
+
+def is_replica_name(folder: str) -> bool:
+    """Whether a run can have given this name to a replica."""
+    _, dot, suffix = folder.partition(_INSTANCE)
+    return _UNESCAPED.fullmatch(owner_of(folder) + dot + suffix) is not None
+
+
+def find_folder(parent: Path, instance: str) -> Path:
+    """An instance's folder in a stored run. Releases up to 0.4 did not escape any name."""
+    escaped = parent / replica_name(instance)
+    plain = parent / instance.replace("/", _INSTANCE)
+    is_plain = plain != escaped and not escaped.exists() and plain.is_dir()
+    return plain if is_plain else escaped
+
+
+def private_file(run: Path, instance: str, name: str) -> str:
+    """The path from a run to a file in an instance's private folder."""
+    folder = find_folder(run / HOSPITALS_FOLDER, instance)
+    return f"{HOSPITALS_FOLDER}/{folder.name}/{name}"
