@@ -3,7 +3,6 @@
 import json
 
 import numpy as np
-import onnxruntime
 import pandas as pd
 import pytest
 import torch
@@ -86,6 +85,7 @@ def test_a_row_gets_one_prediction_from_file_frame_onnx_and_vault(tmp_path, monk
         np.testing.assert_allclose(model(model.tensor(frame)).detach(), expected, atol=1e-5)
 
     assert called("export-model", "run", "--onnx")[0] == 0
+    onnxruntime = pytest.importorskip("onnxruntime")
     session = onnxruntime.InferenceSession("run.onnx")
     columns = json.loads(session.get_modelmeta().custom_metadata_map["columns"])
     (scores,) = session.run(None, {"features": onnx_input(texts, columns)})

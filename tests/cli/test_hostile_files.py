@@ -21,6 +21,7 @@ from tests.corpus.attacks import H1, H2, cosigned, head, put_blob
 from tests.support.forge import Forge, model_bytes
 from tests.support.limits import limited
 from tests.support.program import tclearn
+from tests.support.systems import needs_fifos, windows_lacks
 
 COMMANDS: dict[str, tuple[str, ...]] = {
     "scenario": ("run", "PIPE.yaml"),
@@ -50,6 +51,7 @@ def run(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("name", COMMANDS)
+@needs_fifos
 def test_a_pipe_in_the_place_of_a_file_is_refused_and_not_waited_for(
     run: Path, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
@@ -64,6 +66,7 @@ def test_a_pipe_in_the_place_of_a_file_is_refused_and_not_waited_for(
     assert "Traceback" not in done.stderr
 
 
+@windows_lacks("a truncate that leaves a hole; it would fill the disk")
 def test_a_model_that_claims_four_tebibytes_is_not_read(run: Path) -> None:
     path = put_blob(run, model_bytes(0))
     os.truncate(path, 2**42)

@@ -137,7 +137,6 @@ def test_an_earlier_run_reads_and_identifies_its_folder_as_before(tmp_path):
 
 @pytest.mark.slow
 def test_a_run_scores_regions_and_not_ignore_and_its_model_is_served(tmp_path):
-    import onnxruntime
     import torch
 
     import tclearn
@@ -151,6 +150,7 @@ def test_a_run_scores_regions_and_not_ignore_and_its_model_is_served(tmp_path):
     assert called("audit", "run", "--level", "L4")[0] == 0
     assert called("export-model", "run", "--onnx")[0] == 0
     measured = torch.tensor(read_data(load("mine.yaml").data).measurements)
+    onnxruntime = pytest.importorskip("onnxruntime")
     (served,) = onnxruntime.InferenceSession("run.onnx").run(None, {"features": measured.numpy()})
     expected = tclearn.load_run(tmp_path / "run").model()(measured)
     torch.testing.assert_close(torch.tensor(served), expected, atol=1e-4, rtol=1e-4)

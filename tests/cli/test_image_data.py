@@ -4,7 +4,6 @@ import json
 import shutil
 
 import numpy as np
-import onnxruntime
 import pytest
 import torch
 
@@ -83,6 +82,7 @@ def test_the_proposed_scenario_runs_and_is_audited_after_the_data_moved(
     if write in (pictures, volumes):  # scaled by channel; by image, with batch normalisation
         assert called("export-model", tmp_path / "run", "--onnx")[0] == 0
         inputs = {"features": measured.flatten(1).float().numpy()}
+        onnxruntime = pytest.importorskip("onnxruntime")
         (served,) = onnxruntime.InferenceSession("run.onnx").run(None, inputs)
         torch.testing.assert_close(torch.tensor(served).flatten(1), outputs, atol=1e-4, rtol=1e-4)
 

@@ -8,6 +8,7 @@ from subprocess import TimeoutExpired
 import pytest
 
 from tests.support.program import ended, in_a_process, one_object, started, summary, tclearn
+from tests.support.systems import needs_path, needs_signals
 
 pytestmark = pytest.mark.slow
 
@@ -24,6 +25,7 @@ def start_long_run(folder):
     return process
 
 
+@needs_signals
 def test_ctrl_c_twice_in_a_run_leaves_ledgers_and_a_summary(tmp_path: Path) -> None:
     process = start_long_run(tmp_path)
     process.send_signal(signal.SIGINT)
@@ -61,6 +63,8 @@ def _leads_to(link: Path, file: Path) -> bool:
 
 
 @pytest.mark.parametrize(("number", "count"), [(signal.SIGINT, 2), (signal.SIGTERM, 1)])
+@needs_signals
+@needs_path("/proc")
 def test_a_signal_while_the_data_load_leaves_nothing(
     tmp_path: Path, number: signal.Signals, count: int
 ) -> None:
@@ -80,6 +84,7 @@ def test_a_signal_while_the_data_load_leaves_nothing(
     assert sorted(path.name for path in tmp_path.iterdir()) == ["ward.csv", "x.yaml"]
 
 
+@needs_signals
 def test_a_run_that_was_killed_audits_as_unfinished(tmp_path: Path) -> None:
     process = start_long_run(tmp_path)
     process.kill()
@@ -123,6 +128,7 @@ def test_a_reader_that_leaves_in_a_run_stops_it(tmp_path: Path) -> None:
     check_incomplete(tmp_path, ("INCOMPLETE",))
 
 
+@needs_path("/dev/full")
 def test_a_result_that_cannot_be_printed_is_on_the_disk(tmp_path: Path) -> None:
     words = ("run", "quickstart", "--set", "rounds=1", "--set", "faults=[]", "--out", "r")
     with Path("/dev/full").open("wb") as full:

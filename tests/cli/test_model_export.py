@@ -5,7 +5,6 @@ import json
 from base64 import b64decode
 
 import numpy as np
-import onnxruntime
 import pandas as pd
 import pytest
 import torch
@@ -72,6 +71,7 @@ def prepared_in_the_run(place):
 
 
 def test_onnx_scores_measured_patients_as_the_run_scores_prepared_ones(place):
+    onnxruntime = pytest.importorskip("onnxruntime")
     session = onnxruntime.InferenceSession(place / "copy.onnx")
     metadata = {k: json.loads(v) for k, v in session.get_modelmeta().custom_metadata_map.items()}
     assert metadata["classes"] == ["ill", "well"]

@@ -11,6 +11,7 @@ import pytest
 import tclearn as api
 from tclearn.osutil.unpacked import Unpacked
 from tests.support.program import one_object, tclearn
+from tests.support.systems import needs_links
 
 pytestmark = pytest.mark.slow
 
@@ -163,6 +164,7 @@ def test_a_refusal_names_its_reason_and_changes_nothing(words, reason, home):
     assert tree(home) == before
 
 
+@needs_links
 def test_a_run_with_a_link_is_not_packed(home, tmp_path):
     copy = shutil.copytree(home / RUN, tmp_path / "run")
     (copy / "notes").symlink_to(home / "data/clinic.csv")

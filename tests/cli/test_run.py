@@ -22,6 +22,7 @@ from tests.support.program import (
     summary,
     tclearn,
 )
+from tests.support.systems import needs_path
 
 LONG = {"dose-planning", "scanners", "ten-years", "zkfl-pq", "zkfl-pq-he"}
 """Scenarios of a quarter of a minute of processor time or more: the campaign runs them."""
@@ -132,6 +133,7 @@ def test_runs_are_numbered_and_a_resolved_scenario_gives_the_same_chain(tmp_path
     assert YAML(typ="safe").load(stored)["rounds"] == 2
 
 
+@needs_path("/dev/full")
 def test_one_hospital_without_messages_leaves_whole_tables(tmp_path: Path) -> None:
     words = ("run", "quickstart", *SHORT, "--set", "hospitals=1", "--out", "r", "-q")
     done = tclearn(*words, cwd=tmp_path, variables={"COLUMNS": "40"})

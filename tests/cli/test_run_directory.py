@@ -13,6 +13,7 @@ from tclearn.cli.output import OutputError, ReaderGone, console, show
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.engine.directory import RunDirectory
+from tests.support.systems import needs_path
 
 
 def refusing(number: int) -> Callable[..., Any]:
@@ -83,6 +84,7 @@ def test_a_failure_that_cannot_be_written_down_keeps_the_first_summary(
     assert '"failed"' in (tmp_path / "run.json").read_text()
 
 
+@needs_path("/dev/full")
 def test_results_that_cannot_be_written_are_an_error_and_progress_is_not(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -18,6 +18,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.data import cohort_seed, load_timeline
 from tclearn.simulation.coalition.learning.salts import sets_digest
 from tests.support.program import one_object, tclearn
+from tests.support.systems import needs_links
 
 pytestmark = pytest.mark.slow
 
@@ -165,6 +166,7 @@ def test_the_report_of_a_copy_shows_its_ledger_and_other_commands_say_what_it_is
         assert (done.returncode, "is a shared copy" in done.stderr) == (2, True)
 
 
+@needs_links
 def test_what_cannot_be_shared_is_refused_and_leaves_nothing(clinic, tmp_path):
     run, out = shutil.copytree(clinic / "run", tmp_path / "run"), tmp_path / "copy"
 

@@ -22,6 +22,7 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.reproducing import replication_yaml
 from tests.support.program import ended, one_object, started, tclearn
 from tests.support.studies import RATES, SMALL, files
+from tests.support.systems import needs_signals
 
 pytestmark = pytest.mark.slow
 
@@ -146,6 +147,7 @@ def test_a_second_study_of_a_name_gets_a_directory_of_its_own(
     assert Path("studies/rates-2/results.json").exists()
 
 
+@needs_signals
 def test_a_study_that_was_killed_goes_on_with_what_it_has(
     tmp_path: Path, whole: dict[str, bytes]
 ) -> None:
@@ -163,6 +165,7 @@ def test_a_study_that_was_killed_goes_on_with_what_it_has(
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@needs_signals
 def test_a_study_that_is_asked_to_stop_says_how_to_go_on(
     tmp_path: Path, whole: dict[str, bytes], number: signal.Signals
 ) -> None:

@@ -20,6 +20,7 @@ from tclearn import __version__
 from tclearn.cli.app import app
 from tclearn.config.scenario import ROUNDS_MAX, SEED_MAX
 from tests.support.program import PROGRAM, environment, in_a_process, one_object, tclearn
+from tests.support.systems import needs_modes, needs_path, needs_posix_shell
 
 TOO_LARGE = str(SEED_MAX + 1)
 
@@ -171,6 +172,7 @@ def test_the_version_is_printed() -> None:
     assert (shown.exit_code, shown.stdout) == (0, f"tclearn {__version__}\n")
 
 
+@needs_posix_shell
 def test_a_working_directory_that_is_gone_is_a_sentence(tmp_path: Path) -> None:
     gone = tmp_path / "gone"
     script = 'mkdir gone && cd gone && rmdir ../gone && exec "$0" run quickstart'
@@ -186,6 +188,7 @@ def test_a_working_directory_that_is_gone_is_a_sentence(tmp_path: Path) -> None:
     assert not gone.exists()
 
 
+@needs_modes
 def test_a_directory_without_permission_is_a_sentence(tmp_path: Path) -> None:
     if os.geteuid() == 0:
         pytest.skip("root may write everywhere; test_cli_run_directory takes the permission away")
@@ -196,6 +199,7 @@ def test_a_directory_without_permission_is_a_sentence(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("words", [["list"], ["list", "--json"]])
+@needs_path("/dev/full")
 def test_a_full_stdout_is_a_sentence(tmp_path: Path, words: list[str]) -> None:
     with Path("/dev/full").open("wb") as full:
         done = in_a_process(*words, cwd=tmp_path, stdout=full.fileno())
@@ -212,6 +216,7 @@ def test_a_reader_that_has_seen_enough_is_told_nothing(tmp_path: Path, words: li
     assert (done.returncode, done.stderr) == (141, "")
 
 
+@needs_posix_shell
 def test_closed_streams_are_no_error(tmp_path: Path) -> None:
     done = subprocess.run(
         ["bash", "-c", 'exec "$0" list <&- >&- 2>&-', PROGRAM],
@@ -222,6 +227,8 @@ def test_closed_streams_are_no_error(tmp_path: Path) -> None:
     assert done.returncode == 0
 
 
+@needs_path("/dev/full")
+@needs_posix_shell
 def test_an_error_without_a_stderr_keeps_its_status(tmp_path: Path) -> None:
     done = subprocess.run(
         ["bash", "-c", 'exec "$0" run missing 2>/dev/full', PROGRAM],

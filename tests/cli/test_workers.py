@@ -7,6 +7,7 @@ import signal
 import pytest
 
 from tests.support.program import in_a_process, one_object, summary, tclearn
+from tests.support.systems import needs_signals
 
 SCENARIO = {
     "scenario": "small",
@@ -94,6 +95,7 @@ def test_workers_that_die_again_and_again_are_a_sentence(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@needs_signals
 def test_ctrl_c_ends_a_run_and_its_workers_in_the_middle_of_a_training(tmp_path):
     first = "round.hospital == 'hospital-1'"
     write(tmp_path, f"{first} and os.kill(os.getppid(), signal.SIGINT); threading.Event().wait()")

@@ -23,6 +23,7 @@ from tests.corpus.attacks import H1, H2, H3, H4, cosigned, head
 from tests.support.forge import Forge
 from tests.support.program import tclearn
 from tests.support.reporting import make_study, quantile_results
+from tests.support.systems import needs_posix_shell
 
 pytestmark = pytest.mark.slow
 
@@ -149,6 +150,7 @@ WORDS = (
 )
 
 
+@needs_posix_shell
 def test_a_path_that_is_printed_can_be_pasted_whatever_bytes_it_holds() -> None:
     pasted = command_line(["printf", r"%s\0", *WORDS])
     assert pasted.isprintable()

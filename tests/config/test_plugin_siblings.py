@@ -10,6 +10,7 @@ from tclearn.loading.scenario import parse, scenario_digest
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.recorded import pack_scenario, read_run_scenario
 from tests.support.own_code import allowed
+from tests.support.systems import needs_links
 
 FILES = {
     "main.py": "import json, utils\nfrom .nets.deep import two\nimport nets.deep as deep\n"
@@ -66,6 +67,7 @@ def test_an_error_names_the_line_of_the_sibling(tmp_path, utils, message):
         call(write(tmp_path, {"utils.py": utils}))
 
 
+@needs_links
 def test_a_link_out_of_the_folder_is_no_sibling(tmp_path):
     main = write(tmp_path / "own")
     (tmp_path / "own/utils.py").rename(tmp_path / "outside.py")

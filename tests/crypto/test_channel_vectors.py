@@ -145,7 +145,9 @@ def test_our_hpke_and_that_of_cryptography_decrypt_each_other(monkeypatch) -> No
     assert x_wing.decrypt(OpensslKem(), key.secret, encode(info), theirs) == b"theirs"
 
 
-@pytest.mark.skipif(not LIBOQS.available, reason=LIBOQS.reason or "liboqs is there")
+@pytest.mark.skipif(
+    liboqs_ml_kem() is None, reason=LIBOQS.reason or "liboqs lacks ML-KEM-768, or is not chosen"
+)
 @pytest.mark.parametrize(("sender", "receiver"), [("liboqs", "openssl"), ("openssl", "liboqs")])
 def test_liboqs_and_openssl_decrypt_each_other(sender, receiver, monkeypatch) -> None:
     key, info = kem_key(Suite.HYBRID, bytes(32)), ["tclearn/test/v1"]

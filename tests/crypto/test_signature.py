@@ -43,7 +43,10 @@ PAIRS = [
         name,
         algorithm,
         id=f"{name}-{algorithm}",
-        marks=pytest.mark.skipif(not STATUS[name].available, reason=STATUS[name].reason),
+        marks=pytest.mark.skipif(
+            algorithm not in STATUS[name].algorithms,
+            reason=STATUS[name].reason or f"this build of {name} lacks {algorithm}",
+        ),
     )
     for name in STATUS
     for algorithm in ((Algorithm.ED25519,) if name == "sodium" else ML_DSA)
@@ -53,9 +56,18 @@ ML_DSA_PAIRS = [pair for pair in PAIRS if pair.values[0] != "sodium"]
 each_provider = pytest.mark.parametrize(("provider", "algorithm"), PAIRS)
 each_ml_dsa_provider = pytest.mark.parametrize(("provider", "algorithm"), ML_DSA_PAIRS)
 each_ml_dsa = pytest.mark.parametrize("algorithm", ML_DSA)
+each_of_liboqs = pytest.mark.parametrize(
+    "algorithm",
+    [
+        pytest.param(pair.values[1], marks=pair.marks)
+        for pair in PAIRS
+        if pair.values[0] == "liboqs"
+    ],
+)
 
 needs_liboqs = pytest.mark.skipif(
-    not STATUS["liboqs"].available, reason=STATUS["liboqs"].reason or "liboqs is there"
+    Algorithm.ML_DSA_65 not in STATUS["liboqs"].algorithms,
+    reason=STATUS["liboqs"].reason or "this build of liboqs lacks ML-DSA-65",
 )
 needs_vectors = needs(VECTORS)
 
@@ -285,8 +297,7 @@ def test_ed25519_keys_of_small_order_verify_nothing(raw: bytes) -> None:
             verify(PublicKey(Algorithm.ED25519, raw), raw + bytes(32), n.to_bytes(1), None)
 
 
-@needs_liboqs
-@each_ml_dsa
+@each_of_liboqs
 def test_both_providers_make_the_same_key_pair(algorithm: Algorithm) -> None:
     for seed in (SEED, bytes(32), b"\xff" * 32):
         by_liboqs = key_of("liboqs", algorithm, seed)
@@ -295,8 +306,7 @@ def test_both_providers_make_the_same_key_pair(algorithm: Algorithm) -> None:
         assert (by_liboqs.provider, by_openssl.provider) == ("liboqs", "openssl")
 
 
-@needs_liboqs
-@each_ml_dsa
+@each_of_liboqs
 def test_each_provider_verifies_what_the_other_signed(algorithm: Algorithm) -> None:
     for signer, verifier in (("liboqs", "openssl"), ("openssl", "liboqs")):
         key = key_of(signer, algorithm)
@@ -385,7 +395,7 @@ def test_the_environment_chooses_the_provider(monkeypatch: pytest.MonkeyPatch) -
             monkeypatch.delenv(VARIABLE)
         else:
             monkeypatch.setenv(VARIABLE, automatic)
-        expected = "liboqs" if STATUS["liboqs"].available else "openssl"
+        expected = "liboqs" if Algorithm.ML_DSA_65 in STATUS["liboqs"].algorithms else "openssl"
         assert private_key(Algorithm.ML_DSA_65, SEED).provider == expected
 
 

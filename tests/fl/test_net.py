@@ -1,7 +1,6 @@
 """Modules of torch as models: convolutions, and what a user brings along."""
 
 import numpy as np
-import onnxruntime
 import pytest
 import torch
 from torch import nn
@@ -93,6 +92,7 @@ def test_no_model_finds_more_lesions_than_the_rule_that_knows_how_images_are_mad
 def test_a_model_in_onnx_scores_as_we_do(spec: ModelSpec) -> None:
     weights = initial_weights(spec, 3)
     features = torch.randn(5, spec.input_count, generator=torch.Generator().manual_seed(0))
+    onnxruntime = pytest.importorskip("onnxruntime")
     session = onnxruntime.InferenceSession(to_onnx(as_module(spec, weights), spec.input_count, {}))
     (found,) = session.run(None, {"features": features.numpy()})
     torch.testing.assert_close(torch.from_numpy(found), scores(spec, weights, features))
@@ -165,6 +165,7 @@ def test_an_ordinary_module_trains_and_is_the_same_wherever_it_is_built():
     (trained,) = learn(spec, flatten(start)[None], [rows], KEYS[:1], last_batch_of_one)
     assert not trained.equal(flatten(start))
     weights, features = unflatten(spec, trained), torch.tensor(rows.features)
+    onnxruntime = pytest.importorskip("onnxruntime")
     session = onnxruntime.InferenceSession(to_onnx(as_module(elsewhere, weights), 6, {}))
     for batch in (features, features[:1]):
         expected = scores(spec, weights, batch)

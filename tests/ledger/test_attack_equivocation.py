@@ -27,6 +27,7 @@ from tests.corpus.faces import (
 )
 from tests.corpus.seals import convicted
 from tests.support.forge import Forge, grow, start
+from tests.support.systems import needs_links
 
 
 @pytest.fixture(scope="module")
@@ -180,6 +181,7 @@ def test_a_replica_that_was_taken_elsewhere_is_audited_as_far_as_its_files_go(
         show(audit_command(alone, level="L4"))
 
 
+@needs_links
 def test_a_link_does_not_stand_in_for_a_replica(scene: Scene) -> None:
     ledger = scene.run / "ledger"
     shutil.rmtree(ledger / "h2")

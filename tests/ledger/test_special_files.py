@@ -13,6 +13,7 @@ from tclearn.ledger.format.record import MAGIC, PAYLOAD_SIZE_MAX
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import TornTail, read_records, segment_path
 from tests.support.forge import Forge, model_bytes
+from tests.support.systems import needs_fifos, needs_path
 
 
 def pipe(path: Path) -> None:
@@ -27,7 +28,11 @@ def folder(path: Path) -> None:
     path.mkdir()
 
 
-KINDS: list[Callable[[Path], None]] = [pipe, endless, folder]
+SPECIAL = [
+    pytest.param(pipe, marks=needs_fifos),
+    pytest.param(endless, marks=needs_path("/dev/zero")),
+]
+KINDS = [*SPECIAL, folder]
 
 
 @pytest.fixture
@@ -45,7 +50,7 @@ def test_no_segment(run: Path, put: Callable[[Path], None]) -> None:
         audit_run(run)
 
 
-@pytest.mark.parametrize("put", [pipe, endless])
+@pytest.mark.parametrize("put", SPECIAL)
 def test_no_model(run: Path, put: Callable[[Path], None]) -> None:
     path = BlobStore(run / "blobs").path(sha256(model_bytes(1)))
     path.unlink()

@@ -32,6 +32,7 @@ from tclearn.studies.store import StudyDirectory
 from tclearn.studies.task import Task
 from tests.support.program import environment
 from tests.support.studies import RATES, SMALL, Nobody, files, planned, run
+from tests.support.systems import needs_signals
 
 pytestmark = pytest.mark.slow
 
@@ -119,6 +120,7 @@ def test_a_study_that_was_stopped_goes_on_with_what_it_has(
     assert second.computed <= 50 - 4 * (after - 1)
 
 
+@needs_signals
 def test_a_worker_that_is_killed_is_replaced(
     tmp_path: Path, expected: dict[str, dict[str, bytes]]
 ) -> None:
@@ -273,6 +275,7 @@ DASK_WARNINGS = pytest.mark.filterwarnings(
 
 
 @DASK_WARNINGS
+@needs_signals
 def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
     tmp_path: Path, expected: dict[str, dict[str, bytes]]
 ) -> None:

@@ -16,6 +16,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import AuditReport, Judgement, audit_run
 from tclearn.ledger.format.block import Block, decode_block
+from tclearn.ledger.storage.folder_names import replica_name
 from tclearn.ledger.storage.segments import StoredRecord, read_records
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.reports.console.run import exit_status
@@ -23,7 +24,7 @@ from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import Follower, simulate
 from tclearn.simulation.coalition.wire.signer import Signer
-from tclearn.simulation.engine.directory import RunDirectory, replica_name
+from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
 from tclearn.simulation.runs.measuring import summarise_outcome

@@ -35,7 +35,7 @@ class Said:
 def said(tmp_path_factory: pytest.TempPathFactory) -> tuple[Said, Said]:
     """Two processes with other hash seeds and, where there are two, other signature libraries."""
     folders = [tmp_path_factory.mktemp(name) for name in ("one", "two")]
-    libraries = ("openssl", "liboqs" if LIBOQS.available else "openssl")
+    libraries = ("openssl", "liboqs" if "ML-DSA-65" in LIBOQS.algorithms else "openssl")
     running = [
         subprocess.Popen(
             [sys.executable, "-m", "tests.support.hash_seeds", folder],
@@ -68,7 +68,10 @@ def test_a_run_depends_neither_on_the_hash_seed_nor_on_who_signs(
         assert two[key] == one[key], key
 
 
-@pytest.mark.skipif(not LIBOQS.available, reason=f"liboqs: {LIBOQS.reason}")
+@pytest.mark.skipif(
+    "ML-DSA-65" not in LIBOQS.algorithms,
+    reason=LIBOQS.reason or "this build of liboqs lacks ML-DSA-65",
+)
 def test_two_libraries_were_compared(said: tuple[Said, Said]) -> None:
     signers = [each.values["runs"]["fedavg"]["signatures"]["provider"] for each in said]
     assert signers == ["openssl", "liboqs"]

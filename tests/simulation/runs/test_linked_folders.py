@@ -4,6 +4,7 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.simulation.runs.recorded import read_run_scenario
+from tests.support.systems import needs_links
 
 
 @pytest.mark.parametrize(
@@ -16,6 +17,7 @@ from tclearn.simulation.runs.recorded import read_run_scenario
         ),
     ],
 )
+@needs_links
 def test_a_linked_folder_is_not_followed(tmp_path, folder, keys):
     run = tmp_path / "run"
     (run / folder).mkdir(parents=True)

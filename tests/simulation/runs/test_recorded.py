@@ -11,6 +11,7 @@ from tclearn.loading.scenario import load, scenario_digest
 from tclearn.simulation.coalition.costs import PROFILES
 from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
 from tests.support.recorded import SMALL, recorded
+from tests.support.systems import needs_links
 
 TEXT = f"""{SMALL}
 data: {{source: ../ward.csv, label: ill, test_fraction: 0 %}}
@@ -85,6 +86,7 @@ def test_no_other_file_is_read_in_the_place_of_the_data(made: Path, tmp_path: Pa
 
 
 @pytest.mark.parametrize("link", [False, True])
+@needs_links
 def test_a_run_names_no_files_outside_of_it(made: Path, tmp_path: Path, link: bool) -> None:
     run = moved(made, tmp_path)
     outside = tmp_path / "other.yaml"
