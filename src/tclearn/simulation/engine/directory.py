@@ -12,6 +12,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Protocol
 
+from tclearn import system
 from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
@@ -163,6 +164,7 @@ class RunDirectory(ResultDirectory):
 
     def store(self, instance: str) -> DiskLedger:
         """The storage of an instance in its folder."""
+        system.allow_open_files()  # also for a run in a notebook
         return DiskLedger(self.ledger(instance))
 
     def keep_barrier(self, barrier: Barrier) -> None:
