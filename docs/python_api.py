@@ -16,6 +16,7 @@ RESULTS = {
     "StudyResults": "tclearn.studies.results",
     "FaultTolerance": "tclearn.studies.tolerance.result",
     "AuditReport": "tclearn.ledger.audit",
+    "Replay": "tclearn.analysis.replay",
     "SharedCopy": "tclearn.simulation.runs.sharing",
     "PackedRun": "tclearn.simulation.runs.packing",
     "Comparison": "tclearn.analysis.replay.comparison",

@@ -24,6 +24,7 @@ from .finding import Coverage, Level, ReplicaReport
 from .options import AuditOptions
 from .reading import ReplicaScan
 from .replica import ReplicaAudit
+from .summary import ALL_RESULTS, describe_stated
 from .target import AuditTarget
 
 _NOT_JUDGED = (
@@ -167,6 +168,8 @@ def not_ruled_out(subject: AuditTarget, scan: ReplicaScan, options: AuditOptions
         yield _NOT_CHECKED[options.level]
     if options.level < Level.L4:
         yield _NOT_JUDGED
+        if not subject.alone:
+            yield describe_stated(ALL_RESULTS)
     elif options.level < Level.L5:
         yield _NOT_REPLAYED
     if subject.alone:

@@ -14,7 +14,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, Never
+from typing import TYPE_CHECKING, Any, Final, Literal, Never
 
 from . import old_names
 from .errors import Error
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from pandas import DataFrame
 
     from tclearn.analysis.quorums.report import QuorumAnalysis
+    from tclearn.analysis.replay import Replay
     from tclearn.analysis.replay.comparison import Comparison
     from tclearn.config.errors import ScenarioError
     from tclearn.config.python_overrides import Settings
@@ -56,6 +57,8 @@ __all__ = [
     "load_study",
     "pack",
     "quorums",
+    "replay",
+    "report",
     "run",
     "share",
     "study",
@@ -248,18 +251,102 @@ def load_study(directory: str | Path) -> "StudyResults":
     return load(directory)
 
 
-def audit(directory: "RunResult | str | Path") -> "AuditReport":
-    """Audit a run as far as its files allow: levels L0 to L3.
+def audit(
+    directory: "RunResult | str | Path",
+    *,
+    level: str = "L3",
+    anchor: str | Path | None = None,
+    replicas: Sequence[str | Path] = (),
+    policy: str | Path | None = None,
+    data: str | Path | None = None,
+    tolerance: str | float | None = None,
+    workers: int | None = None,
+    allow_code: bool = False,
+) -> "AuditReport":
+    """Audit a run, as ``tclearn audit`` does.
 
     Args:
         directory: The directory or archive of a run, or what `run` returned.
+        level: ``L0`` to ``L3`` check the ledger. ``L4`` repeats the validation, and ``L5`` also
+            the training and the simulation.
+        anchor: An anchor that was kept outside the run.
+        replicas: Replicas that were kept elsewhere, to compare with.
+        policy: A witness policy to satisfy.
+        data: The data of the run, if they have moved.
+        tolerance: At ``L5``, accept models this close to the retrained ones, as a share of the
+            round's step: ``"0.1%"`` or ``0.001``.
+        workers: At ``L5``, see `run`.
+        allow_code: Whether the Python files of the run may run.
 
     Raises:
-        StoreError: There is no ledger.
+        StoreError: There is no ledger, or a file cannot be read.
+        Error: An argument is invalid, or does not fit the level.
     """
     from tclearn.api.analyses import audit_directory
+    from tclearn.config.permission import code_allowed
 
-    return audit_directory(directory)
+    with code_allowed(allow_code):
+        return audit_directory(
+            directory,
+            level=level,
+            anchor=anchor,
+            replicas=replicas,
+            policy=policy,
+            data=data,
+            tolerance=tolerance,
+            workers=workers,
+        )
+
+
+def replay(
+    directory: "RunResult | str | Path", *, data: str | Path | None = None, allow_code: bool = False
+) -> "Replay":
+    """Repeat a run from its inputs, and compare its blocks, models, trace, summary and tables.
+
+    Args:
+        directory: The directory or archive of a run, or what `run` returned.
+        data: The data of the run, if they have moved.
+        allow_code: Whether the Python files of the run may run.
+
+    Raises:
+        ReportError: The directory is not a run.
+        ScenarioError: `data` is not the data set of the run.
+    """
+    from tclearn.api.analyses import replay_directory
+    from tclearn.config.permission import code_allowed
+
+    with code_allowed(allow_code):
+        return replay_directory(directory, data)
+
+
+def report(
+    directory: "RunResult | StudyResults | str | Path",
+    out: str | Path | None = None,
+    *,
+    slots: Sequence[int] = (),
+    figures: str | Path | None = None,
+    figure_format: Literal["svg", "pdf", "png"] = "svg",
+    allow_code: bool = False,
+) -> Path:
+    """Write the results of a run, a study or a threshold as one HTML page, and return its path.
+
+    Args:
+        directory: Their directory, the archive of a run, or what `run` or `study` returned.
+        out: The page; by default next to the directory.
+        slots: The slots of a run whose messages are drawn, besides the notable ones.
+        figures: A directory for a file of each chart.
+        figure_format: The format of those files.
+        allow_code: Whether the Python files of the run or study may run.
+
+    Raises:
+        ReportError: The directory has no such results, or they are damaged.
+        StoreError: A file cannot be written.
+    """
+    from tclearn.api.analyses import report_directory
+    from tclearn.config.permission import code_allowed
+
+    with code_allowed(allow_code):
+        return report_directory(directory, out, slots, figures, figure_format)
 
 
 def share(

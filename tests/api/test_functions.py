@@ -130,3 +130,22 @@ def test_the_trained_model_takes_patients_as_they_were_measured() -> None:
     )
     with pytest.raises(tclearn.DataError, match="no column 'marker'"):
         model.tensor(frame.drop(columns="marker"))
+
+
+@pytest.mark.slow
+def test_a_packed_run_is_audited_replayed_and_reported_as_by_the_commands() -> None:
+    run = tclearn.run(SMALL)
+    archive = tclearn.pack(run).path
+    audit = tclearn.audit(archive, level="L5", anchor=run.anchor, tolerance=0.001)
+    assert "VALID within a tolerance of 0.1 %" in str(audit)
+    assert audit.replayed["trainings"] == 1
+    assert str(tclearn.replay(archive)).rstrip().endswith("same")
+    assert "Audit: VALID" in tclearn.report(archive).read_text("utf-8")
+    with pytest.raises(tclearn.Error, match="expected one of L0"):
+        tclearn.audit(run, level=5)
+
+
+def test_the_blocks_are_a_data_frame() -> None:
+    run = tclearn.run(SMALL)
+    assert list(run.blocks["type"]) == ["genesis", "accepted", "end"]
+    assert run.blocks["core_hash"].iloc[-1] == run.facts.chain_head

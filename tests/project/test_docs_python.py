@@ -4,6 +4,7 @@ import inspect
 import json
 import re
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
@@ -32,7 +33,8 @@ def test_every_exported_name_is_described_with_its_arguments(module):
 
 def test_the_result_of_every_function_is_described():
     for function in filter(inspect.isfunction, (getattr(tclearn, x) for x in tclearn.__all__)):
-        assert entry(inspect.signature(function).return_annotation)
+        result = inspect.signature(function).return_annotation
+        assert result is Path or entry(result)
 
 
 def test_every_released_attribute_of_a_result_is_named():

@@ -221,6 +221,14 @@ def test_every_verdict_and_update_of_a_release_is_reproduced(stored, tmp_path):
         assert find_unreproduced(tmp_path) == []
 
 
+def test_a_replay_of_earlier_proofs_is_incomplete(stored):
+    if format_of(stored).number not in (4, 5):
+        pytest.skip("its proofs are not of the second edition")
+    for command in "replay", "sees":
+        done = tclearn(command, stored / "runs/norm-proof")
+        assert (done.returncode, "earlier edition" in done.stdout) == (3, True)
+
+
 def test_commands_that_a_release_did_not_have_open_its_runs(stored):
     for words in "ledger model-at {} 1", "ledger opinions {}", "principles {}", "export-model {}":
         done = tclearn(*words.format("runs/fedavg").split(), cwd=stored)

@@ -2,9 +2,11 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import fields
+from os import PathLike
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
+from tclearn.analysis.auditing import plan_audit
 from tclearn.analysis.quorums.inputs import (
     attribute_named,
     load_trust_graph,
@@ -13,14 +15,17 @@ from tclearn.analysis.quorums.inputs import (
     share_time_limit,
 )
 from tclearn.analysis.quorums.report import QuorumAnalysis, analyse
+from tclearn.analysis.replay import Replay, replay
 from tclearn.analysis.replay.comparison import Comparison
 from tclearn.analysis.security_comparison import compare_with_security
 from tclearn.config.source import Source, is_named, read_python_source
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Facts, Part, bold
-from tclearn.ledger.audit import AuditReport, audit_run
+from tclearn.ledger.audit import AuditReport
 from tclearn.loading.scenario import scenario_from
+from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.unpacked import Unpacked, packed_path
+from tclearn.reports.audit_report import state_verdict
 from tclearn.reports.console.compare import comparison_output
 from tclearn.reports.console.pack import pack_output
 from tclearn.reports.console.quorums import analysis_output
@@ -28,6 +33,10 @@ from tclearn.reports.console.share import share_output
 from tclearn.simulation.runs.packing import PackedRun, pack_run
 from tclearn.simulation.runs.results import RunResult, load_run
 from tclearn.simulation.runs.sharing import SharedCopy, share_run
+
+if TYPE_CHECKING:
+    from tclearn.reports.writing import FigureFormat
+    from tclearn.studies.results import StudyResults
 
 FINDINGS_MAX = 10
 """The most findings of an audit that are printed; the report has all."""
@@ -51,7 +60,17 @@ class PrintedAudit(Displayable, AuditReport):
             rows.append(("", f"and {len(self.findings) - FINDINGS_MAX} more findings"))
         rows += [("incomplete", each) for each in self.incomplete_because]
         rows += [("not ruled out", each) for each in self.limits]
-        return [bold(f"Audit, level {self.level.name}: {self.judgement.value}"), Facts(rows)]
+        return [bold(f"Audit, level {self.level.name}: {state_verdict(self)}"), Facts(rows)]
+
+
+class PrintedReplay(Displayable, Replay):
+    """A run compared with its repetition."""
+
+    def parts(self) -> Iterable[Part]:
+        """Return what ``tclearn replay`` prints."""
+        from tclearn.reports.console.replay import comparison_parts
+
+        return list(comparison_parts(self))
 
 
 class PrintedCopy(Displayable, SharedCopy):
@@ -86,10 +105,55 @@ class PrintedQuorums(Displayable, QuorumAnalysis):
         return analysis_output(self).parts
 
 
-def audit_directory(run: "RunResult | str | Path") -> PrintedAudit:
-    """Audit a run, levels L0 to L3."""
+def audit_directory(
+    run: "RunResult | str | Path",
+    *,
+    level: str,
+    anchor: str | Path | None,
+    replicas: Sequence[str | Path],
+    policy: str | Path | None,
+    data: str | Path | None,
+    tolerance: str | float | None,
+    workers: int | None,
+) -> PrintedAudit:
+    """Audit a run. `tclearn.audit` describes the arguments."""
+    copies = [replicas] if isinstance(replicas, str | Path) else replicas
     with Unpacked() as unpacked:
-        return convert(PrintedAudit, audit_run(unpacked.open(_path_of(run))))
+        planned = plan_audit(
+            unpacked.open(_path_of(run)),
+            level=level,
+            anchor=_optional_path(anchor),
+            copies=[unpacked.open(Path(each)) for each in copies],
+            policy=_optional_path(policy),
+            data=_optional_path(data),
+            tolerance=tolerance,
+            engine=EngineChoice(workers=workers),
+        )
+        return convert(PrintedAudit, planned.run())
+
+
+def replay_directory(run: "RunResult | str | Path", data: str | Path | None) -> PrintedReplay:
+    """Repeat a run, and compare all that it has stored."""
+    loaded = load_run(_path_of(run))  # which refuses other folders, and unpacks an archive
+    return convert(PrintedReplay, replay(loaded.path, lambda *_: None, data=_optional_path(data)))
+
+
+def report_directory(
+    result: "RunResult | StudyResults | str | Path",
+    out: str | Path | None,
+    slots: Sequence[int],
+    figures: str | Path | None,
+    form: "FigureFormat",
+) -> Path:
+    """Write the page of a result, and return its path."""
+    from tclearn.reports.writing import write_result_page
+
+    with Unpacked() as unpacked:
+        directory = unpacked.open(_path_of(result))
+        written = write_result_page(
+            directory, _optional_path(out), slots=slots, figures=_optional_path(figures), form=form
+        )
+    return written.file
 
 
 def share_directory(run: "RunResult | str | Path", out: Path, **options: bool) -> PrintedCopy:
@@ -103,8 +167,12 @@ def pack_directory(run: "RunResult | str | Path", out: Path | None) -> PrintedAr
     return convert(PrintedArchive, pack_run(packed_path(_path_of(run)), out))
 
 
-def _path_of(run: "RunResult | str | Path") -> Path:
-    return run.path if isinstance(run, RunResult) else Path(run)
+def _path_of(result: "RunResult | StudyResults | str | Path") -> Path:
+    return Path(result) if isinstance(result, str | PathLike) else result.path
+
+
+def _optional_path(path: str | Path | None) -> Path | None:
+    return None if path is None else Path(path)
 
 
 def compare_results(runs: Sequence["RunResult | str | Path"]) -> PrintedComparison:

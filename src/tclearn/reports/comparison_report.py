@@ -24,11 +24,13 @@ def comparison_page(comparison: Comparison) -> Page:
         kicker="tclearn · comparison",
         title=join_names(names) if len(names) <= 3 else plural(len(names), "run"),
         story=" ".join(_describe_differences(comparison, names)),
-        description="The measures describe these runs and prove nothing. The report of each run "
-        "has their formulas, and the verdict of its audit.",
+        description="The measures rest on results stated by the runs, and prove nothing. The "
+        "report of each run has their formulas, and the verdict of its audit.",
         verdict=None,
         facts=(),
-        sections=(PageSection("runs", "Side by side", f"{LEGEND}.{parting}", (table,)),),
+        sections=(
+            PageSection("runs", "Side by side", f"{LEGEND}.{parting}", (table,), is_stated=True),
+        ),
         repeat=(("repeat", command_line(["tclearn", "compare", *comparison.runs])),),
         picture=radar_chart(measures) if security else None,
     )

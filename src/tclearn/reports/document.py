@@ -20,7 +20,7 @@ from .chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
 from .drawing import svg
 from .explorer import draw_explorer
 from .gallery import Gallery, draw_gallery
-from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
+from .page_parts import STATED, Absent, Choice, Page, PageSection, Part, Verdict
 from .sequence.diagram import Diagrams
 from .sequence.viewer import draw_diagrams
 from .trust_player import TrustPart
@@ -151,21 +151,24 @@ def _footer(page: Page) -> Markup:
 
 
 def _section(section: PageSection) -> Markup:
+    # Each figure repeats the mark, because readers quote figures without their section.
+    mark = tag("span", STATED, class_="stated") if section.is_stated else None
     return tag(
         "section",
         tag("h2", section.title, id=f"{section.key}-title"),
+        mark,
         tag("p", section.words),
         tag("pre", tag("code", section.command)) if section.command else None,
-        tag("div", *map(_part, section.parts), class_="charts"),
+        tag("div", *(_part(each, mark) for each in section.parts), class_="charts"),
         id=section.key,
         aria_labelledby=f"{section.key}-title",
     )
 
 
-def _part(part: Part) -> Markup:
+def _part(part: Part, mark: Markup | None = None) -> Markup:
     match part:
         case Table():
-            return _table(part)
+            return _table(part, mark)
         case Absent():
             return tag("p", f"{part.what}: {part.why}.", class_="absent")
         case Choice():
@@ -179,17 +182,17 @@ def _part(part: Part) -> Markup:
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
         case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart():
-            return _chart(part)
+            return _chart(part, mark)
 
 
-def _chart(chart: Chart) -> Markup:
+def _chart(chart: Chart, mark: Markup | None = None) -> Markup:
     wide = _is_wide(chart)
     widths = {"large": WIDE_PX, "small": HALF_PX} if wide else {"large": HALF_PX}
     drawings = (tag("div", Markup(svg(chart, px)), class_=size) for size, px in widths.items())
     about = tag("p", chart.about) if chart.about else None
     return tag(
         "figure",
-        tag("figcaption", tag("h3", chart.title), about),
+        tag("figcaption", tag("h3", chart.title), mark, about),
         tag("div", *drawings, class_="chart", data_chart=chart.key),
         class_="wide-chart" if wide else "half",
     )
@@ -225,11 +228,11 @@ def _choice(choice: Choice) -> Markup:
     return tag("div", controls, *charts, class_="chooser half", id=choice.key)
 
 
-def _table(table: Table) -> Markup:
+def _table(table: Table, mark: Markup | None = None) -> Markup:
     field = tag("input", type="search", data_filters=f"table-{table.key}", placeholder="words")
     return tag(
         "div",
-        tag("h3", table.title) if table.title else None,
+        join(tag("h3", table.title), mark) if table.title else None,
         tag("p", table.about, class_="quiet") if table.about else None,
         tag("div", tag("label", "Filter ", field), class_="controls") if table.filtered else None,
         html(table),

@@ -1,7 +1,7 @@
 """A page as a value: a verdict first, then sections of charts, tables and diagrams."""
 
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Final, Literal, TypeAlias
 
 from tclearn.formatting.parts import Table
 
@@ -10,6 +10,14 @@ from .chart import Chart
 from .gallery import Gallery
 from .sequence.diagram import Diagram, Diagrams
 from .trust_player import TrustPart
+
+STATED: Final = "stated by the run"
+"""The mark of values that the audit of a page has not checked."""
+
+
+def mark_stated(words: str) -> str:
+    """Words about such values, with their mark."""
+    return f"{words} ({STATED})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +69,8 @@ class PageSection:
     parts: tuple[Part, ...]
     command: str = ""
     """The command that repeats or extends its results."""
+    is_stated: bool = False
+    """Whether it has values that no ledger holds; it is marked so, as are its charts and tables."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,23 +13,25 @@ from tclearn.formatting.parts import Role, Span, Table
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.errors import LedgerError
-from tclearn.ledger.format.genesis import Genesis
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.scenario_check import IncomparableError, check_scenario
+from tclearn.simulation.runs.scenario_check import (
+    check_committed,
+)
 from tclearn.simulation.runs.summary import FAILED, RUNNING
 from tclearn.simulation.runs.summary_text import measurement_rows as measurements
 from tclearn.simulation.runs.summary_text import secrecy_limit
 
 from .audit_part import audit_section
 from .audit_report import MEANINGS
-from .blocks import ReplicaBlocks, read_replica
+from .blocks import read_replica
 from .branches import read_tree
 from .learning_table import learning_table
 from .ledger_part import ledger_section
-from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .ledger_values import LedgerBackedRun
+from .page_parts import STATED, Absent, Page, PageSection, Part, Verdict, mark_stated
 from .prediction_charts import prediction_parts
 from .records_part import records_section
 from .run_charts import judgement_charts, learning_charts, traffic_charts
@@ -46,6 +48,12 @@ _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
     Judgement.VALID: "good",
     Judgement.INVALID: "bad",
 }
+_CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
+"""The sections that show only the ledger and the committed scenario. All others are marked."""
+_SCOPE = (
+    f"The audit covers the ledger, and nothing that is marked as {STATED}; level L5 checks those "
+    "results."
+)
 MARKS: dict[str, tuple[str, Role]] = {
     "held": ("✓ held", "accepted"),
     "violated": ("✕ violated", "rejected"),
@@ -65,70 +73,68 @@ def run_page(
     scenario = run.scenario
     progress("reading the ledger")
     replica = read_replica(run.path)
-    _check_scenario(run, replica)
+    check_committed(run.path, scenario)  # the page draws faults and trust from it
     progress("auditing the ledgers")
     measured, security = _measure_security(run)
     audit = None if measured is None else measured.audit
     charged = [] if audit is None else list_proven_faults(audit.findings, audit.recorded)
     tree = None if replica is None else read_tree(run.path, replica, audit)
+    if replica is not None and tree is not None and not tree.forked:
+        run = LedgerBackedRun(run, replica)
     progress("reading the trace")
     messages = sequence_section(run, tree, asked)
+    sections = (
+        ledger_section(run.path, link_slots(tree, messages)),
+        messages,
+        _results(run, charged),
+        _setup(run),
+        *records_section(run),
+        *_outcome(run),
+        *screening_section(run),
+        *([] if audit is None else [audit_section(run.path, audit)]),
+        PageSection(
+            "cost",
+            "Time and traffic",
+            "Time is simulated from a cost profile. Messages have their real sizes; the "
+            "overhead of transport encryption is computed from its format."
+            + _describe_resumption(run),
+            tuple(
+                _build_available_parts("Latency, messages and costs", lambda: traffic_charts(run))
+            ),
+        ),
+        PageSection(
+            "trust",
+            "Trust",
+            "Each hospital declares a quorum set: the hospitals whose votes it needs before "
+            "it decides a value.",
+            (trust_chart(scenario, _faults(scenario), replica, charged),),
+        ),
+        PageSection(
+            "security",
+            "Measures and principles",
+            "Computed from this run and its audit. They describe this run and prove nothing.",
+            security,
+        ),
+    )
+    description = scenario.description and mark_stated(scenario.description)
     return Page(
         "tclearn · report of a run",
         scenario.name,
         write_headline(run, tree, audit),
-        " ".join(filter(None, (scenario.description, secrecy_limit(scenario)))),
+        " ".join(filter(None, (description, secrecy_limit(scenario)))),
         _verdict(_read_verdict(run), audit),
         (),
-        (
-            ledger_section(run.path, link_slots(tree, messages)),
-            messages,
-            _results(run, charged),
-            _setup(run),
-            *records_section(run),
-            *_outcome(run),
-            *screening_section(run),
-            *([] if audit is None else [audit_section(run.path, audit)]),
-            PageSection(
-                "cost",
-                "Time and traffic",
-                "Time is simulated from a cost profile. Messages have their real sizes; the "
-                "overhead of transport encryption is computed from its format.",
-                tuple(
-                    _build_available_parts(
-                        "Latency, messages and costs", lambda: traffic_charts(run)
-                    )
-                ),
-            ),
-            PageSection(
-                "trust",
-                "Trust",
-                "Each hospital declares a quorum set: the hospitals whose votes it needs before "
-                "it decides a value.",
-                (trust_chart(scenario, _faults(scenario), replica, charged),),
-            ),
-            PageSection(
-                "security",
-                "Measures and principles",
-                "Computed from this run and its audit. They describe this run and prove nothing.",
-                security,
-            ),
-        ),
+        tuple(replace(each, is_stated=each.key not in _CHECKED_SECTIONS) for each in sections),
         tuple(_repeat(run)),
         tree,
     )
 
 
-def _check_scenario(run: RunResult, replica: ReplicaBlocks | None) -> None:
-    """A page draws faults and trust from the stored scenario, so it must be the committed one."""
-    genesis = None if replica is None else replica.blocks[0].block.core.body  # None is never VALID
-    try:
-        if isinstance(genesis, Genesis):
-            check_scenario(run.scenario, genesis)
-    except IncomparableError as error:
-        raise ReportError(
-            f"{run.path}: {error}; restore it, or use tclearn audit --report"
-        ) from None
+def _describe_resumption(run: RunResult) -> str:
+    if not run.facts.resumed_at:
+        return ""
+    height = run.facts.resumed_at[-1]
+    return f" The run was resumed, so traffic and computing time count from height {height} on."
 
 
 def _setup(run: RunResult) -> PageSection:
@@ -141,7 +147,7 @@ def _setup(run: RunResult) -> PageSection:
     words = (
         f"{plural(len(scenario.hospitals), 'hospital')} train for "
         f"{plural(scenario.rounds, 'round')} (scheme {scenario.training.scheme}) and agree by "
-        f"{protocol}. To repeat the run:"
+        f"{protocol}. {mark_stated('To repeat the run')}:"
     )
     return PageSection("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
 
@@ -220,7 +226,7 @@ def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
     detail = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
     detail += f", against {', '.join(names)}." if names else "." if audit.findings else ""
     words = f"Audit: {judgement.value} · {stated.words}"
-    return Verdict(state, words, f"{detail} The run reports: {stated.reason}")
+    return Verdict(state, words, f"{detail} {_SCOPE} The run reports: {stated.reason}")
 
 
 def _read_verdict(run: RunResult) -> Verdict:
@@ -240,11 +246,12 @@ def _read_verdict(run: RunResult) -> Verdict:
             "A signal stopped the run early. This page shows the data recorded until then.",
         )
     verdicts, unexpected = run.facts.verdicts, run.facts.unexpected
+    warnings = [f"Warning: {each}." for each in run.facts.warnings or ()]
     if unexpected:
         words = (f"{name} {each.verdict} ({each.reason})" for name, each in unexpected.items())
-        return Verdict("bad", "Not as expected", f"{'; '.join(words)}.")
-    if run.facts.warnings:
-        return Verdict("unsure", "As expected, with a warning", f"{'; '.join(run.facts.warnings)}.")
+        return Verdict("bad", "Not as expected", " ".join((f"{'; '.join(words)}.", *warnings)))
+    if warnings:
+        return Verdict("unsure", "As expected, with a warning", " ".join(warnings))
     broken = [name for name, each in verdicts.items() if each.verdict != "held"]
     held = plural(len(verdicts) - len(broken), "invariant")
     if not broken:
@@ -292,17 +299,21 @@ def _rule(scenario: Scenario) -> str:
 
 def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
     facts = run.facts
+    mark = str if isinstance(run, LedgerBackedRun) else mark_stated
     for name, words in (
-        ("repeat", facts.repeat),
-        ("started", facts.started),
-        ("chain id", facts.chain_id),
-        ("chain head", facts.chain_head),
-        ("trace digest", facts.trace_digest),
+        (mark_stated("repeat"), facts.repeat),
+        (mark_stated("started"), facts.started),
+        (mark("chain id"), facts.chain_id),
+        (mark("chain head"), facts.chain_head),
+        (mark_stated("trace digest"), facts.trace_digest),
     ):
         if words is not None:
             yield name, words
     if facts.environment is not None:
-        yield "versions", ", ".join(f"{name} {each}" for name, each in facts.environment.items())
+        yield (
+            mark("versions"),
+            ", ".join(f"{name} {each}" for name, each in facts.environment.items()),
+        )
 
 
 def _faults(scenario: Scenario) -> Scenario:

@@ -14,6 +14,7 @@ from tclearn.simulation.runs.results import RunResult
 
 from .blocks import read_rounds
 from .branches import ChainTree
+from .page_parts import mark_stated
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -32,14 +33,12 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
     """For a hospital's board: the gain, the main event, and the state of the ledger."""
     if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
         return describe_ledger(tree, audit)
+    stated = chain(_describe_violations(run), _describe_recalls(run), _describe_poisoning(run))
     events = chain(
-        _describe_violations(run),
-        _describe_recalls(run),
-        _describe_poisoning(run),
-        _describe_outages(run.scenario),
-        _describe_decisions(run),
+        map(mark_stated, stated), _describe_outages(run.scenario), _describe_decisions(run)
     )
-    sentences = (f"{each}." for each in (*_describe_gain(run), *islice(events, 1)))
+    gain = map(mark_stated, _describe_gain(run))
+    sentences = (f"{each}." for each in (*gain, *islice(events, 1)))
     return " ".join((*sentences, describe_ledger(tree, audit)))
 
 

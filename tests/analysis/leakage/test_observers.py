@@ -21,7 +21,7 @@ from tclearn.analysis.leakage.quantum_horizon import (
     read_years,
 )
 from tclearn.analysis.leakage.transcript import walk_message
-from tclearn.analysis.replay.rerun import replay_in_scratch
+from tclearn.analysis.replay.repetition import replay_in_scratch
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.channel import ChannelError, Receiver, SessionKeys, Suite
@@ -56,7 +56,8 @@ def heard(
     scenario = scenario_with(more, **protection)
     inputs = RunInputs(scenario, bootstrap(scenario, MADE_BY))
     tap = make_wiretap(inputs)
-    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as (directory, outcome):
+    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as repetition:
+        directory, outcome = repetition.directory, repetition.outcome
         types = [row.type.value for row in outcome.rounds]
         return tap, build_matrix(tap, inputs, directory, years), types
 

@@ -9,9 +9,11 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -45,15 +47,14 @@ from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.seal import ProposalSeal, Seal, VerdictSeal, VoteSeal, sealed_statement
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import LedgerWriter, StoredRecord, read_records
-from tclearn.loading.scenario import load, parse, resolved_yaml
+from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining
 from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
 from tclearn.simulation.coalition.learning.validator import Validator, stated_scores
-from tclearn.simulation.coalition.run import simulate
-from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs import inputs as replay_inputs
+from tclearn.simulation.runs import running
 from tclearn.simulation.runs.inputs import RunInputs
 from tests.support.places import ROOT
 
@@ -87,14 +88,9 @@ H1, H2, H3, H4 = (NodeId(f"hospital-{number}") for number in range(1, 5))
 def recorded(
     scenario: Scenario, run: Path, stopped: Callable[[], int | None] = lambda: None
 ) -> Path:
-    """Run a scenario as the command does, as far as an audit can tell."""
-    directory = RunDirectory(run)
-    beginning = {"status": "running", "replicas": None}
-    directory.create(resolved_yaml(scenario), beginning)
-    outcome = simulate(scenario, bootstrap(scenario), directory, lambda _: None, stopped)
-    status = "finished" if outcome.stopped_by is None else "interrupted"
-    directory.write_summary(beginning | {"status": status})
-    return run
+    """Run a scenario as the command does."""
+    stop = SimpleNamespace(signal=stopped)
+    return running.run(scenario, run, stopping=lambda: nullcontext(stop)).path
 
 
 @pytest.fixture(scope="module")
@@ -158,9 +154,11 @@ def false_verdicts(run: Path) -> list[Finding]:
 
 
 def assert_hidden_below(run: Path) -> None:
-    """The levels L0 to L3 find nothing in any replica by itself."""
+    """The levels L0 to L3 find nothing in any replica by itself, once the summary is gone."""
+    summary = (run / "run.json").rename(run / "summary")
     for replica in replica_directories(run):
         assert audit_run(replica).findings == ()
+    summary.rename(run / "run.json")
 
 
 @dataclass(frozen=True)

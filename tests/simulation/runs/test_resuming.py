@@ -49,16 +49,57 @@ def test_a_resumed_screening_says_what_an_unbroken_one_says(tmp_path: Path) -> N
     assert resumed.facts.resumed_at == (2,)
 
 
+def read_files(folder: Path) -> dict[Path, bytes]:
+    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
+
+
+@pytest.fixture(scope="module")
+def selecting(tmp_path_factory) -> Path:
+    """A run with selection in `whole`, and in `cut` what a kill after its poisoning would leave."""
+    folder = tmp_path_factory.mktemp("selecting")
+    settings = (
+        *("rounds=5", "hospitals=4", "signature=Ed25519", "ledger.barrier_every=2"),
+        *("model={kind: logistic}", "training.baselines=none", "selection={}"),
+        "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 3, until_round: 2}]",
+    )
+    run_with_copy(load("fedavg", settings), folder / "whole", folder / "cut", height=5)
+    return folder
+
+
+def test_a_resumed_run_counts_the_updates_of_all_its_rounds(selecting, tmp_path):
+    cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
+    (cut / "metrics").mkdir()
+    (cut / "metrics" / "mine.csv").touch()
+    resumed, whole = resume(cut), tclearn.load_run(selecting / "whole")
+    assert resumed.facts.resumed_at == (4,)
+    assert resumed.facts.selection == whole.facts.selection
+    assert resumed.updates.equals(whole.updates)
+    assert (cut / "metrics" / "mine.csv").exists()
+    assert tclearn.replay(cut).exit_status == 0
+
+
+@pytest.mark.parametrize("name", ["trace.jsonl", "barrier/updates-2.json"])
+def test_a_resumption_that_lacks_a_file_changes_nothing(selecting, tmp_path, name):
+    cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
+    (cut / name).write_bytes(b"")
+    files = read_files(cut)
+    with pytest.raises(StoreError, match="the run is unchanged"):
+        resume(cut)
+    assert read_files(cut) == files
+
+
 def test_a_resumed_run_stops_before_it_contradicts_a_discarded_block(tmp_path, monkeypatch):
     """Somebody may hold a copy of the discarded block."""
     settings = ("rounds=6", "signature=Ed25519", "ledger={barrier_every: 4, checkpoint_every: 1}")
     cut = stopped_after(tmp_path / "cut", load("honest", settings), events=2400).path
     kept = shutil.copytree(cut / "ledger" / "hospital-1", tmp_path / "kept" / "hospital-1")
+    files = read_files(cut)
     with monkeypatch.context() as patch:  # as an upgrade might
         patch.setattr(validate, "min_global_score", lambda *_: 1)
         for _ in range(2):
             with pytest.raises(StoreError, match="computes another block at height 5"):
                 resume(cut)
+    assert read_files(cut) == files
     assert resume(cut).status == "finished"
     assert audit_run(cut, AuditOptions(copies=(kept,))).findings == ()
     assert not (cut / "barrier").exists()

@@ -20,8 +20,9 @@ from tclearn.simulation.runs.summary import read_summary_or_unknown
 from tclearn.simulation.runs.wiretap import Content, Wiretap, read_frames
 
 from ..replay.audit import main_group, rebuild_group_inputs
+from ..replay.repetition import can_simulate, replay_in_scratch
 from ..replay.report import Progress, ReplayReport, ReplayReportBuilder
-from ..replay.rerun import compare_replicas, replay_in_scratch
+from ..replay.rerun import compare_replicas
 from .knowledge import Knowledge
 from .on_disk import read_drafts, read_epochs, read_final_members
 from .patients import Reconstruction, check_invertible, reconstruct
@@ -94,12 +95,13 @@ def observe(
     tally = ReplayReportBuilder()
     group = main_group(run, tally)
     inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
-    if group is None or inputs is None:
+    if group is None or inputs is None or not can_simulate(inputs, tally):
         return None, tally.report()
     if patients:
         check_invertible(inputs)
     tap = make_wiretap(inputs)
-    with replay_in_scratch(inputs, progress, follower=tap) as (replay_directory, outcome):
+    with replay_in_scratch(inputs, progress, follower=tap) as repetition:
+        replay_directory, outcome = repetition.directory, repetition.outcome
         whole = outcome.stopped_by is None and read_summary_or_unknown(run).status in WHOLE
         compare_replicas(run, group.replicas, replay_directory, inputs, tally, whole=whole)
         matrix = build_matrix(tap, inputs, replay_directory, years, patients=patients)

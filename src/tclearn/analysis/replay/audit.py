@@ -31,10 +31,7 @@ from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 if TYPE_CHECKING:
     from tclearn.simulation.runs.inputs import RunInputs
 
-_NOT_SIMULATED = (
-    "The simulation was not repeated, because {}. Timing, notices and aggregation rules other than "
-    "the mean were not compared."
-)
+_NOT_SIMULATED = "The simulation was not repeated, because {}. Its timing was not compared."
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,21 +111,26 @@ def _recompute(
     from .rerun import rerun
     from .retrain import retrain
     from .revalidate import revalidate
+    from .stated_results import check_test_score
+    from .uncompared import Uncompared, describe_uncompared
 
     work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
     revalidate(work, replicas, scope, progress)
+    check_test_score(work)
     if level == "L4":
         work.conclude()
         return
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
         retrain(work, replicas, scope, progress, workers)
         work.conclude()
-        if inputs.other_sources or inputs.other_environment:
-            tally.limit(_NOT_SIMULATED.format("other sources or libraries made the run"))
-        elif inputs.unopened or not work.comparisons.all_reproduced:
-            tally.limit(_NOT_SIMULATED.format("not everything before it was reproduced"))
-        else:
+        uncompared: Mapping[Uncompared, set[int]] = work.uncompared
+        if work.obstacle is None:
             rerun(run, replicas, inputs, tally, progress, workers)
+            uncompared = {Uncompared.ATTACK: work.uncompared[Uncompared.ATTACK]}
+        else:
+            tally.limit(_NOT_SIMULATED.format(work.obstacle))
+    for sentence in describe_uncompared(uncompared):
+        tally.limit(sentence)
 
 
 def group_by_genesis(run: Path, tally: ReplayReportBuilder) -> list[ChainReplicas]:

@@ -18,6 +18,7 @@ from tclearn.osutil.unpacked import packed_path
 from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.scenario_check import check_committed
 from tclearn.simulation.runs.summary import Loss, Score
 
 from .fork_point import ReplicaDivergence, common_replicas, find_fork_point
@@ -79,10 +80,12 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
     """Set runs side by side.
 
     Raises:
-        ReportError: When there are too few or too many, or a table is damaged.
+        ReportError: There are too few or too many, a scenario was edited, or a table is damaged.
     """
     if not 2 <= len(runs) <= RUNS_MAX:
         raise ReportError(f"expected 2 to {RUNS_MAX} runs to compare, found {len(runs)}")
+    for run in runs:
+        check_committed(run.path, run.scenario)
     sections = {
         "scenario": tuple(_compare_scenarios(runs)),
         "outcome": tuple(_compare_outcomes(runs)),

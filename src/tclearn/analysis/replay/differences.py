@@ -5,7 +5,7 @@ A difference *names* its signer, as this auditor's finding, only if all of these
 1. The inputs open their commitments, and libraries and kernels are those of the run.
 2. Only built-in code on the CPU computed the value.
 3. Control: all statements of that kind by some other hospital are reproduced exactly.
-4. The difference exceeds rounding.
+4. The difference exceeds rounding, and what one row can cause.
 
 Any other difference is *not reproduced*, which blames and clears nobody. One other hospital is the
 control, because unanimity would let two liars cover each other, and a majority would protect a
@@ -20,13 +20,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-import numpy as np
-
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
-from tclearn.fl.data import Samples
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger.audit.finding import Finding, ModelDistance
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
@@ -34,11 +31,8 @@ from tclearn.loading.scenario import iter_files
 from tclearn.simulation.runs.inputs import RunInputs
 
 from .report import ReplayReportBuilder
+from .rounding import Gap
 
-_SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})
-"""The scores that change only a little if the outputs of a model do."""
-_ROUNDING_PPM: Final = 100
-"""The rounding of such a score, in millionths."""
 _MILLION: Final = 1_000_000
 _NAMES_MAX: Final = 10
 _OWN_CODE: Final = (
@@ -46,7 +40,7 @@ _OWN_CODE: Final = (
     "its randomness"
 )
 _NO_CONTROL: Final = "kernels of this machine, since no other hospital's were all reproduced"
-_ROUNDING: Final = "rounding"
+ROUNDING: Final = "rounding"
 
 Place = tuple[int, Digest]
 """The height and core hash of a block."""
@@ -60,6 +54,8 @@ class Kind(StrEnum):
     CLAIMS = "claimed scores on G"
     COSTS = "costs of updates"
     RECORDS = "commitments to records"
+    ENTRIES = "row counts and turns of updates"
+    SCHEMES = "schemes of models"
     UPDATES = "updates"
     MEANS = "means of updates"
 
@@ -71,17 +67,6 @@ def is_built_in_on_cpu(scenario: Scenario) -> bool:
     """
     has_own_code = any(is_plugin(file.name) for _, file in iter_files(scenario))
     return scenario.training.device == "cpu" and not has_own_code
-
-
-def rounding_ppm(score: str, samples: Samples) -> int:
-    """The largest change of a score on a set that rounding explains, in millionths."""
-    if score in _SMOOTH_SCORES:
-        return _ROUNDING_PPM
-    counts = np.unique(samples.labels, return_counts=True)[1]
-    rarest = int(counts.min(initial=len(samples)))
-    # One row changes its outcome; in a score of ranks or overlaps, one of the rarest stratum.
-    rows = {"accuracy": len(samples), "balanced-accuracy": len(counts) * rarest}.get(score, rarest)
-    return -(-_MILLION // max(rows, 1))
 
 
 def innocent_causes(inputs: RunInputs) -> list[str]:
@@ -101,11 +86,10 @@ def simulation_causes(inputs: RunInputs) -> list[str]:
 class _Differing:
     """The statements of one kind by one hospital that were not reproduced exactly."""
 
-    heights: set[int] = field(default_factory=set)
+    gaps: dict[int, Gap] = field(default_factory=dict)
+    """The largest difference at each height."""
     findings: list[Finding] = field(default_factory=list)
-    """The first of those that exceed rounding."""
-    rounded_heights: set[int] = field(default_factory=set)
-    """The heights of the others."""
+    """The first of the large ones."""
 
 
 class Comparisons:
@@ -126,17 +110,22 @@ class Comparisons:
         """Whether no statement has differed."""
         return not self._differing
 
+    def tolerates(self, distance: float) -> bool:
+        """Whether a model may be this far from ours, because this machine rounds otherwise."""
+        if self._tolerance_ppm is None or not self._causes:
+            return False
+        return distance <= self._tolerance_ppm / _MILLION
+
     def add_equal(self, kind: Kind, signer: NodeId) -> None:
         """Note a statement that was reproduced exactly."""
         self._reproduced.add((kind, signer))
 
-    def add_difference(
-        self, kind: Kind, signer: NodeId, finding: Finding, *, rounding: bool = False
-    ) -> None:
+    def add_difference(self, kind: Kind, signer: NodeId, finding: Finding, gap: Gap) -> None:
         """Note a statement that was not; `finding` is reported if it may name the signer."""
         differing = self._differing.setdefault(kind, {}).setdefault(signer, _Differing())
-        (differing.rounded_heights if rounding else differing.heights).add(finding.height or 0)
-        if not rounding and len(differing.findings) < FINDING_COUNT_MAX:
+        height = finding.height or 0
+        differing.gaps[height] = max(gap, differing.gaps.get(height, gap))
+        if gap is Gap.LARGE and len(differing.findings) < FINDING_COUNT_MAX:
             differing.findings.append(finding)
 
     def conclude(self, tally: ReplayReportBuilder) -> None:
@@ -148,20 +137,21 @@ class Comparisons:
         for kind, by_signer in self._differing.items():
             controls = {node for of, node in self._reproduced if of is kind} - by_signer.keys()
             causes = self._causes or ([] if controls else [_NO_CONTROL])
+            excused = close_heights if kind in (Kind.UPDATES, Kind.MEANS) else set()
+            open_gaps = {Gap.SMALL, Gap.LARGE} if causes else {Gap.SMALL}
+            if self._tolerance_ppm is None:
+                open_gaps.add(Gap.ROUNDING)
             unexplained: dict[NodeId, set[int]] = {}
+            may_be_rounding = False
             for signer, differing in by_signer.items():
                 for finding in () if causes else differing.findings:
                     tally.add(finding)
-                heights = set(differing.heights) if causes else set()
-                if self._tolerance_ppm is None:
-                    heights |= differing.rounded_heights
-                elif kind in (Kind.UPDATES, Kind.MEANS):
-                    heights -= close_heights
-                if heights:
-                    unexplained[signer] = heights
+                for height, gap in differing.gaps.items():
+                    if gap in open_gaps and height not in excused:
+                        unexplained.setdefault(signer, set()).add(height)
+                        may_be_rounding |= gap is not Gap.LARGE
             if unexplained:
-                is_rounded = any(each.rounded_heights for each in by_signer.values())
-                rounding = [_ROUNDING] * (is_rounded and self._tolerance_ppm is None)
+                rounding = [ROUNDING] if may_be_rounding else []
                 what = _describe(kind, unexplained)
                 tally.not_reproduced(what, [*causes, *rounding, *self._sources])
         if self._tolerance_ppm is not None and self._differing:
@@ -169,7 +159,9 @@ class Comparisons:
 
     def _find_close_heights(self) -> set[int]:
         """The heights at which the model of every branch is within the tolerance."""
-        most = (self._tolerance_ppm or 0) / _MILLION
+        if self._tolerance_ppm is None:
+            return set()
+        most = self._tolerance_ppm / _MILLION
         measured = self.distances.items()
         far = {height for (height, _), share in measured if share is None or share > most}
         return {height for height, _ in self.distances} - far

@@ -1,17 +1,27 @@
 """Level L4 for the building of a model: its filter, its costs, its choice and its aggregate."""
 
+import math
 from collections.abc import Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.errors import UpdateError
+from tclearn.fl.errors import UpdateError, WeightsError
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.learning.building import Flaw, Total, build_model, find_flaw
+from tclearn.simulation.coalition.learning.building import (
+    BuiltModel,
+    Flaw,
+    Total,
+    build_model,
+    find_flaw,
+)
 from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate, read_update
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
+
+from .distance import measure_distance
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +34,8 @@ class Rebuilt:
     """The recomputed costs, if the candidate states any and its updates are there."""
     is_complete: bool = True
     """False if the single updates are needed and missing. A flaw may then be hidden."""
+    distance: float = math.inf
+    """If other weights are the only flaw, their distance from ours as a share of the step."""
 
 
 def rebuild(
@@ -49,15 +61,30 @@ def rebuild(
             pass  # a shared copy of a run has no single updates
         else:
             built = build_model(plan, before, base, updates, candidate.costs)
-            flaw = find_flaw(plan, before, candidate, file, built)
-            return Rebuilt(flaw, built.computed_costs if candidate.costs else None)
+            rebuilt = _compare(plan, before, candidate, base, file, built)
+            return replace(rebuilt, costs=built.computed_costs if candidate.costs else None)
     is_complete = plan.combination is None
     if candidate.total is None or not plan.takes_mean:
         return Rebuilt(is_complete=is_complete)
     # The total is public, so a mean can be checked without the single updates.
     total = Total(blobs.get(candidate.total), len(candidate.updates))
     built = build_model(plan, before, base, total)
-    return Rebuilt(find_flaw(plan, before, candidate, file, built), is_complete=is_complete)
+    return replace(_compare(plan, before, candidate, base, file, built), is_complete=is_complete)
+
+
+def _compare(
+    plan: TrainingPlan,
+    before: ChainState,
+    candidate: ModelCandidate,
+    base: bytes,
+    file: bytes,
+    built: BuiltModel,
+) -> Rebuilt:
+    flaw = find_flaw(plan, before, candidate, file, built)
+    if flaw is not None and find_flaw(plan, before, candidate, built.file, built) is None:
+        with suppress(WeightsError):  # a file that holds no model is infinitely far
+            return Rebuilt(flaw, distance=measure_distance(plan.model, base, built.file, file))
+    return Rebuilt(flaw)
 
 
 def _read_submitted(

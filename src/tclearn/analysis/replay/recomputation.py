@@ -1,6 +1,6 @@
 """Reads the replicas of one chain height by height, and recomputes what their blocks state."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -9,13 +9,16 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
 
 from .differences import Comparisons, Kind
 from .report import Progress, ReplayReportBuilder
+from .rounding import Gap
 from .signers import Signers
+from .uncompared import Uncompared
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +31,19 @@ class Recomputation:
     comparisons: Comparisons
     skipped: Counter[NodeId] = field(default_factory=Counter)
     """By signer, the verdicts that the ledger does not determine."""
+    uncompared: defaultdict[Uncompared, set[int]] = field(default_factory=lambda: defaultdict(set))
+    """The heights of the steps that only a simulation can compare."""
+    ends: dict[str, ChainState] = field(default_factory=dict)
+    """By replica, its chain after the last sound block."""
+
+    @property
+    def obstacle(self) -> str | None:
+        """Why a simulation need not give the recorded run, as far as is known; None if it must."""
+        if self.inputs.other_sources or self.inputs.other_environment:
+            return "other sources or libraries made the run"
+        if self.inputs.unopened or not self.comparisons.all_reproduced:
+            return "not everything before it was reproduced"
+        return None
 
     @property
     def blobs(self) -> BlobStore:
@@ -35,11 +51,11 @@ class Recomputation:
         return BlobStore(self.run / BLOBS_FOLDER)
 
     def add_difference(
-        self, kind: Kind, signer: NodeId, finding: Finding, *, answers: bool, rounding: bool = False
+        self, kind: Kind, signer: NodeId, finding: Finding, *, answers: bool, gap: Gap = Gap.LARGE
     ) -> None:
         """Note a difference. It is the signer's only if it `answers` for the statement."""
         if answers:
-            self.comparisons.add_difference(kind, signer, finding, rounding=rounding)
+            self.comparisons.add_difference(kind, signer, finding, gap)
         else:
             cause = "a signature that does not verify, or a chain that their signers were not on"
             self.tally.not_reproduced(f"some {kind} in {finding.file}", [cause])

@@ -1,6 +1,6 @@
 """``tclearn replay``: repeats a run from its inputs, and compares all that it recorded.
 
-Level L5 of an audit compares core hashes; this also compares the trace line by line. An unfinished
+It compares the blocks, the files that they name, the trace, the summary and tables. An unfinished
 run, or a run up to a given slot, is compared with the beginning of the replay. Equal results
 are the same under any version. Other sources or libraries may simulate otherwise, so under them a
 difference is only not reproduced.
@@ -11,17 +11,19 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import Finding
-from tclearn.ledger.audit.target import LEDGER_FOLDER, replica_directories
+from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER, replica_directories
+from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.folder_names import find_folder
 from tclearn.simulation.engine.directory import TRACE_FILE
-from tclearn.simulation.engine.findings import WHOLE, Ending
+from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.summary import read_summary_or_unknown
 from tclearn.simulation.runs.walk import ChainStep, walk
 
 from .audit import main_group, rebuild_group_inputs
 from .report import Progress, ReplayReportBuilder
-from .traces import TraceComparison, compare_traces
+from .traces import TraceComparison, check_trace
 
 if TYPE_CHECKING:
     from tclearn.simulation.runs.inputs import RunInputs
@@ -66,11 +68,13 @@ class Replay:
     replicas: Mapping[str, ReplicaPair]
     """By folder."""
     findings: tuple[Finding, ...]
-    """Where blocks, or the inputs, differ."""
+    """Where inputs, blocks, files or results differ."""
     unchecked: tuple[str, ...]
     """The parts that could not be compared, with reasons."""
     comparable: bool = True
     """Whether the replay had to be equal: it had the sources, libraries and inputs of the run."""
+    limits: tuple[str, ...] = ()
+    """What is only stated by the run; it does not change the exit status."""
 
     @property
     def differences(self) -> tuple[str, ...]:
@@ -88,7 +92,7 @@ class Replay:
             )
         if self.stated_digest not in (None, trace.recorded):
             stated = f"the digest {self.stated_digest} that run.json states"
-            return (*findings, f"{TRACE_FILE}: expected {stated}, found {trace.recorded}")
+            return (f"{TRACE_FILE}: expected {stated}, found {trace.recorded}", *findings)
         return findings
 
     @property
@@ -116,11 +120,13 @@ def replay(
         StoreError: When ``run`` is not a run directory, a file cannot be read, or there is no room
             for the replay.
     """
+    from .repetition import can_simulate
+
     tally = ReplayReportBuilder()
     directories = replica_directories(run)
     group = main_group(run, tally)
     inputs = None if group is None else rebuild_group_inputs(run, group, tally, data, alone=True)
-    if group is None or inputs is None:
+    if group is None or inputs is None or not can_simulate(inputs, tally):
         return _not_replayed(run, directories, tally)
     return _replay(run, directories, group.replicas, inputs, tally, progress, timeline)
 
@@ -134,8 +140,12 @@ def _replay(
     progress: Progress,
     timeline: "Timeline | None",
 ) -> Replay:
+    from tclearn.simulation.coalition.workers import NO_WORKERS
+
     from .differences import simulation_causes
-    from .rerun import compare_replicas, replay_in_scratch
+    from .repetition import replay_in_scratch
+    from .rerun import compare_replicas
+    from .stated_results import compare_results, is_cut_short
 
     stated = read_summary_or_unknown(run)
     status = stated.status
@@ -153,13 +163,18 @@ def _replay(
         if timeline is not None and until is not None:
             enough = timeline.complete
         else:
-            enough = status not in WHOLE and reached > last
+            enough = is_cut_short(stated) and reached > last
         return _ENOUGH if enough else None
 
-    with replay_in_scratch(inputs, show, stopped, timeline) as (replay_directory, outcome):
-        whole = outcome.stopped_by is None and status in WHOLE
-        compare_replicas(run, replicas, replay_directory, inputs, tally, whole=whole)
-        trace = _check_trace(run, replay_directory.trace, tally, whole=whole)
+    with replay_in_scratch(inputs, show, stopped, timeline, stated=stated) as repetition:
+        scratch, outcome = repetition.directory, repetition.outcome
+        whole = outcome.stopped_by is None and not is_cut_short(stated)
+        has_same_blocks = compare_replicas(run, replicas, scratch, inputs, tally, whole=whole)
+        trace = check_trace(run, scratch.trace, tally, whole=whole)
+        if has_same_blocks:
+            _check_blobs(run, tally)
+        if has_same_blocks and whole:
+            compare_results(run, repetition, inputs, tally, NO_WORKERS)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs)
     if causes and trace is not None and trace.parting is not None:
@@ -173,7 +188,7 @@ def _replay(
     }
     digest, report = outcome.trace_digest.hex(), tally.report()
     compared = (trace, stated.trace_digest, digest, pairs, report.findings, report.unchecked)
-    return Replay(status, True, whole, *compared, comparable=not causes)
+    return Replay(status, True, whole, *compared, comparable=not causes, limits=report.limits)
 
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
@@ -183,14 +198,13 @@ def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBui
     return Replay(stated.status, False, False, None, *compared)
 
 
-def _check_trace(
-    run: Path, replayed: Path, tally: ReplayReportBuilder, *, whole: bool
-) -> TraceComparison | None:
-    recorded = run / TRACE_FILE
-    if not recorded.is_file():
-        tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
-        return None
-    return compare_traces(recorded, replayed, whole=whole)
+def _check_blobs(run: Path, tally: ReplayReportBuilder) -> None:
+    """Equal blocks name equal models and proofs, but the run's files may not be the named ones."""
+    if BlobStore(run / BLOBS_FOLDER).locked:
+        tally.leave(f"the models are encrypted, and the run has no {KEY_FILE}")
+    for finding in audit_run(run).findings:
+        if finding.code.startswith("BLOB_"):
+            tally.add(finding)
 
 
 def _read_end(directory: Path) -> _End:

@@ -8,36 +8,28 @@ bits differ, the model of the retrained updates is compared with the stored one 
 import math
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from tclearn.config.faults import hospital_of
 from tclearn.consensus.statements import Proposal
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.crypto.norm_proof import commit
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.update import update_digest
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.errors import BlobError, StoreError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import RECORDS_FILE, read_record_list
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
-from tclearn.simulation.coalition.bootstrap import make_batch_training, make_trainer
 from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
-from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.salts import Records
-from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
-from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.coalition.workers import Pending, Workers
 from tclearn.simulation.runs.walk import ChainStep
@@ -47,19 +39,10 @@ from .distance import measure_distance
 from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
 from .signers import Signers
+from .trainers import Retrained, Trainers
+from .uncompared import Uncompared, find_due_authors, find_uncompared
 
 _NO_PROOF: Final = "(this auditor's finding, which no signature proves)"
-
-
-@dataclass(frozen=True, slots=True)
-class _Retrained:
-    """An update as an honest hospital trains it here."""
-
-    update: TrainedUpdate
-    is_equal: bool
-    """Whether it is the signed update, bit for bit."""
-    is_skipped: bool = False
-    """Whether it differs because the scenario declares an attack."""
 
 
 def retrain(
@@ -83,22 +66,22 @@ def retrain(
                     work.tally.leave(f"some trainings were not repeated: {reason}")
         for name, step, _ in steps:
             if isinstance(step, ChainStep):
-                retraining.follow(name, step)
-    if work.tally.counters.trainings_skipped:
-        work.tally.limit("Updates that the scenario declares to be attacks were not repeated.")
+                retraining.honest.follow(name, step)
 
 
 class _Retraining:
-    """The hospitals of a run, all honest."""
+    """Compares the updates and models of blocks with those that are trained here."""
 
     def __init__(self, work: Recomputation, workers: Workers) -> None:
         scenario, coalition = expand_faults(work.inputs.scenario), work.inputs.coalition
-        honest = scenario.model_copy(update={"faults": ()}), replace(coalition, poisonings={})
-        self._batch = make_batch_training(scenario, honest[1], workers=workers)
-        self._trainers = [make_trainer(*honest, each, self._batch) for each in scenario.instances]
+        self.honest = Trainers(scenario, replace(coalition, poisonings={}), work.blobs, workers)
+        self._attacking = None
+        # A user's loop may have a state, which would have to follow every earlier attack.
+        if coalition.poisonings and scenario.training.loop is None:
+            self._attacking = Trainers(scenario, coalition, work.blobs, workers)
         self._work, self._coalition, self._blobs = work, coalition, work.blobs
         self._lying = lying_hospitals(scenario.faults)
-        self._collected: dict[Digest, tuple[Place, Sequence[_Retrained]]] = {}
+        self._collected: dict[Digest, tuple[Place, Sequence[Retrained]]] = {}
         """By core hash, the collections whose updates differ, until their model comes."""
         self._opened: dict[tuple[NodeId, int], Records] = {}
         for node in () if coalition.data is None else coalition.data.secrets:
@@ -109,6 +92,10 @@ class _Retraining:
     def check_block(self, step: ChainStep, signers: Signers) -> bool:
         """Check the updates of a block; False if this replica does not show whose they are."""
         body, state = step.block.core.body, step.before
+        for each in find_uncompared(self._work.inputs.scenario, step):
+            self._work.uncompared[each].add(step.after.height)
+        if isinstance(body, ModelCandidate):
+            self._check_scheme(body, step, signers)
         if state is None or not isinstance(body, ModelCandidate | CollectionCandidate):
             return True
         if state.collection is not None:
@@ -119,15 +106,15 @@ class _Retraining:
         if not _are_signed(body, step, state):
             self._work.tally.leave("updates without valid signatures were not trained again")
             return False
-        self._load_round(state)
+        self.honest.load_round(state)
         # All trainings begin before the first is awaited, so that workers run them side by side.
-        begun = [self._begin_updates(each, state) for each in body.entries]
+        begun = [self.honest.begin_updates(each, state) for each in body.entries]
         retrained = [
             self._check_update(entry, trainings, step, state, signers)
             for entry, trainings in zip(body.entries, begun, strict=True)
         ]
-        differs = any(not each.is_equal and not each.is_skipped for each in retrained)
-        if isinstance(body, ModelCandidate) and all(each.is_equal for each in retrained):
+        differs = any(not each.is_equal and not each.is_attack for each in retrained)
+        if isinstance(body, ModelCandidate) and not differs:
             differs = self._check_mean(body, retrained, step, state, signers)
         if differs:
             place = step.after.height, step.core_hash
@@ -138,35 +125,14 @@ class _Retraining:
                 self._collected[step.core_hash] = place, retrained
         return all(signers.is_on_chain(each.author) for each in body.entries)
 
-    def follow(self, replica: str, step: ChainStep) -> None:
-        """Carry the states of a user's loop over a block; replicas may be on different chains."""
-        if step.before is not None:
-            reader = f"replica {replica}"
-            self._batch.states.follow(reader, step.before, step.block.core, step.after)
-
-    def _load_round(self, state: ChainState) -> None:
-        """Give every hospital the records that a chain allows it; they train in one batch."""
-        self._batch.round_numbers.opened(state.height + 1, state.round_count + 1)
-        for local in (each.data for each in self._trainers):
-            self._batch.states.place(local.instance, state.head)
-            if self._coalition.data is not None:
-                local.load_round(self._coalition.data, state)
-            elif (count := state.consented.get(local.node)) not in (None, local.train_count):
-                local.restrict(count or 0)
-
-    def _begin_updates(self, entry: UpdateEntry, state: ChainState) -> list[Pending[_Retrained]]:
-        """Begin to train an update again, at each instance of its author: it may have a twin."""
-        own = (each for each in self._trainers if each.data.node == entry.author)
-        return [self._begin_update(each, entry, state) for each in own]
-
     def _check_update(
         self,
         entry: UpdateEntry,
-        trainings: Sequence[Pending[_Retrained]],
+        trainings: Sequence[Pending[Retrained]],
         step: ChainStep,
         state: ChainState,
         signers: Signers,
-    ) -> _Retrained:
+    ) -> Retrained:
         """Compare an update with honest training."""
         work, author, data = self._work, entry.author, self._coalition.data
         answers = signers.is_on_chain(author)
@@ -178,7 +144,9 @@ class _Retraining:
         retrained = next((each for each in trained if each.is_equal), trained[0])
         if not retrained.is_equal and data is None and self._is_declared_attack(author, state):
             work.tally.counters.trainings_skipped += 1
-            return replace(retrained, is_skipped=True)
+            work.uncompared[Uncompared.ATTACK].add(step.after.height)
+            return replace(self._repeat_attack(entry, state) or retrained, is_attack=True)
+        self._check_entry(entry, retrained, step, state, answers=answers)
         work.tally.counters.trainings += 1
         if not retrained.is_equal:
             expected = "updates that follow from the committed records"
@@ -190,33 +158,64 @@ class _Retraining:
             work.comparisons.add_equal(Kind.UPDATES, author)
         return retrained
 
+    def _check_entry(
+        self,
+        entry: UpdateEntry,
+        retrained: Retrained,
+        step: ChainStep,
+        state: ChainState,
+        *,
+        answers: bool,
+    ) -> None:
+        """Compare what no machine rounds: the weight of an update, and whose turn it is."""
+        work, author = self._work, entry.author
+        if author not in find_due_authors(work.inputs.scenario, state):
+            expected, actual = "updates of those whose turn it is", f"one of {author}"
+        elif entry.sample_count != retrained.update.sample_count:
+            expected = f"an update of {retrained.update.sample_count} rows"
+            actual = f"{author}: {entry.sample_count} rows"
+        else:
+            work.comparisons.add_equal(Kind.ENTRIES, author)
+            return
+        violation = Violation("UPDATE_DIFFERS", expected, f"{actual} {_NO_PROOF}")
+        finding = finding_at("L5", violation, work.run, step, None)
+        work.add_difference(Kind.ENTRIES, author, finding, answers=answers)
+
+    def _check_scheme(self, candidate: ModelCandidate, step: ChainStep, signers: Signers) -> None:
+        """Compare the scheme of a model, which decides what counts towards a quarantine."""
+        work, leader = self._work, step.block.core.proposer
+        scheme = work.inputs.scenario.training.scheme
+        if leader is None:
+            return
+        if candidate.scheme == scheme:
+            work.comparisons.add_equal(Kind.SCHEMES, leader)
+            return
+        actual = f"{candidate.scheme!r}, claimed by {leader}"
+        violation = Violation("CLAIM_DIFFERS", f"the scheme {scheme!r}", actual)
+        finding = finding_at("L5", violation, work.run, step, None)
+        work.add_difference(
+            Kind.SCHEMES, leader, finding, answers=signers.answers(leader, Proposal)
+        )
+
+    def _repeat_attack(self, entry: UpdateEntry, state: ChainState) -> Retrained | None:
+        """Train an update with its declared attack, unless the simulation will.
+
+        Attacks may change with any version, so a difference means nothing. But an update that is
+        reproduced allows its model to be compared with the mean.
+        """
+        if self._attacking is None or self._work.obstacle is None:
+            return None
+        self._attacking.load_round(state)
+        trained = [each.result() for each in self._attacking.begin_updates(entry, state)]
+        return next((each for each in trained if each.is_equal), trained[0])
+
     def _is_declared_attack(self, node: NodeId, state: ChainState) -> bool:
         poisonings = self._coalition.poisonings.get(node, ())
         number = state.round_count + 1
         # The state of a user's loop carries an attack into later rounds.
-        has_state = node in map(hospital_of, self._batch.states.at(state.head).current)
+        has_state = self.honest.has_loop_state(node, state)
         rounds = range(1 if has_state else number, number + 1)
         return node in self._lying or any(each.active(n) for each in poisonings for n in rounds)
-
-    def _begin_update(
-        self, trainer: Trainer, entry: UpdateEntry, state: ChainState
-    ) -> Pending[_Retrained]:
-        """Begin to train an instance's update in the round after a chain; it is then compared."""
-        plan, slot, base = trainer.data.plan, state.height + 1, self._blobs.get(state.model.file)
-        rules = plan.round_rules(base, state.search.stage, state.bound_step)
-        norm = rules.norm
-        hidden = state.genesis.masks or (norm is not None and norm.encrypted)
-        drawn = hidden and (not state.is_new or bool(state.search.groups))
-
-        def compare(update: TrainedUpdate) -> _Retrained:
-            if norm is None or update.integers is None or entry.proof is None:
-                return _Retrained(update, update_digest(update) == entry.update)
-            secret = proof_randomness(plan.secret, (trainer.data.instance, slot))[0]
-            recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
-            ours = commit(derive_proof_params(norm.rule), update.integers, secret).commitment
-            return _Retrained(update, ours == recorded)
-
-        return trainer.begin(slot, base, rules, FIRST_THRESHOLD, drawn=drawn).then(compare)
 
     def _check_records(
         self,
@@ -257,22 +256,25 @@ class _Retraining:
     def _check_mean(
         self,
         candidate: ModelCandidate,
-        retrained: Sequence[_Retrained],
+        retrained: Sequence[Retrained],
         step: ChainStep,
         state: ChainState,
         signers: Signers,
     ) -> bool:
         """Whether a model differs from the mean of its updates, which no validator has checked.
 
-        Level L4 checks a proven sum, and the rules for single updates.
+        Level L4 has checked a proven sum, and a rule whose single updates are stored.
         """
         work, plan, leader = self._work, self._coalition.plan, step.block.core.proposer
-        if plan.norm is not None or plan.combination is not None or leader is None:
+        has_total = plan.norm is not None and plan.takes_mean
+        has_updates = plan.combination is not None and state.genesis.format.lists_submitted
+        if has_total or has_updates or leader is None:
             return False
         if tensor_digest(self._build(candidate, retrained, state)) == candidate.model.tensors:
             work.comparisons.add_equal(Kind.MEANS, leader)
             return False
-        if leader in self._lying:
+        if leader in self._lying or not all(each.is_equal for each in retrained):
+            work.uncompared[Uncompared.MEAN].add(step.after.height)
             return False
         actual = f"another, proposed by {leader} {_NO_PROOF}"
         violation = Violation("MEAN_DIFFERS", "the model that its updates yield", actual)
@@ -282,19 +284,22 @@ class _Retraining:
         return True
 
     def _build(
-        self, candidate: ModelCandidate, retrained: Sequence[_Retrained], state: ChainState
+        self, candidate: ModelCandidate, retrained: Sequence[Retrained], state: ChainState
     ) -> bytes:
         """The model that retrained updates yield; empty if none of them is admitted."""
-        pairs = zip(retrained, candidate.entries, strict=True)
-        weighted = [replace(each.update, sample_count=entry.sample_count) for each, entry in pairs]
+        plan = self._coalition.plan
+        if plan.combination is not None and not state.genesis.format.lists_submitted:
+            # Such a candidate lists only the updates that have passed the filter.
+            plan = replace(plan, combination=replace(plan.combination, admission=None))
+        updates = [each.update for each in retrained]
         base = self._blobs.get(state.model.file)
-        return build_model(self._coalition.plan, state, base, weighted, candidate.costs).file
+        return build_model(plan, state, base, updates, candidate.costs).file
 
     def _measure_model(
         self,
         candidate: ModelCandidate,
         place: Place,
-        retrained: Sequence[_Retrained],
+        retrained: Sequence[Retrained],
         state: ChainState,
     ) -> None:
         """Compare a stored model with that of the retrained updates of the block at a place."""

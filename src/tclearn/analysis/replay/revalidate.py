@@ -7,7 +7,7 @@ work of the levels below.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import replace
 from pathlib import Path
 
 from tclearn.consensus.statements import (
@@ -18,7 +18,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.validate import Reason, Validation
+from tclearn.fl.validate import Check, Reason, Validation
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import RecordType
@@ -27,38 +27,25 @@ from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.format.seal import VerdictSeal
-from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
+from tclearn.ledger.format.verdict_scores import format_score
 from tclearn.ledger.reputation import REFUSED
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.coalition.hospital.validation import (
     DIRECTION_REASON,
     END_REASON,
     PENDING_REASON,
+    refusal_scores,
 )
 from tclearn.simulation.coalition.learning.building import Flaw, are_close
 from tclearn.simulation.coalition.learning.validator import stated_scores
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
 
-from .differences import Kind, rounding_ppm
+from .differences import Kind
 from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
+from .rounding import Assessment, Gap, grade_verdict
 from .signers import Signers
 from .validation_cache import ValidationCache
-
-
-@dataclass(frozen=True, slots=True)
-class Assessment:
-    """The content of a verdict."""
-
-    accept: bool
-    reason: str
-    scores: tuple[tuple[str, int], ...] = ()
-    """Measurements behind it, in millionths, sorted by name."""
-
-    def __str__(self) -> str:
-        scores = format_scores(self.scores)
-        return f"{'accept' if self.accept else 'reject'}, {self.reason}{scores}"
-
 
 _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
 """The verdict on a candidate that did not arrive in time."""
@@ -77,6 +64,8 @@ def revalidate(
     for steps in read_in_lockstep(replicas, scope, "revalidating", progress):
         cache.forget()
         for name, step, signers in steps:
+            if isinstance(step, ChainStep):
+                work.ends[name] = step.after
             if name in following and not following[name].advance(step, signers):
                 del following[name]
     work.tally.counters.validations += cache.validation_count
@@ -90,8 +79,6 @@ class _Replica:
         self._name = name
         self._cache = cache
         self._validators = cache.first_validators
-        self._rounded: set[NodeId] = set()
-        """The hospitals whose scores have differed by rounding, as their thresholds then may."""
 
     def advance(self, step: ChainStep | BrokenBlock, signers: Signers) -> bool:
         """Validate the next block; whether later ones can be validated."""
@@ -117,39 +104,63 @@ class _Replica:
 
     def _check_verdict(self, step: ChainStep, seal: VerdictSeal, signers: Signers) -> None:
         work, node = self._work, seal.node
-        expected = None if step.before is None else self._expected(step, step.before, seal)
-        if expected is None:
+        before, body = step.before, step.block.core.body
+        expected = None if before is None else self._expected(step, before, seal)
+        if before is None or expected is None:
             work.skipped[node] += 1
             return
         work.tally.counters.verdicts += 1
-        scores = tuple(each for each in seal.scores if not each[0].startswith(REFUSED))
+        scores = seal.scores
+        if not before.genesis.format.lists_submitted:  # the refused updates were not stored
+            scores = tuple(each for each in scores if not each[0].startswith(REFUSED))
         recorded = Assessment(seal.accept, seal.reason, scores)
-        on_model = isinstance(step.block.core.body, ModelCandidate) and expected is not _ABSENT
-        kind = Kind.VERDICTS if on_model else Kind.OTHER_VERDICTS
+        model = body if isinstance(body, ModelCandidate) and expected is not _ABSENT else None
+        kind = Kind.OTHER_VERDICTS if model is None else Kind.VERDICTS
         if recorded == expected:
             work.comparisons.add_equal(kind, node)
             return
-        rounding = on_model and self._is_rounding(node, expected, recorded)
-        if rounding:
-            self._rounded.add(node)
+        gap = Gap.LARGE if model is None else self._grade(node, before, model, recorded)
         violation = Violation("VERDICT_DIFFERS", f"{node}: {expected}", str(recorded))
         finding = finding_at("L4", violation, work.run, step, self._name)
-        answers = signers.answers(node, Verdict)
-        work.add_difference(kind, node, finding, answers=answers, rounding=rounding)
+        work.add_difference(kind, node, finding, answers=signers.answers(node, Verdict), gap=gap)
 
-    def _is_rounding(self, node: NodeId, expected: Assessment, recorded: Assessment) -> bool:
-        """Whether rounding of scores explains a verdict, even one that has another outcome."""
-        ours, theirs = dict(expected.scores), dict(recorded.scores)
-        validator = self._validators[node]
-        sets = {"global": validator.plan.global_set, "local": validator.local_set}
-        gaps = [
-            (abs(ours[name] - theirs[name]), rounding_ppm(validator.plan.thresholds.score, samples))
-            for score, samples in sets.items()
-            for name in (score, THRESHOLDS[score])
-            if name in ours and name in theirs
-        ]
-        has_moved = node in self._rounded or any(gap for gap, _ in gaps)
-        return has_moved and all(gap <= tolerated for gap, tolerated in gaps)
+    def _grade(
+        self, node: NodeId, before: ChainState, candidate: ModelCandidate, recorded: Assessment
+    ) -> Gap:
+        """How far a verdict on a model is from the recomputed one."""
+        cache, validator = self._cache, self._validators[node]
+        rebuilt = cache.rebuilt(before, candidate)
+        score = cache.global_score(candidate)
+        if rebuilt is None or score is None:
+            return Gap.LARGE
+        if rebuilt.flaw is not None and not self._work.comparisons.tolerates(rebuilt.distance):
+            return Gap.LARGE
+        claim_gap = Gap.ROUNDING
+        if recorded.reason != Reason.GLOBAL_CLAIM:
+            # The signer has confirmed the claim, so the validation goes on with our score.
+            claim_gap = self._grade_claim(candidate, score)
+            candidate = replace(candidate, global_score=score)
+
+        def validate(waived: frozenset[Check]) -> Assessment:
+            validation = cache.validation_without(waived, node, validator, candidate)
+            validation = cache.guarded(validation, candidate, before)
+            return _assess(validation, candidate, with_thresholds=True)
+
+        files = candidate.model.file, before.model.file  # the second sets the thresholds
+        verdict_gap = grade_verdict(
+            recorded,
+            validate,
+            {
+                "global": cache.rounding(validator.plan.global_set, *files),
+                "local": cache.rounding(validator.local_set, *files),
+            },
+            states_thresholds=before.genesis.format.verdicts_state_thresholds,
+        )
+        return max(claim_gap, verdict_gap)
+
+    def _grade_claim(self, candidate: ModelCandidate, score: int) -> Gap:
+        rounding = self._cache.rounding(self._cache.plan.global_set, candidate.model.file)
+        return rounding.grade(score - candidate.global_score)
 
     def _check_claim(self, step: ChainStep, candidate: ModelCandidate, signers: Signers) -> bool:
         """Compare the recorded score on G; whether the candidate can be validated at all.
@@ -176,7 +187,6 @@ class _Replica:
         if score == claimed:
             work.comparisons.add_equal(Kind.CLAIMS, leader)
             return True
-        plan = self._cache.plan
         actual = f"{format_score(claimed)}, claimed by {leader}"
         violation = Violation("CLAIM_DIFFERS", f"a score on G of {format_score(score)}", actual)
         work.add_difference(
@@ -184,7 +194,7 @@ class _Replica:
             leader,
             finding_at("L4", violation, work.run, step, self._name),
             answers=signers.answers(leader, Proposal),
-            rounding=abs(score - claimed) <= rounding_ppm(plan.thresholds.score, plan.global_set),
+            gap=self._grade_claim(candidate, score),
         )
         return True
 
@@ -193,6 +203,7 @@ class _Replica:
         work, core, before = self._work, step.block.core, step.before
         rebuilt = None if before is None else self._cache.rebuilt(before, candidate)
         if before is None or rebuilt is None:
+            work.tally.leave("some models were not built again: a model or a sum cannot be read")
             return
         if not rebuilt.is_complete and before.genesis.format.lists_submitted:
             work.tally.leave(_UPDATES_MISSING)
@@ -229,7 +240,9 @@ class _Replica:
                 if rebuilt.flaw is not None:
                     return Assessment(accept=False, reason=rebuilt.flaw.value)
                 validation = self._cache.validation(seal.node, validator, body)
-                return _assessment(self._cache.guarded(validation, body, before), before)
+                validation = self._cache.guarded(validation, body, before)
+                with_thresholds = before.genesis.format.verdicts_state_thresholds
+                return _assess(validation, body, with_thresholds=with_thresholds)
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
@@ -265,8 +278,9 @@ def _format_costs(costs: Mapping[NodeId, int]) -> str:
     return ", ".join(f"{cost} for {author}" for author, cost in costs.items()) or "no update"
 
 
-def _assessment(validation: Validation, before: ChainState) -> Assessment:
-    with_thresholds = before.genesis.format.verdicts_state_thresholds
+def _assess(
+    validation: Validation, candidate: ModelCandidate, *, with_thresholds: bool
+) -> Assessment:
     stated = stated_scores(validation) if with_thresholds else validation.scores
-    scores = tuple(sorted(stated.items()))
+    scores = tuple(sorted({**stated, **refusal_scores(candidate)}.items()))
     return Assessment(validation.accept, validation.reason.value, scores)

@@ -8,6 +8,9 @@ from pathlib import Path
 
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import open_regular
+from tclearn.simulation.engine.directory import TRACE_FILE
+
+from .report import ReplayReportBuilder
 
 LINE_SIZE_MAX = 2**20
 """The longest line that is compared as a whole, in bytes."""
@@ -35,6 +38,17 @@ class TraceComparison:
     """The first difference; None if there is none."""
     recorded: str
     """SHA-256 of the recorded trace, in hexadecimal."""
+
+
+def check_trace(
+    run: Path, replayed: Path, tally: ReplayReportBuilder, *, whole: bool
+) -> TraceComparison | None:
+    """Compare the trace of a run with that of its replay; None if the run has none."""
+    recorded = run / TRACE_FILE
+    if not recorded.is_file():
+        tally.leave(f"the run has no {TRACE_FILE}: only its blocks were compared")
+        return None
+    return compare_traces(recorded, replayed, whole=whole)
 
 
 def compare_traces(recorded: Path, replayed: Path, *, whole: bool) -> TraceComparison:

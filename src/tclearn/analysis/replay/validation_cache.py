@@ -6,9 +6,10 @@ from dataclasses import replace
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data import Samples
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.model import from_bytes
-from tclearn.fl.validate import AcceptanceThreshold, Validation, evaluate
+from tclearn.fl.validate import AcceptanceThreshold, Check, Validation, evaluate
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -23,6 +24,7 @@ from tclearn.simulation.coalition.learning.triggers import refuse_backdoor
 from tclearn.simulation.coalition.learning.validator import Validator
 
 from .rebuilding import Rebuilt, rebuild
+from .rounding import SetRounding, measure_rounding
 
 Validators = Mapping[NodeId, Validator]
 """Each hospital's validator at one height of one chain."""
@@ -41,6 +43,7 @@ class ValidationCache:
         self._validations: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validation] = {}
         self._accepted: dict[tuple[NodeId, Digest, AcceptanceThreshold], Validator] = {}
         self._rebuilt: dict[tuple[Digest, Digest], Rebuilt | None] = {}
+        self._roundings: dict[tuple[Digest, Samples], int] = {}
         self._followed: tuple[Digest, Validators] | None = None
         self.validation_count = 0
         """Validations that were computed."""
@@ -58,6 +61,7 @@ class ValidationCache:
             self._validations,
             self._accepted,
             self._rebuilt,
+            self._roundings,
         ):
             answers.clear()
 
@@ -128,6 +132,37 @@ class ValidationCache:
             self._validations[key] = validator.validate(file, claim_of(candidate))
             self.validation_count += 1
         return self._validations[key]
+
+    def validation_without(
+        self,
+        checks: frozenset[Check],
+        node: NodeId,
+        validator: Validator,
+        candidate: ModelCandidate,
+    ) -> Validation:
+        """A hospital's verdict on a candidate without some checks; raises as `validation`."""
+        if not checks:
+            return self.validation(node, validator, candidate)
+        plan = replace(validator.plan, checks=validator.plan.checks - checks)
+        return replace(validator, plan=plan).validate(self._file(candidate), claim_of(candidate))
+
+    def rounding(self, samples: Samples, *files: Digest) -> SetRounding:
+        """The largest rounding of the scores of some models on a set."""
+        return SetRounding(
+            self._plan.thresholds.score,
+            len(samples),
+            lambda: max(self._measure_rounding(each, samples) for each in files),
+        )
+
+    def _measure_rounding(self, file: Digest, samples: Samples) -> int:
+        if (file, samples) not in self._roundings:
+            spec, score = self._plan.model, self._plan.thresholds.score
+            try:
+                weights = from_bytes(spec, self._blobs.get(file))
+            except (BlobError, WeightsError):
+                return 0
+            self._roundings[file, samples] = measure_rounding(spec, weights, samples, score)
+        return self._roundings[file, samples]
 
     def guarded(
         self, validation: Validation, candidate: ModelCandidate, before: ChainState

@@ -24,6 +24,7 @@ from tclearn.osutil.unpacked import check_changeable
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.runs.models import RecordedModel, recorded_model
 from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
+from tclearn.simulation.runs.scenario_check import check_committed
 from tclearn.simulation.runs.secret_file import read_secret
 
 from .cards import card_path, load, sign_model_card, verify_card
@@ -84,6 +85,7 @@ def export_model(
     if member is not None:
         check_changeable(run)
     scenario, source = read_run_scenario(run), recorded_model(run, height)
+    check_committed(run, scenario)
     check_new(path)
     if onnx and path.suffix == ".onnx":
         raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
@@ -125,6 +127,7 @@ def embed_mark(
     check_changeable(run)
     check_new(path)
     scenario, source = read_run_scenario(run), recorded_model(run)
+    check_committed(run, scenario)
     if scenario.task != CLASSIFICATION.name:
         raise MarkError(f"watermark embed needs classes, found task '{Path(scenario.task).name}'")
     node = _require_member(owner, source)

@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 
 from tclearn.formatting.parts import Output
-from tclearn.formatting.shell import command_line
 
 from ..archives import MAY_BE_PACKED
 from ..bar import progress_bar
@@ -88,78 +87,35 @@ def audit(
 
     Exit status: 0 valid, 1 invalid, 2 usage or I/O, 3 incomplete.
     """
-    from tclearn.ledger.audit import AuditOptions, Level, audit_run
-    from tclearn.ledger.audit.target import identify_target, ledger_size
-    from tclearn.ledger.errors import LedgerError, StoreError
-    from tclearn.ledger.transparency.anchor import parse_anchor
-    from tclearn.ledger.transparency.policy import parse_policy
-    from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
-    from tclearn.osutil.files import parse_input
+    from tclearn.analysis.auditing import plan_audit
+    from tclearn.osutil.engines.choice import EngineChoice
     from tclearn.reports.audit_report import ReportPaths, check_report_file, write_report
     from tclearn.reports.console.audit import audit_output
-    from tclearn.simulation.runs.audit_files import resume_points, write_evidence
+    from tclearn.simulation.runs.audit_files import write_evidence
 
-    if level.upper() not in Level.__members__:
-        level_names = ", ".join(Level.__members__)
-        raise LedgerError(f"--level: expected one of {level_names}, found {level!r}")
-    options = AuditOptions(
-        level=Level[level.upper()],
+    planned = plan_audit(
+        directory,
+        level=level,
+        anchor=anchor,
+        copies=replica or (),
+        policy=policy,
+        data=data,
+        tolerance=tolerance,
+        engine=EngineChoice(engine, workers, scheduler),
+        resume_from=resume_from,
         thread_count=threads,
-        copies=tuple(replica or ()),
-        anchor=None if anchor is None else parse_input(parse_anchor, anchor),
-        anchor_source=str(anchor),
-        policy=None if policy is None else parse_input(parse_policy, policy),
-        resume={} if resume_from is None else resume_points(resume_from),
-        tolerance_ppm=None if tolerance is None else _parse_tolerance(tolerance),
     )
-    if tolerance is not None and options.level < Level.L5:
-        raise LedgerError("--tolerance compares retrained models; add --level L5")
-    choice = EngineChoice(engine, workers, scheduler)
-    if choice != DEFAULT_ENGINE and options.level < Level.L5:
-        raise LedgerError("workers repeat the training; add --level L5, or use --threads")
-    for path in replica or ():
-        if not path.is_dir():
-            raise StoreError(f"{path} is not the directory of a replica")
-    if directory.suffix.lower() in (".yaml", ".yml") and not directory.is_dir():
-        run = command_line(["tclearn", "run", str(directory)])
-        raise StoreError(f"{directory} is a scenario; audit the folder of its run: {run}")
-    subject = identify_target(directory)
-    if subject.alone and options.level >= Level.L4:
-        raise StoreError(
-            f"{directory} is a single replica; level {options.level.name} needs the directory of "
-            "the run"
-        )
     if report is not None:
         check_report_file(report)
     with progress_bar() as bar:
-        task = bar.add_task("auditing", total=ledger_size(subject.replicas))
-        result = audit_run(directory, options, partial(bar.advance, task))
-        if options.level >= Level.L4:
-            from tclearn.analysis.replay.audit import add_replay_findings
-
-            result = add_replay_findings(result, directory, options, bar.step, data, choice)
+        result = planned.run(bar.step)
     if evidence is None and report is not None and result.evidence:
         evidence = report.with_suffix(".evidence")
     files = [] if evidence is None else write_evidence(result, evidence)
-    place = ReportPaths(subject, directory, evidence)
+    place = ReportPaths(planned.subject, directory, evidence)
     if report is not None:
         write_report(report, result, place)
     return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
-
-
-def _parse_tolerance(text: str) -> int:
-    """The millionths of a share; a whole step would accept a round without any training."""
-    from tclearn.config.errors import ScenarioError
-    from tclearn.config.units import PPM, parse_fraction
-    from tclearn.ledger.errors import LedgerError
-
-    try:
-        tolerance_ppm = parse_fraction(text)
-    except ScenarioError as error:
-        raise LedgerError(f"--tolerance: {error}") from None
-    if tolerance_ppm == PPM:
-        raise LedgerError("--tolerance: expected less than a whole step; for 1 %, write 1%")
-    return tolerance_ppm
 
 
 @command(commands, "share runs/quickstart --out for-the-auditor")

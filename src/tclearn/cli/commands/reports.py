@@ -1,6 +1,5 @@
 """``tclearn report``, ``principles``, ``compare``, ``replay`` and ``sees``."""
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
@@ -62,31 +61,19 @@ def report(
 
     Exit status: 0 written, 2 usage or I/O.
     """
-    from tclearn.osutil.files import cannot_write, check_page, sibling_path, write_page
-    from tclearn.reports.console.report import build_page, detect_result_kind, report_output
-    from tclearn.reports.document import render
-    from tclearn.reports.drawing import write_figures
-    from tclearn.reports.page_parts import collect_charts, collect_diagrams
+    from tclearn.reports.console.report import report_output
+    from tclearn.reports.writing import write_result_page
     from tclearn.simulation.runs.errors import ReportError
 
     if form is not None and figures is None:
         raise ReportError("--format requires --figures DIR")
-    kind, file = detect_result_kind(directory), out or sibling_path(directory, ".report.html")
-    check_page(file)
-    drawn: Sequence[Path] = ()
     with progress_bar() as bar:
-        bar.step("reading")
-        page = build_page(directory, slot or (), bar.step)
-        bar.step("writing the page")
-        size_bytes = write_page(file, render(page))
-        if figures is not None:
-            bar.step("drawing figures")
-            try:
-                charts = (*collect_charts(page), *collect_diagrams(page))
-                drawn = write_figures(charts, figures, form or "svg")
-            except OSError as error:
-                raise cannot_write(Path(error.filename or figures), error, "--figures") from None
-    return report_output(page, kind, file, size_bytes, drawn)
+        written = write_result_page(
+            directory, out, slots=slot or (), figures=figures, form=form or "svg", progress=bar.step
+        )
+    return report_output(
+        written.page, written.kind, written.file, written.size_bytes, written.figures
+    )
 
 
 @command(commands, "principles runs/quickstart")
@@ -99,8 +86,10 @@ def principles(directory: NewestRunArgument) -> Output:
     from tclearn.reports.console.principles import principles_output
     from tclearn.reports.principles import principles as assess
     from tclearn.simulation.runs.results import load_run
+    from tclearn.simulation.runs.scenario_check import check_committed
 
     run = load_run(directory)
+    check_committed(run.path, run.scenario)
     assessed = assess(measure(run), run.scenario.validation.epsilon_local_ppm)
     return principles_output(assessed, directory)
 
@@ -164,7 +153,7 @@ def replay(
     ] = None,
     data: DataOption = None,
 ) -> Output:
-    """Repeat a run from its inputs, and compare every block and every line of its trace.
+    """Repeat a run from its inputs, and compare its blocks, models, trace, summary and tables.
 
     Exit status: 0 the same, 1 it differs, 2 usage or I/O, 3 incomplete.
     """

@@ -21,7 +21,6 @@ from tclearn.ledger.format.launch import LAUNCH
 from tclearn.ledger.format.notice import (
     EvidenceNotice,
     MembershipNotice,
-    Notice,
     OpinionNotice,
     QualityNotice,
     RollBackNotice,
@@ -29,7 +28,7 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.runs.history import Entry, ModelAt, RatedModel, entries
+from tclearn.simulation.runs.history import Entry, ModelAt, RatedModel, block_row, entries
 from tclearn.simulation.runs.norm_proofs import rule_words
 
 from ..submitted import describe_submitted
@@ -41,7 +40,7 @@ _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer'
 def log_output(replica: Path) -> Output:
     """Show the history of a replica, one block per line."""
     blocks: list[dict[str, Any]] = [
-        _row(entry) | {"proof": _describe_proofs(entry)} for entry in entries(replica)
+        block_row(entry) | {"proof": _describe_proofs(entry)} for entry in entries(replica)
     ]
     rows = [
         (
@@ -84,29 +83,8 @@ def json_lines(replica: Path) -> Iterator[str]:
 
 def csv_lines(replica: Path) -> Iterator[str]:
     """Yield the history as lines of CSV, the header with the first."""
-    for height, row in enumerate(map(_row, entries(replica))):
+    for height, row in enumerate(map(block_row, entries(replica))):
         yield csv_text([row.keys(), row.values()] if height == 0 else [row.values()])
-
-
-def _row(entry: Entry) -> dict[str, Any]:
-    """The row of a block in the history."""
-    core, seal = entry.block.core, entry.block.seal
-    body = core.body
-    model = body if isinstance(body, ModelCandidate) else None
-    summed = body if isinstance(body, ModelCandidate | CollectionCandidate) else None
-    return {
-        "height": core.height,
-        "type": core.type.value,
-        "proposer": core.proposer or "",
-        "authors": "" if summed is None else " ".join(each.author for each in summed.updates),
-        "global_score": None if model is None else model.global_score,
-        "accepting": sum(verdict.accept for verdict in seal.verdicts),
-        "rejecting": sum(not verdict.accept for verdict in seal.verdicts),
-        "votes": len(seal.votes),
-        "time_us": core.time_us,
-        "core_hash": entry.core_hash.hex(),
-        "about": summary(body) if isinstance(body, Notice) else "",
-    }
 
 
 def _whole(entry: Entry) -> dict[str, Any]:

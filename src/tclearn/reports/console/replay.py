@@ -46,7 +46,9 @@ _VERBS: Final = {
 def replay_output(run: Path, replay: Replay, timeline: Timeline | None) -> Output:
     """Show the timeline, if there is one, and the comparison."""
     lines = () if timeline is None else timeline_lines(timeline, replay.trace)
-    return Output([*lines, *_parts(replay)], _as_json(run, replay, timeline), replay.exit_status)
+    return Output(
+        [*lines, *comparison_parts(replay)], _as_json(run, replay, timeline), replay.exit_status
+    )
 
 
 def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, Any]:
@@ -70,6 +72,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
         "differences": list(replay.differences),
         "findings": [each.as_json() for each in replay.findings],
         "unchecked": list(replay.unchecked),
+        "limits": list(replay.limits),
         "told": None
         if timeline is None
         else {
@@ -80,7 +83,8 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
     }
 
 
-def _parts(replay: Replay) -> Iterator[Part]:
+def comparison_parts(replay: Replay) -> Iterator[Part]:
+    """Yield the replicas, the differences and the verdict."""
     if replay.replayed:
         rows = [(name, *_ends(pair, whole=replay.whole)) for name, pair in replay.replicas.items()]
         yield from (Table(("replica", "recorded", "replayed"), rows), "")
@@ -95,6 +99,7 @@ def _parts(replay: Replay) -> Iterator[Part]:
         yield f"and {hidden} more: see --json"
     for each in replay.unchecked:
         yield unsure("not compared"), f" {each}"
+    yield from replay.limits
     yield from ("", _VERDICTS[replay.exit_status])
 
 

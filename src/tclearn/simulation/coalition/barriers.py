@@ -47,7 +47,7 @@ def replay_to_monitors(
 ) -> None:
     """Pass the ledgers of a resumed run to its monitors and to `restarts`, block by block.
 
-    Events that no ledger holds are lost: unrecorded violations, unused updates, and traffic.
+    Events that no ledger holds are lost: unrecorded violations and verdicts, and traffic.
     """
     checker, recorder = monitor.checker, monitor.recorder
     replicas = [(host.instance, member.node, member.replica.blocks()) for host, member in hosts]

@@ -98,6 +98,7 @@ def simulate(
         run.open_hosts(trace, ledgers)
         if barrier is not None:
             run.restore_loop_states(barrier)
+            run.restore_updates(barrier)
         run.start(resumed=barrier is not None)
         try:
             end = run.play(trace, stopped)
@@ -254,6 +255,7 @@ class _Simulation:
             states = self._newest_loop_states()
             everybody = {each: states.get(each, {}) for each in self._scenario.instances}
             save_states(self._directory, BARRIER_STATE_FILE.format(barrier.height), everybody)
+        self._directory.keep_updates(barrier.height, self._monitor.recorder.updates.take_unsaved())
         self._directory.keep_barrier(barrier)
         self._meter.switch_to(open_network(self._clock, reseed_links(self._plan.links, barrier)))
         self._segment.advance()
@@ -275,6 +277,12 @@ class _Simulation:
         for host, hospital in self._hosts:
             if (state := hospital.replica.state).height == barrier.height:
                 self._batch.states.restore(host.instance, state.head, states)
+
+    def restore_updates(self, barrier: Barrier) -> None:
+        """Give the observer the updates before a barrier, so that its counts cover all rounds."""
+        every = self._scenario.ledger.barrier_every
+        for height in range(every, barrier.height + 1, every) if every else ():
+            self._monitor.recorder.updates.restore(self._directory.read_updates(height))
 
     def outcome(self, trace: TraceWriter, end: StopReason) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""

@@ -28,7 +28,14 @@ from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, Memory
 from tclearn.osutil.directories import REMEDY, ResultDirectory
 
 from .discarded_blocks import Discarded, check_repeated
-from .resume_point import Barrier, forget_barriers, keep_barrier, remove_ledger, restore_barrier
+from .resume_point import (
+    UPDATES_FILE,
+    Barrier,
+    forget_barriers,
+    keep_barrier,
+    remove_ledger,
+    restore_barrier,
+)
 
 SCENARIO_FILE = "scenario.yaml"
 """The resolved scenario, every default spelled out."""
@@ -83,6 +90,14 @@ class RunStore(Protocol):
         """Save the state needed to resume from here; no file may be open."""
         ...
 
+    def keep_updates(self, height: int, content: bytes) -> None:
+        """Save what the observer knows of the updates before the barrier at a height."""
+        ...
+
+    def read_updates(self, height: int) -> bytes:
+        """Return what `keep_updates` has saved, or raise `StoreError`."""
+        ...
+
     def check_repeated(self, instance: str, block: Block) -> None:
         """Refuse a block that contradicts one which resuming has discarded."""
         ...
@@ -126,6 +141,13 @@ class MemoryRun:
 
     def keep_barrier(self, barrier: Barrier) -> None:
         """Save nothing: a run in memory cannot be resumed."""
+
+    def keep_updates(self, height: int, content: bytes) -> None:
+        """Save nothing: a run in memory cannot be resumed."""
+
+    def read_updates(self, height: int) -> bytes:
+        """Raise `StoreError`: nothing was saved."""
+        raise StoreError(f"a run in memory has no barrier at height {height}")
 
     def check_repeated(self, instance: str, block: Block) -> None:
         """Accept any block: none was discarded."""
@@ -178,6 +200,14 @@ class RunDirectory(ResultDirectory):
         keep_barrier(self.path, self.path / LEDGER_FOLDER, barrier)
         self._forget_loop_states(kept=BARRIER_STATE_FILE.format(barrier.height))
 
+    def keep_updates(self, height: int, content: bytes) -> None:
+        """Save what the observer knows of the updates before the barrier at a height."""
+        self.write(UPDATES_FILE.format(height), content)
+
+    def read_updates(self, height: int) -> bytes:
+        """Return what `keep_updates` has saved, or raise `StoreError`."""
+        return _read_file(self.path / UPDATES_FILE.format(height))
+
     def _forget_loop_states(self, kept: str = "") -> None:
         with self.writing():
             for file in self.path.glob(f"{HOSPITALS_FOLDER}/*/{BARRIER_STATE_FILE.format('*')}"):
@@ -195,10 +225,7 @@ class RunDirectory(ResultDirectory):
     def read_private(self, instance: str, name: str) -> bytes:
         """Return what `keep_private` has kept, or raise `StoreError`."""
         file = self.path / HOSPITALS_FOLDER / replica_name(instance) / name
-        try:
-            return read_regular(file, BLOB_SIZE_MAX)
-        except OSError as error:
-            raise StoreError(f"cannot read {file}: {error.strerror}") from None
+        return _read_file(file)
 
     def flush(self) -> None:
         """Put every file of the run on the disk."""
@@ -272,3 +299,10 @@ class RunDirectory(ResultDirectory):
     def write_summary(self, summary: Mapping[str, Any]) -> None:
         """Replace ``run.json``."""
         self.write(SUMMARY_FILE, (json.dumps(summary, indent=2) + "\n").encode())
+
+
+def _read_file(file: Path) -> bytes:
+    try:
+        return read_regular(file, BLOB_SIZE_MAX)
+    except OSError as error:
+        raise StoreError(f"cannot read {file}: {error.strerror}") from None

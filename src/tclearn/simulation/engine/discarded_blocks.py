@@ -2,7 +2,8 @@
 
 A resumed run computes the blocks after its barrier again. If a package or a checkpoint has changed
 meanwhile, they differ from blocks that others may have copied, and other updates would be published
-under the same noise and masks. The run therefore stops before it records such a block.
+under the same noise and masks. A rehearsal on a copy finds that out before any block is cut off,
+and the run itself would stop before it records such a block.
 """
 
 import json
@@ -63,6 +64,12 @@ def check_repeated(discarded: Discarded, replica: str, block: Block) -> None:
             f"the resumed run computes another block at height {block.core.height} than before "
             "it was interrupted; restore the packages and files that changed, or start a new run"
         )
+
+
+def list_places(discarded: Discarded) -> set[tuple[str, int]]:
+    """The replica and the height of each discarded block."""
+    places = (key.partition("/") for key in discarded)
+    return {(replica, int(height)) for replica, _, height in places if height.isdecimal()}
 
 
 def _digests(replica: str, block: Block) -> Iterator[tuple[str, str]]:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean, median
+from typing import Any
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
@@ -14,11 +15,14 @@ from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, RecordType, decode_block
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.checkpoint import Note
+from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.notice import (
+    Notice,
     OpinionNotice,
     RollBackNotice,
+    summary,
 )
 from tclearn.ledger.models import AcceptedModel
 from tclearn.ledger.state import ChainState
@@ -78,6 +82,27 @@ def entries(directory: Path) -> Iterator[Entry]:
                 yield Entry(block, value, record, norm)
     except Violation as violation:
         raise StoreError(f"{directory}: {violation}; see tclearn audit") from None
+
+
+def block_row(entry: Entry) -> dict[str, Any]:
+    """The row of a block in the history."""
+    core, seal = entry.block.core, entry.block.seal
+    body = core.body
+    model = body if isinstance(body, ModelCandidate) else None
+    summed = body if isinstance(body, ModelCandidate | CollectionCandidate) else None
+    return {
+        "height": core.height,
+        "type": core.type.value,
+        "proposer": core.proposer or "",
+        "authors": "" if summed is None else " ".join(each.author for each in summed.updates),
+        "global_score": None if model is None else model.global_score,
+        "accepting": sum(verdict.accept for verdict in seal.verdicts),
+        "rejecting": sum(not verdict.accept for verdict in seal.verdicts),
+        "votes": len(seal.votes),
+        "time_us": core.time_us,
+        "core_hash": entry.core_hash.hex(),
+        "about": summary(body) if isinstance(body, Notice) else "",
+    }
 
 
 def entry_at(directory: Path, height: int) -> Entry:

@@ -1,6 +1,6 @@
 """Turns the outcome of a simulation into the tables and the summary of its run.
 
-An audit repeats the simulation, calls the same function and compares what it writes. Every result
+An audit repeats the simulation, calls `write_results` and compares what it writes. Every result
 must therefore follow from the run's inputs alone, and never from the clock or the folder's name.
 """
 
@@ -13,7 +13,7 @@ from tclearn.ledger.storage.folder_names import replica_name
 
 from ..coalition.bootstrap import Coalition
 from ..coalition.evaluation import with_baseline_models
-from ..coalition.learning.scorable import reported_score
+from ..coalition.learning.scorable import find_unscored, reported_score
 from ..coalition.outcome import Outcome
 from ..coalition.workers import Workers
 from ..engine.directory import RunDirectory
@@ -26,10 +26,34 @@ from .norm_proofs import count_proofs
 from .performance_files import measure_dimensions, write_performance
 from .record_scores import measure_records, published_row_counts
 from .selection import count_selection
-from .summary import InvariantResult, Loss, PrivacySummary, ReplicaEnd, Score, Summary
+from .summary import (
+    RUNNING,
+    InvariantResult,
+    Loss,
+    PrivacySummary,
+    ReplicaEnd,
+    Score,
+    Signatures,
+    Summary,
+)
 from .threshold_he_attacks import try_cheats
 from .warnings import list_warnings
 from .wire_meter import WireMeter
+
+
+def begin_summary(scenario: Scenario, coalition: Coalition) -> Summary:
+    """What the inputs of a run say of it before its first round."""
+    plan = coalition.plan
+    unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
+    provider = next(key.provider for key in coalition.keys.values())
+    return Summary(
+        status=RUNNING,
+        scenario=scenario.name,
+        seed=scenario.seed,
+        signatures=Signatures(scenario.signature, provider),
+        chain_id=coalition.chain_id.hex(),
+        unscored=tuple(unscored) or None,
+    )
 
 
 def write_results(
@@ -46,8 +70,7 @@ def write_results(
     if outcome.stopped_by is None and outcome.on_test is not None:
         on_test = with_baseline_models(outcome.on_test, scenario, coalition, workers)
         outcome = replace(outcome, on_test=on_test)
-    screened = _screen(scenario, coalition, outcome)
-    summary = summarise_outcome(beginning, outcome, screened)
+    summary = summarise_outcome(beginning, outcome)
     summary = _with_measurements(summary, scenario, coalition, outcome)
     summary = replace(summary, warnings=tuple(list_warnings(scenario, coalition, outcome)) or None)
     summary = replace(summary, wire=None if meter is None else meter.counted)
@@ -96,8 +119,13 @@ def _with_measurements(
     return summary
 
 
-def _screen(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Screening | None:
-    """Screen the test set with the accepted model, if the scenario asks for it."""
+def measure_screening(
+    scenario: Scenario, coalition: Coalition, outcome: Outcome
+) -> Screening | None:
+    """Screen the test set with the accepted model, if the scenario asks for it.
+
+    This has real times and fresh randomness, so it is no part of `write_results`.
+    """
     if scenario.screening is None or outcome.stopped_by is not None:
         return None
     from ..screening.trial import screen_test_set
@@ -106,9 +134,7 @@ def _screen(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Scree
     return screen_test_set(coalition.cohort, outcome.model, count, scenario.seed)
 
 
-def summarise_outcome(
-    beginning: Summary, outcome: Outcome, screened: Screening | None = None
-) -> Summary:
+def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
     """The summary of a run that has stopped."""
     test_scores, privacy_loss = outcome.on_test, outcome.privacy_loss
     return replace(
@@ -152,7 +178,6 @@ def summarise_outcome(
             replica_name(row.instance): ReplicaEnd(row.height, row.chain_head.hex())
             for row in outcome.instances
         },
-        screening=screened,
     )
 
 

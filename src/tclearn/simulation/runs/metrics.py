@@ -1,6 +1,7 @@
 """Writes the tables of a run as CSV: one file for each kind, one row for each thing."""
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from math import isnan
 from pathlib import Path
@@ -91,6 +92,14 @@ def write_tables(outcome: Outcome, folder: Path) -> None:
             (folder / f"{name}.csv").write_bytes(csv_text((COLUMNS[name], *table)).encode())
     except OSError as error:
         raise StoreError(f"cannot write the tables in {folder}: {error.strerror}") from None
+
+
+def remove_tables(folder: Path) -> None:
+    """Remove the tables, and their folder unless it has files of the user."""
+    with suppress(OSError):
+        for name in COLUMNS:
+            (folder / f"{name}.csv").unlink(missing_ok=True)
+        folder.rmdir()
 
 
 def _cells(name: str, row: object) -> list[object]:

@@ -17,6 +17,7 @@ from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
 
 from .errors import ReportError
 from .recorded import locate_run_data
+from .scenario_check import check_committed
 from .walk import BrokenBlock, walk
 
 if TYPE_CHECKING:
@@ -96,7 +97,8 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     Raises:
         DataError: The data cannot be read.
         MisfitError: The model is code that the user has not allowed.
-        ReportError: The data of the run are not here, or the ledger does not reach the height.
+        ReportError: The scenario was edited, the data of the run are not here, or the ledger does
+            not reach the height.
     """
     from tclearn.fl.model import as_module, from_bytes, read_model_spec
     from tclearn.fl.pipeline import PreprocessingModel
@@ -104,6 +106,7 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
 
     from ..coalition.learning.architecture import build_architecture
 
+    check_committed(run, scenario)  # it decides how the features are prepared
     choose_kernels()  # torch would otherwise choose for a later run of this process
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:

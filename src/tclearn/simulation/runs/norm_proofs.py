@@ -101,8 +101,14 @@ def proven_words(norm_bound: float) -> str:
 
 def rule_words(rule: "NormRule") -> str:
     """The guarantee of the rule in a genesis; in integer units if its quantiser is unknown."""
+    bound = read_norm_bound(rule)
+    return f"integer {proven_words(rule.bound)}" if bound is None else proven_words(bound)
+
+
+def read_norm_bound(rule: "NormRule") -> float | None:
+    """The bound of the rule in a genesis; None if its quantiser is unknown."""
     clip = _CLIP.search(rule.quantiser)
-    return proven_words(float.fromhex(clip[1])) if clip else f"integer {proven_words(rule.bound)}"
+    return float.fromhex(clip[1]) if clip else None
 
 
 def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:

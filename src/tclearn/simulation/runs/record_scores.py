@@ -66,7 +66,7 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
             moments.append(_moment(step))
             last = step.after
     return RecordsResult(
-        years=tuple(_years(scenario, moments, score)),
+        years=tuple(_years(scenario, plan.random_secret, moments, score)),
         withdrawn=rounded_count(_withdrawn_count(data.timeline)),
         not_unlearned=tuple(
             node
@@ -111,7 +111,9 @@ def _withdrawn_count(timeline: Timeline) -> int:
     )
 
 
-def _years(scenario: Scenario, moments: Sequence[_Moment], score: _Scorer) -> Iterator[YearScore]:
+def _years(
+    scenario: Scenario, secret: bytes | None, moments: Sequence[_Moment], score: _Scorer
+) -> Iterator[YearScore]:
     section, last = scenario.data.arrivals, min(moments[-1].round, scenario.rounds)
     if section is None or not last or score(moments[0].model, last) is None:
         return
@@ -121,7 +123,8 @@ def _years(scenario: Scenario, moments: Sequence[_Moment], score: _Scorer) -> It
     unused = scenario.data.model_copy(
         update={"arrivals": section.model_copy(update={"used": False})}
     )
-    baseline = _undisturbed_models(scenario.model_copy(update={"data": unused}), ends.keys())
+    without_arrivals = scenario.model_copy(update={"data": unused})
+    baseline = _undisturbed_models(without_arrivals, secret, ends.keys())
     for number, moment in ends.items():
         ours, theirs = score(moment.model, number), score(baseline[number], number)
         if ours is not None and theirs is not None:
@@ -131,15 +134,15 @@ def _years(scenario: Scenario, moments: Sequence[_Moment], score: _Scorer) -> It
             )
 
 
-def _undisturbed_models(scenario: Scenario, rounds: Set[int]) -> Mapping[int, bytes]:
+def _undisturbed_models(
+    scenario: Scenario, secret: bytes | None, rounds: Set[int]
+) -> Mapping[int, bytes]:
     """The models after some rounds if all hospitals only train, validate and vote."""
     without = {"faults": (), "notices": (), "proof": None, "protection": None}
     plain = scenario.model_copy(update={**without, "protocol": ProtocolSection(quarantine_after=0)})
-    return {
-        number: file
-        for number, file in models_by_round(plain, bootstrap(plain))
-        if number in rounds
-    }
+    # With the secret of the run, an audit draws the same privacy noise.
+    coalition = bootstrap(plain, random_secret=secret)
+    return {number: file for number, file in models_by_round(plain, coalition) if number in rounds}
 
 
 def _costs(moments: Sequence[_Moment], score: _Scorer) -> Iterator[UnlearningCost]:

@@ -1,6 +1,6 @@
 """Reads the files of `tclearn run` as data frames, and checks their form.
 
-The tables are the run's own claims. `tclearn audit` verifies the ledgers.
+The tables are the run's own claims. `tclearn audit --level L5` computes them again.
 """
 
 import json
@@ -17,6 +17,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import open_regular
 from tclearn.osutil.unpacked import Unpacked, packed_path
 
@@ -97,6 +98,24 @@ class RunResult(Displayable):
         return (self.path / METRICS_FOLDER).is_dir()
 
     @property
+    def blocks(self) -> "pd.DataFrame":
+        """One row per block, read from the ledger itself as ``tclearn ledger log`` does.
+
+        Raises:
+            StoreError: The ledger is missing or damaged.
+        """
+        import pandas as pd
+
+        from .frames import with_units
+        from .history import block_row, entries, replica_directory
+
+        replica = replica_directory(self.path, None)
+        rows = [block_row(each) for each in entries(replica)]
+        if not rows:
+            raise StoreError(f"{replica} contains no block")
+        return with_units(pd.DataFrame(rows).astype({"global_score": "Int64"}))
+
+    @property
     def rounds(self) -> "pd.DataFrame":
         """One row per height, as the first hospital to record it did.
 
@@ -169,7 +188,8 @@ class RunResult(Displayable):
                 `tclearn.run` keeps the permission that the run had.
 
         Raises:
-            ReportError: The data of the run have moved, or the ledger does not reach the height.
+            ReportError: The scenario was edited, the data of the run have moved, or the ledger
+                does not reach the height.
             ScenarioError: The model or the task is code that is not allowed to run.
         """
         from .models import trained_model
@@ -211,18 +231,23 @@ class RunResult(Displayable):
         return self.path / name
 
     def _table(self, name: str) -> "pd.DataFrame":
-        from .frames import read_table, with_units  # pandas takes half a second to load
+        from .frames import with_units  # pandas takes half a second to load
 
         if name not in self._tables:
-            path = self.path / METRICS_FOLDER / f"{name}.csv"
-            if not path.is_file() and self.status not in WHOLE:
-                why = f"the run is {self.status}" if self.status == "running" else "the run failed"
-                raise ReportError(
-                    f"{self.path} has no table {name!r}: {why}, and tables are written when a run "
-                    f"stops; its blocks can be read: tclearn ledger log {self.path}"
-                )
-            self._tables[name] = with_units(read_table(path, COLUMNS[name]))
+            self._tables[name] = with_units(self._read_table(name))
         return self._tables[name]
+
+    def _read_table(self, name: str) -> "pd.DataFrame":
+        from .frames import read_table
+
+        path = self.path / METRICS_FOLDER / f"{name}.csv"
+        if not path.is_file() and self.status not in WHOLE:
+            why = f"the run is {self.status}" if self.status == "running" else "the run failed"
+            raise ReportError(
+                f"{self.path} has no table {name!r}: {why}, and tables are written when a run "
+                f"stops; its blocks can be read: tclearn ledger log {self.path}"
+            )
+        return read_table(path, COLUMNS[name])
 
 
 RunResults = RunResult

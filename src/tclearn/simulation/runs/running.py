@@ -7,7 +7,6 @@ Both run a scenario in its directory, write the tables, and record the result or
 ``run.json``.
 """
 
-import shutil
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
@@ -36,8 +35,6 @@ from .recorded import pack_scenario, private_lists
 from .results import RunResult
 from .summary import (
     FAILED,
-    RUNNING,
-    Signatures,
     Summary,
     read_summary,
 )
@@ -131,7 +128,7 @@ def run(
     from ..coalition.bootstrap import bootstrap
     from ..coalition.learning.local_training import check_device
     from ..coalition.learning.own_code_trial import try_own_code
-    from ..coalition.learning.scorable import find_unscored
+    from .measuring import begin_summary
     from .secret_file import write_secret
     from .selection_quorum import check_smallest_quorum
     from .time_left import timing_rounds
@@ -146,24 +143,17 @@ def run(
     if sentence := try_own_code(scenario, plan, coalition.cohort):
         warn(sentence)
     needs = _check_needs(scenario, coalition, out or RUNS_FOLDER, warn)
-    unscored = find_unscored(plan.model, plan.thresholds, coalition.cohort, scenario.hospitals)
-    if unscored:
-        warn(f"votes {unscored_words(unscored)}")
+    beginning = begin_summary(scenario, coalition)
+    if beginning.unscored:
+        warn(f"votes {unscored_words(beginning.unscored)}")
     if sentence := check_smallest_quorum(coalition.genesis):
         warn(sentence)
-    beginning = Summary(
-        status=RUNNING,
-        scenario=scenario.name,
-        seed=scenario.seed,
+    beginning = replace(
+        beginning,
         started=datetime.now(UTC).isoformat(timespec="seconds"),
         environment=dict(made_by.environment),
         sources=made_by.sources.hex(),
-        signatures=Signatures(
-            scenario.signature, next(key.provider for key in coalition.keys.values())
-        ),
-        chain_id=coalition.chain_id.hex(),
         repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
-        unscored=tuple(unscored) or None,
     )
     with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
         directory = (
@@ -220,7 +210,8 @@ def resume(
     Raises:
         ReportError: There is no such run.
         ScenarioError: `data` is not the data set of the run.
-        StoreError: The run has ended, has no barrier, or was made by other versions.
+        StoreError: The run has ended, has no barrier, was made by other versions, or now computes
+            other blocks than it has recorded. It is then unchanged.
     """
     from .resuming import read_resume_inputs
 
@@ -238,6 +229,8 @@ def resume_from(
     engine: EngineChoice = DEFAULT_ENGINE,
 ) -> RunResult:
     """Resume a run whose inputs have already been read."""
+    from .metrics import remove_tables
+    from .rehearsal import rehearse
     from .resuming import count_rounds
     from .time_left import timing_rounds
     from .worker_choice import open_workers
@@ -247,8 +240,11 @@ def resume_from(
     done_count = count_rounds(out, directory.last_barrier().height)
     left = _check_needs(scenario, coalition, out, warn, done_count)
     with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
+        signal = rehearse(out, inputs, replace(workers, stopped=stop.signal))
+        if signal is not None:
+            return RunResult(out, earlier.as_json(), earlier, stopped_by=signal)
         barrier = directory.go_back()
-        shutil.rmtree(directory.metrics, ignore_errors=True)
+        remove_tables(directory.metrics)
         resumed_at = (*(earlier.resumed_at or ()), barrier.height)
         beginning = replace(earlier.beginning, resumed_at=resumed_at)
         directory.write_summary(beginning.as_json())
@@ -273,7 +269,7 @@ def _execute(
 ) -> RunResult:
     """Simulate a run, or the rest of one, and write its results."""
     from ..coalition.run import simulate
-    from .measuring import write_results
+    from .measuring import measure_screening, write_results
     from .wire_meter import make_wire_meter
 
     with _record_failure(directory, beginning):
@@ -283,6 +279,7 @@ def _execute(
             scenario, coalition, directory, progress, stop.signal, meter, barrier, interruptible
         )
         summary = write_results(directory, scenario, coalition, beginning, outcome, workers, meter)
+        summary = replace(summary, screening=measure_screening(scenario, coalition, outcome))
         directory.flush()  # before the summary says that all is there
         directory.write_summary(summary.as_json())
         has_ended = outcome.ending is Ending.FINISHED

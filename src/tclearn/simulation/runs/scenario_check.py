@@ -1,15 +1,19 @@
 """Compares the scenario in a run's folder with the one that its genesis commits to."""
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
-from tclearn.ledger.errors import Violation
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.loading.scenario import committed_scenario_digest
 
 from ..engine.directory import SCENARIO_FILE
+from .errors import ReportError
+from .walk import ChainStep, walk
 
 FIRST_FORMAT: Final = 4
 """The first ledger format whose results later versions reproduce."""
@@ -48,3 +52,22 @@ def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
         f"{SCENARIO_FILE}, or a file that it names, is not the one that the genesis commits to",
         {SCENARIO_FILE: Violation("SCENARIO_DIFFERS", expected, actual)},
     )
+
+
+def check_committed(run: Path, scenario: Scenario) -> None:
+    """Check that the scenario in a run's folder is the committed one, before it is relied on.
+
+    A run without a readable genesis passes: it has no model to use, and is never valid.
+
+    Raises:
+        ReportError: It is another, or one of its files cannot be read.
+    """
+    try:
+        first = next(walk(choose_reference(run).directory), None)
+    except StoreError:
+        return
+    try:
+        if isinstance(first, ChainStep):
+            check_scenario(scenario, first.after.genesis)
+    except IncomparableError as error:
+        raise ReportError(f"{run}: {error}; restore it, or see tclearn audit --level L4") from None

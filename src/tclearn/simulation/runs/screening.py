@@ -21,6 +21,7 @@ from ..screening.trial import sample_rows, screen_cohort, screen_test_set
 from ..screening.years import TRAINING, run_vault_trial
 from .models import recorded_model
 from .recorded import locate_run_data, read_run_scenario
+from .scenario_check import check_committed
 
 KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
 """The models that are trained here, by their hidden units."""
@@ -34,6 +35,7 @@ def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str,
     """Screen the test set of a run with its accepted model."""
     pin()
     scenario, source = read_run_scenario(run), recorded_model(run)
+    check_committed(run, scenario)
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise ScenarioError(

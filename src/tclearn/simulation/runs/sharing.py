@@ -41,6 +41,7 @@ from tclearn.osutil.directories import ResultDirectory
 
 from ..engine.findings import Invariant
 from .results import RunResult, load_run
+from .scenario_check import check_committed
 
 _PUBLIC_KEYS: Final = (
     *("status", "scenario", "signatures", "chain_id", "chain_head", "replicas"),
@@ -83,6 +84,7 @@ def share_run(
         StoreError: The copy would give away secrets, or cannot be written; none is left then.
     """
     result, genesis = load_run(run), _read_genesis(run)
+    check_committed(run, result.scenario)  # it says which secrets a copy would give away
     directory = _CopyDirectory(out)
     if out.resolve().is_relative_to(run.resolve()):
         raise StoreError(f"{out} is inside the run; give another directory with --out")

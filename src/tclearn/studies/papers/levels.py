@@ -9,7 +9,7 @@ from tclearn.analysis.leakage.matrix import (
     make_wiretap,
     most_updates_read,
 )
-from tclearn.analysis.replay.rerun import replay_in_scratch
+from tclearn.analysis.replay.repetition import replay_in_scratch
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.inputs import RunInputs
 
@@ -51,7 +51,8 @@ def _observe(cell: Cell) -> ObservedCell:
     scenario = build_scenario(cell.task, replication_seed(cell.task.seed, 0))
     inputs = RunInputs(scenario, bootstrap(scenario))
     tap = make_wiretap(inputs)
-    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as (directory, outcome):
+    with replay_in_scratch(inputs, lambda *_: None, follower=tap) as repetition:
+        directory, outcome = repetition.directory, repetition.outcome
         listener, *_, auditor = build_matrix(tap, inputs, directory).rows
         member_updates = most_updates_read(tap, inputs.coalition, directory)
     return ObservedCell(

@@ -3,12 +3,14 @@
 Only the observer uses it. It is not part of any message, trace or ledger.
 """
 
-from dataclasses import dataclass, field, replace
+import json
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum, unique
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -62,22 +64,28 @@ class UpdateRow:
     fate: UpdateOutcome
 
 
+_Name = tuple[int, str]
+"""The slot of an update, and a text that identifies its entry."""
+
+
 class UpdateLog:
     """Collects the updates that are submitted during a run."""
 
     def __init__(self) -> None:
-        self._submitted: dict[tuple[int, str], tuple[UpdateEntry, Origin]] = {}
-        self._refused: dict[tuple[int, UpdateEntry], set[str]] = {}
-        self._outcomes: dict[tuple[int, UpdateEntry], UpdateOutcome] = {}
+        self._submitted: dict[tuple[int, str], tuple[str, Origin]] = {}
+        self._refused: dict[_Name, set[str]] = {}
+        self._outcomes: dict[_Name, UpdateOutcome] = {}
+        self._unsaved: set[tuple[int, str]] = set()
         self._collected = 0  # the slot of the last collection, in which its updates were submitted
 
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """Record an update; one that is recomputed after a crash replaces the first."""
-        self._submitted[slot, instance] = entry, replace(origin, integers=None)
+        self._submitted[slot, instance] = _identify(entry), replace(origin, integers=None)
+        self._unsaved.add((slot, instance))
 
     def refused(self, instance: str, slot: int, entry: UpdateEntry) -> None:
         """Record that an instance found a proof invalid."""
-        self._refused.setdefault((slot, entry), set()).add(instance)
+        self._refused.setdefault((slot, _identify(entry)), set()).add(instance)
 
     def recorded(self, block: Block) -> None:
         """Record the outcome of the updates in a block's candidate."""
@@ -89,10 +97,33 @@ class UpdateLog:
             outcome = UpdateOutcome.ACCEPTED if is_accepted else UpdateOutcome.REJECTED
             slot = block.core.slot if body.collection is None else self._collected
             for entry in body.updates:
-                self._outcomes[slot, entry] = outcome
+                self._outcomes[slot, _identify(entry)] = outcome
             for entry in body.left_out:
                 if entry.author in body.outranked:
-                    self._outcomes[slot, entry] = UpdateOutcome.OUTRANKED
+                    self._outcomes[slot, _identify(entry)] = UpdateOutcome.OUTRANKED
+
+    def take_unsaved(self) -> bytes:
+        """Encode the updates since the last call, for `restore`; the ledger has their outcomes."""
+        saved = []
+        for slot, instance in sorted(self._unsaved):
+            entry, origin = self._submitted[slot, instance]
+            refused_by = sorted(self._refused.get((slot, entry), ()))
+            saved.append((slot, instance, entry, asdict(origin), refused_by))
+        self._unsaved.clear()
+        return json.dumps(saved).encode()
+
+    def restore(self, content: bytes) -> None:
+        """Add the updates that `take_unsaved` has encoded.
+
+        Raises:
+            StoreError: The content is damaged.
+        """
+        try:
+            for slot, instance, entry, origin, refused_by in json.loads(content):
+                self._submitted[int(slot), str(instance)] = entry, Origin(**origin)
+                self._refused[slot, entry] = set(refused_by)
+        except (ValueError, TypeError, RecursionError):
+            raise StoreError("the updates that were saved at a barrier are damaged") from None
 
     def rows(self) -> tuple[UpdateRow, ...]:
         """One row per update, by round and name."""
@@ -106,3 +137,8 @@ class UpdateLog:
             )
             for (slot, instance), (entry, origin) in sorted(self._submitted.items())
         )
+
+
+def _identify(entry: UpdateEntry) -> str:
+    proof = "" if entry.proof is None else entry.proof.hex()
+    return f"{entry.author} {entry.update.hex()} {entry.sample_count} {proof}"

@@ -1,0 +1,115 @@
+"""An audit at any level, from the arguments of ``tclearn audit`` or of `tclearn.audit`."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from tclearn.formatting.shell import command_line
+from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
+from tclearn.ledger.audit.target import AuditTarget, identify_target, ledger_size
+from tclearn.ledger.errors import LedgerError, StoreError
+from tclearn.ledger.transparency.anchor import parse_anchor
+from tclearn.ledger.transparency.policy import parse_policy
+from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
+from tclearn.osutil.files import parse_input
+from tclearn.simulation.runs.audit_files import resume_points
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlannedAudit:
+    """An audit whose arguments have been read and checked."""
+
+    directory: Path
+    subject: AuditTarget
+    """The run or the single replica in that directory."""
+    options: AuditOptions
+    data: Path | None
+    """The data set of the run, if it has moved."""
+    engine: EngineChoice
+    """Where level L5 trains."""
+
+    def run(self, progress: Callable[[str, int, int], None] = lambda *_: None) -> AuditReport:
+        """Make the audit; `progress` receives the current task, the work done, and the total."""
+        done_bytes, total_bytes = 0, ledger_size(self.subject.replicas)
+
+        def advance(size_bytes: int) -> None:
+            nonlocal done_bytes
+            done_bytes += size_bytes
+            progress("auditing", done_bytes, total_bytes)
+
+        advance(0)
+        report = audit_run(self.directory, self.options, advance)
+        if self.options.level < Level.L4:
+            return report
+        from .replay.audit import add_replay_findings
+
+        return add_replay_findings(
+            report, self.directory, self.options, progress, self.data, self.engine
+        )
+
+
+def plan_audit(
+    directory: Path,
+    *,
+    level: str,
+    anchor: Path | None,
+    copies: Sequence[Path],
+    policy: Path | None,
+    data: Path | None,
+    tolerance: str | float | None,
+    engine: EngineChoice,
+    resume_from: Path | None = None,
+    thread_count: int = 1,
+) -> PlannedAudit:
+    """Read the files and values that a user gives for an audit.
+
+    Raises:
+        LedgerError: An argument is invalid, or does not fit the level.
+        StoreError: A file cannot be read, or the directory is neither a run nor a replica.
+    """
+    if str(level).upper() not in Level.__members__:
+        level_names = ", ".join(Level.__members__)
+        raise LedgerError(f"--level: expected one of {level_names}, found {level!r}")
+    options = AuditOptions(
+        level=Level[level.upper()],
+        thread_count=thread_count,
+        copies=tuple(copies),
+        anchor=None if anchor is None else parse_input(parse_anchor, anchor),
+        anchor_source=str(anchor),
+        policy=None if policy is None else parse_input(parse_policy, policy),
+        resume={} if resume_from is None else resume_points(resume_from),
+        tolerance_ppm=None if tolerance is None else _parse_tolerance(tolerance),
+    )
+    if tolerance is not None and options.level < Level.L5:
+        raise LedgerError("--tolerance compares retrained models; add --level L5")
+    if engine != DEFAULT_ENGINE and options.level < Level.L5:
+        raise LedgerError("workers repeat the training; add --level L5, or use --threads")
+    for path in copies:
+        if not path.is_dir():
+            raise StoreError(f"{path} is not the directory of a replica")
+    if directory.suffix.lower() in (".yaml", ".yml") and not directory.is_dir():
+        run = command_line(["tclearn", "run", str(directory)])
+        raise StoreError(f"{directory} is a scenario; audit the folder of its run: {run}")
+    subject = identify_target(directory)
+    if subject.alone and options.level >= Level.L4:
+        raise StoreError(
+            f"{directory} is a single replica; level {options.level.name} needs the directory of "
+            "the run"
+        )
+    return PlannedAudit(
+        directory=directory, subject=subject, options=options, data=data, engine=engine
+    )
+
+
+def _parse_tolerance(share: str | float) -> int:
+    """The millionths of a share; a whole step would accept a round without any training."""
+    from tclearn.config.errors import ScenarioError
+    from tclearn.config.units import PPM, parse_fraction
+
+    try:
+        tolerance_ppm = parse_fraction(share)
+    except ScenarioError as error:
+        raise LedgerError(f"--tolerance: {error}") from None
+    if tolerance_ppm == PPM:
+        raise LedgerError("--tolerance: expected less than a whole step; for 1 %, write 1%")
+    return tolerance_ppm

@@ -1,0 +1,169 @@
+"""Decides whether rounding explains the difference between a signed and a recomputed value.
+
+A score that counts rows changes by rounding only if some row is nearly tied. Its rounding is
+therefore measured, by disturbing the model's outputs in their last digits. A value that only one
+side has is never explained. Source: docs/auditing.md, on another machine.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from enum import IntEnum
+from functools import partial
+from typing import Final
+
+import numpy as np
+import torch
+
+from tclearn.config.units import PPM
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, Weights, in_batches, scores
+from tclearn.fl.validate import Check, Reason
+from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_scores
+
+_SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})
+"""The scores that change only a little if the outputs of a model do."""
+_LAST_DIGITS_PPM: Final = 100
+"""The rounding of such a score, in millionths."""
+_ROUNDING_MAX_PPM: Final = 50_000
+"""A larger difference is never excused, even if one tied row of a rare class can cause it."""
+_DISTURBANCE: Final = 1e-5
+"""The relative error of an output: about a hundred times the precision of float32."""
+_THRESHOLD_FACTOR: Final = 4
+"""A threshold is an earlier score less up to three standard errors, and a row moves each."""
+_REJECTIONS: Final[Mapping[Check, Reason]] = {
+    "global": Reason.GLOBAL_SCORE,
+    "local": Reason.LOCAL_SCORE,
+}
+"""The checks that compare a score with a threshold, in the order in which they are made."""
+
+
+class Gap(IntEnum):
+    """The size of a difference."""
+
+    ROUNDING = 1
+    """Rounding explains it, so a tolerance excuses it."""
+    SMALL = 2
+    """One row could cause it. It is too small to name a signer, and is never excused."""
+    LARGE = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Assessment:
+    """The content of a verdict."""
+
+    accept: bool
+    reason: str
+    scores: tuple[tuple[str, int], ...] = ()
+    """Measurements behind it, in millionths, sorted by name."""
+
+    def __str__(self) -> str:
+        scores = format_scores(self.scores)
+        return f"{'accept' if self.accept else 'reject'}, {self.reason}{scores}"
+
+
+def measure_rounding(spec: ModelSpec, weights: Weights, samples: Samples, score: str) -> int:
+    """How far other kernels can move the score of a model on a set, in millionths."""
+    if score in _SMOOTH_SCORES:
+        return _LAST_DIGITS_PPM
+
+    def score_with(error: float) -> int:
+        model = partial(_disturb_outputs, spec, weights, error)
+        tallies = spec.task.tally_model(score, model, in_batches(spec, samples))
+        return spec.task.score(score, tallies) or 0
+
+    # The same disturbance in both directions turns every near tie at least once.
+    exact = score_with(0)
+    return max(abs(score_with(error) - exact) for error in (_DISTURBANCE, -_DISTURBANCE))
+
+
+def _disturb_outputs(
+    spec: ModelSpec, weights: Weights, error: float, features: torch.Tensor
+) -> torch.Tensor:
+    outputs = scores(spec, weights, features).detach()
+    noise = np.random.default_rng(0).standard_normal(outputs.shape, dtype=np.float32)
+    # An output near zero is a difference of larger terms, and has their error.
+    size = outputs.abs() + outputs.abs().median()
+    return outputs + error * size * torch.from_numpy(noise)
+
+
+@dataclass(frozen=True, slots=True)
+class SetRounding:
+    """The rounding of the scores on one set."""
+
+    score: str
+    """The name of the score."""
+    row_count: int
+    measure_ppm: Callable[[], int]
+    """Returns `measure_rounding`, which is only computed if it is needed."""
+
+    def grade(self, difference_ppm: int, factor: int = 1) -> Gap:
+        """The size of a difference of two scores, or of values that move `factor` times as far."""
+        if abs(difference_ppm) <= _LAST_DIGITS_PPM:
+            return Gap.ROUNDING
+        return self.grade_move(abs(difference_ppm), factor)
+
+    def grade_move(self, move_ppm: int, factor: int = 1) -> Gap:
+        """The size of the move that a score must make, such as to cross its threshold."""
+        rounding_ppm = factor * self.measure_ppm()
+        if move_ppm <= min(rounding_ppm, _ROUNDING_MAX_PPM):
+            return Gap.ROUNDING
+        one_row_ppm = 0 if self.score in _SMOOTH_SCORES else -(-PPM // max(self.row_count, 1))
+        return Gap.SMALL if move_ppm <= max(rounding_ppm, one_row_ppm) else Gap.LARGE
+
+
+def grade_verdict(
+    recorded: Assessment,
+    validate: Callable[[frozenset[Check]], Assessment],
+    sets: Mapping[Check, SetRounding],
+    *,
+    states_thresholds: bool,
+) -> Gap:
+    """The size of the difference between a signed verdict on a model and the recomputed one.
+
+    Args:
+        validate: Recomputes the verdict, with its thresholds, but without some checks.
+        sets: The rounding on G and on the signer's L.
+        states_thresholds: Whether verdicts of this format have their thresholds.
+    """
+    waived = frozenset[Check]()
+    expected = validate(waived)
+    reason = expected.reason
+    ours = dict(expected.scores)
+    gaps = [Gap.ROUNDING]
+    for check, rejection in _REJECTIONS.items():
+        if (reason == rejection) == (recorded.reason == rejection):
+            continue
+        if THRESHOLDS[check] not in ours:
+            return Gap.LARGE
+        # The outcomes differ, so the score must have crossed its threshold.
+        margin_ppm = ours[check] - ours[THRESHOLDS[check]]
+        gaps.append(sets[check].grade_move(margin_ppm + 1 if margin_ppm >= 0 else -margin_ppm))
+        if recorded.reason == rejection:
+            reason = rejection
+            if check == "global":  # the signer has not scored L then
+                ours = {name: each for name, each in ours.items() if not name.startswith("local")}
+        else:  # the signer went on to the later checks, which must be compared too
+            waived |= {check}
+            later = validate(waived)
+            reason = later.reason
+            ours |= dict(later.scores)
+    if not states_thresholds:
+        ours = {name: each for name, each in ours.items() if name not in THRESHOLDS.values()}
+    theirs = dict(recorded.scores)
+    has_our_outcome = (recorded.reason, recorded.accept) == (reason, reason == Reason.OK)
+    if not has_our_outcome or ours.keys() != theirs.keys():
+        return Gap.LARGE
+    differing = (name for name in ours if ours[name] != theirs[name])
+    gaps += (_grade_value(name, ours[name] - theirs[name], sets) for name in differing)
+    return max(gaps)
+
+
+def _grade_value(name: str, difference_ppm: int, sets: Mapping[Check, SetRounding]) -> Gap:
+    for check, rounding in sets.items():
+        if name == check:
+            return rounding.grade(difference_ppm)
+        if name == THRESHOLDS[check]:
+            return rounding.grade(difference_ppm, _THRESHOLD_FACTOR)
+        if name == f"{check}-chance" and rounding.measure_ppm():
+            return Gap.SMALL  # a rank among earlier losses, which jumps at a near tie
+    return Gap.LARGE

@@ -1,0 +1,90 @@
+"""The hospitals of a run as an auditor lets them train: from stored models, along a chain."""
+
+from dataclasses import dataclass
+
+from tclearn.config.faults import hospital_of
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.norm_proof import commit
+from tclearn.fl.update import update_digest
+from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.simulation.coalition.bootstrap import Coalition, make_batch_training, make_trainer
+from tclearn.simulation.coalition.learning.norms import proof_randomness
+from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
+from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.workers import Pending, Workers
+from tclearn.simulation.runs.walk import ChainStep
+
+
+@dataclass(frozen=True, slots=True)
+class Retrained:
+    """An update as it is trained here."""
+
+    update: TrainedUpdate
+    is_equal: bool
+    """Whether it is the signed update, bit for bit."""
+    is_attack: bool = False
+    """Whether the scenario declares an attack, and the signed update is not the honest one."""
+
+
+class Trainers:
+    """Trains the updates that blocks name, with the poisonings that a coalition has."""
+
+    def __init__(
+        self, scenario: Scenario, coalition: Coalition, blobs: BlobStore, workers: Workers
+    ) -> None:
+        self._coalition = coalition
+        self._blobs = blobs
+        self._batch = make_batch_training(scenario, coalition, workers=workers)
+        faultless = scenario.model_copy(update={"faults": ()})  # so that all respect consent
+        self._trainers = [
+            make_trainer(faultless, coalition, each, self._batch) for each in scenario.instances
+        ]
+
+    def has_loop_state(self, node: NodeId, state: ChainState) -> bool:
+        """Whether a user's loop carries a state of this hospital into the round after a chain."""
+        return node in map(hospital_of, self._batch.states.at(state.head).current)
+
+    def follow(self, replica: str, step: ChainStep) -> None:
+        """Carry the states of a user's loop over a block; replicas may be on different chains."""
+        if step.before is not None:
+            reader = f"replica {replica}"
+            self._batch.states.follow(reader, step.before, step.block.core, step.after)
+
+    def load_round(self, state: ChainState) -> None:
+        """Give every hospital the records that a chain allows it; they train in one batch."""
+        self._batch.round_numbers.opened(state.height + 1, state.round_count + 1)
+        for local in (each.data for each in self._trainers):
+            self._batch.states.place(local.instance, state.head)
+            if self._coalition.data is not None:
+                local.load_round(self._coalition.data, state)
+            elif (count := state.consented.get(local.node)) not in (None, local.train_count):
+                local.restrict(count or 0)
+
+    def begin_updates(self, entry: UpdateEntry, state: ChainState) -> list[Pending[Retrained]]:
+        """Begin to train an update again, at each instance of its author: it may have a twin."""
+        own = (each for each in self._trainers if each.data.node == entry.author)
+        return [self._begin_update(each, entry, state) for each in own]
+
+    def _begin_update(
+        self, trainer: Trainer, entry: UpdateEntry, state: ChainState
+    ) -> Pending[Retrained]:
+        """Begin to train an instance's update in the round after a chain; it is then compared."""
+        plan, slot, base = trainer.data.plan, state.height + 1, self._blobs.get(state.model.file)
+        rules = plan.round_rules(base, state.search.stage, state.bound_step)
+        norm = rules.norm
+        hidden = state.genesis.masks or (norm is not None and norm.encrypted)
+        drawn = hidden and (not state.is_new or bool(state.search.groups))
+
+        def compare(update: TrainedUpdate) -> Retrained:
+            if norm is None or update.integers is None or entry.proof is None:
+                return Retrained(update, update_digest(update) == entry.update)
+            secret = proof_randomness(plan.secret, (trainer.data.instance, slot))[0]
+            recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
+            ours = commit(derive_proof_params(norm.rule), update.integers, secret).commitment
+            return Retrained(update, ours == recorded)
+
+        return trainer.begin(slot, base, rules, FIRST_THRESHOLD, drawn=drawn).then(compare)

@@ -1,0 +1,101 @@
+"""The steps of a chain that only a repeated simulation can compare.
+
+The ledger does not show why an update is missing, why a round was lost, or what a hospital knew
+when it voted on a notice. Honest runs have all of these, so they are named and change no status.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Set
+from enum import StrEnum
+from itertools import groupby
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.validate import Reason
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.notice import MembershipNotice, QualityNotice, RollBackNotice
+from tclearn.ledger.state import ChainState, build_roster
+from tclearn.simulation.coalition.learning.participation import sample_authors
+from tclearn.simulation.runs.walk import ChainStep
+
+_ON_MERIT: Final = frozenset(
+    {
+        Reason.OK,
+        Reason.TOO_FAR,
+        Reason.GLOBAL_SCORE,
+        Reason.LOCAL_SCORE,
+        Reason.OWN_CHECK,
+        Reason.BACKDOOR,
+    }
+)
+"""The reasons of verdicts that judge a model, and not the way in which it was proposed."""
+_LISTED_MAX: Final = 10
+"""More consecutive heights are written as a range."""
+
+
+class Uncompared(StrEnum):
+    """What was not compared, as a sentence about some heights."""
+
+    ATTACK = "Updates with a declared attack were not compared with honest training, at {}."
+    MEAN = (
+        "Rounds with a declared attack were not compared with the mean of their updates, at {}. "
+        "Their leaders could have proposed any model."
+    )
+    MISSING = (
+        "Updates that are missing from their round were not compared, at {}. A leader that drops "
+        "an update looks like one that never received it."
+    )
+    LOST = (
+        "Rounds that were lost to a late or malformed proposal were not compared, at {}. A quorum "
+        "could have dropped a sound model."
+    )
+    NOTICE = (
+        "Rollbacks, reviews and changes of membership were not compared with their causes, at {}."
+    )
+
+
+def find_due_authors(scenario: Scenario, state: ChainState) -> Set[NodeId]:
+    """The hospitals whose turn it is to train in the round after a chain."""
+    slot = state.height + 1
+    if scenario.training.scheme != "fedavg":
+        return {state.leader_at(slot)}
+    eligible: Set[NodeId] = state.contributors
+    if state.genesis.masks and scenario.training.is_sampled:
+        eligible = set(build_roster(state).nodes)
+    return sample_authors(scenario, set(filter(state.search.admits, eligible)), slot)
+
+
+def find_uncompared(scenario: Scenario, step: ChainStep) -> Iterator[Uncompared]:
+    """Yield what a block leaves open, even if all its updates and verdicts are reproduced."""
+    before, core = step.before, step.block.core
+    if before is None:
+        return
+    if isinstance(core.body, MembershipNotice | QualityNotice | RollBackNotice):
+        yield Uncompared.NOTICE
+    elif core.type is RecordType.REJECTED and step.after.round_count > before.round_count:
+        is_on_merit = all(each.reason in _ON_MERIT for each in step.block.seal.verdicts)
+        if not is_on_merit or not isinstance(core.body, ModelCandidate):
+            yield Uncompared.LOST
+    if isinstance(core.body, ModelCandidate | CollectionCandidate) and before.collection is None:
+        authors = {entry.author for entry in core.body.entries}
+        if find_due_authors(scenario, before) - authors:
+            yield Uncompared.MISSING
+
+
+def describe_uncompared(heights: Mapping[Uncompared, Set[int]]) -> Iterator[str]:
+    """Yield a sentence for each kind, which names all its heights."""
+    for kind in Uncompared:
+        if named := heights.get(kind):
+            unit = "height" if len(named) == 1 else "heights"
+            yield kind.value.format(f"{unit} {', '.join(_list_heights(named))}")
+
+
+def _list_heights(heights: Iterable[int]) -> Iterator[str]:
+    for _, group in groupby(enumerate(sorted(heights)), lambda pair: pair[1] - pair[0]):
+        consecutive = [str(height) for _, height in group]
+        if len(consecutive) > _LISTED_MAX:
+            yield f"{consecutive[0]} to {consecutive[-1]}"
+        else:
+            yield from consecutive

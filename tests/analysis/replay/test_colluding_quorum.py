@@ -1,0 +1,221 @@
+"""A quorum cheats without declaring it. No tolerance, and no later version, calls that equal."""
+
+import random
+import re
+from dataclasses import replace
+
+import pytest
+
+import tclearn
+from tclearn.config.provenance import provenance
+from tclearn.crypto.digest import sha256
+from tclearn.fl.model import from_bytes, to_bytes
+from tclearn.simulation.coalition.aggregation import base, clear
+from tclearn.simulation.coalition.hospital import validation
+from tclearn.simulation.coalition.learning.plan import TrainingPlan
+from tclearn.simulation.coalition.learning.trainer import Trainer
+from tclearn.simulation.runs import inputs
+from tests.support.campaign import tries
+
+pytestmark = pytest.mark.slow
+
+SMALL = """
+scenario: colluders
+rounds: 2
+hospitals: 4
+signature: Ed25519
+ledger: {witnesses: 1}
+model: {kind: logistic}
+training: {scheme: fedavg, epochs: 1, baselines: none}
+"""
+ATTACKER = "faults=[{kind: poison, hospital: last, attack: scaling, factor: 2}]"
+SETTINGS = (
+    [],
+    ["selection={}"],
+    ["combination={rules: [median]}"],
+    [ATTACKER],
+    ["validation.score=likelihood"],
+)
+AUDITORS = ({}, {"sources": sha256(b"later")}, {"environment": {"processor": "other"}})
+SLOT = 2
+"""The slot of the cheat; hospital-4 takes no part in it."""
+
+
+def change_verdicts(patch, change, slot_number=SLOT):
+    honest = validation._validate_model
+
+    def validate(slot, *rest):
+        time, verdict = honest(slot, *rest)
+        lies = slot.number == slot_number and slot.node != "hospital-4"
+        return time, verdict.then(change) if lies else verdict
+
+    patch.setattr(validation, "_validate_model", validate)
+
+
+def shift(name, by):
+    def change(said):
+        scores = tuple((key, score + by * (key == name)) for key, score in said.scores)
+        return replace(said, scores=scores)
+
+    return change
+
+
+def accept_blindly(said):
+    invented = (("global", 990_000), ("local", 990_000))
+    return said if said.accept else replace(said, accept=True, reason="ok", scores=invented)
+
+
+def multiply(plan, file, factor):
+    return to_bytes({name: factor * each for name, each in from_bytes(plan.model, file).items()})
+
+
+def multiply_model(patch, factor):
+    honest = clear.build_model
+
+    def build(plan, state, *rest):
+        built = honest(plan, state, *rest)
+        if state.height + 1 != SLOT:
+            return built
+        return replace(built, file=multiply(plan, built.file, factor))
+
+    patch.setattr(clear, "build_model", build)
+    patch.setattr(validation, "find_flaw", lambda *_: None)
+    change_verdicts(patch, accept_blindly)
+
+
+def drop_update(patch):
+    honest = clear.ClearAggregation.aggregate
+
+    def aggregate(self, parts):
+        return honest(self, parts[1:] if self._slot.number == SLOT else parts)
+
+    patch.setattr(clear.ClearAggregation, "aggregate", aggregate)
+
+
+def understate_rows(patch):
+    honest = Trainer._make_update
+
+    def make(self, slot, *rest):
+        update = honest(self, slot, *rest)
+        lies = slot == SLOT and update.author == "hospital-1"
+        return replace(update, sample_count=1) if lies else update
+
+    patch.setattr(Trainer, "_make_update", make)
+
+
+def change_candidate(patch, change):
+    honest = base.Aggregation._record_of
+
+    def record(self, *rest):
+        candidate = honest(self, *rest)
+        return change(candidate) if self._slot.number == SLOT else candidate
+
+    patch.setattr(base.Aggregation, "_record_of", record)
+
+
+def claim_more(candidate):
+    return replace(candidate, global_score=candidate.global_score + 1)
+
+
+def hide_model_behind_claim(patch):
+    multiply_model(patch, -1)
+    change_candidate(patch, claim_more)
+
+
+def reject(reason):
+    return lambda patch: change_verdicts(
+        patch, lambda said: replace(said, accept=False, reason=reason)
+    )
+
+
+CHEATS = {
+    "negated model": lambda patch: multiply_model(patch, -1),
+    "multiplied model": lambda patch: multiply_model(patch, 3),
+    "negated model with a false claim": hide_model_behind_claim,
+    "round lost to a false claim": lambda patch: change_candidate(patch, claim_more),
+    "other scheme": lambda patch: change_candidate(
+        patch, lambda model: replace(model, scheme="sequential")
+    ),
+    "dropped update": drop_update,
+    "understated rows": understate_rows,
+    "rejection for a backdoor": reject("backdoor"),
+    "rejection for the score on L": reject("local-score"),
+    "no scores": lambda patch: change_verdicts(patch, lambda said: replace(said, scores=())),
+    "higher score": lambda patch: change_verdicts(patch, shift("global", 8_000)),
+    "lower threshold": lambda patch: change_verdicts(patch, shift("local-min", -40_000)),
+    "invented refusal": lambda patch: change_verdicts(
+        patch, lambda said: replace(said, scores=(*said.scores, ("refused/hospital-4", 1)))
+    ),
+}
+UNPROVABLE = ("dropped update", "round lost to a false claim")
+"""The cheats that leave a ledger which bad luck or one faulty leader could have left too."""
+
+
+def run_with(folder, cheat, settings, *, millionth=False, seed=42):
+    with pytest.MonkeyPatch.context() as patch:
+        cheat(patch)
+        if millionth:
+            change_verdicts(patch, shift("local", -1), slot_number=1)
+        return tclearn.run(SMALL, folder / "run", settings=settings, seed=seed)
+
+
+def audit(run, auditor, tolerance="0.1%"):
+    here = replace(provenance(), **auditor)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(inputs, "provenance", lambda: here)
+        return tclearn.audit(run, level="L5", tolerance=tolerance)
+
+
+def heights_not_compared(report, what):
+    sentences = (each for each in report.limits if re.search(f"({what}).*not compared", each))
+    return {int(height) for each in sentences for height in re.findall(r"\d+", each)}
+
+
+@pytest.mark.parametrize("seed", range(tries(1, 6)))
+@pytest.mark.parametrize("millionth", [False, True])
+@pytest.mark.parametrize("name", CHEATS)
+def test_a_falsified_field_never_passes_unless_its_round_is_named(tmp_path, name, millionth, seed):
+    rng = random.Random(f"{name} {millionth} {seed}")
+    run = run_with(tmp_path, CHEATS[name], rng.choice(SETTINGS), millionth=millionth, seed=seed)
+    report = audit(run, rng.choice(AUDITORS), rng.choice(["0.1%", "10%", "99%"]))
+    is_named = name in UNPROVABLE and SLOT in heights_not_compared(report, "missing|lost")
+    assert report.exit_status != 0 or is_named
+
+
+def test_a_negated_sum_of_proven_updates_is_no_rounding(tmp_path):
+    settings = ["training.scheme=sequential", "proof.norm_bound=1"]
+    run = run_with(tmp_path, CHEATS["negated model"], settings, millionth=True)
+    assert audit(run, {}).exit_status != 0
+
+
+def test_a_millionth_alone_is_excused_by_a_tolerance(tmp_path):
+    run = run_with(tmp_path, lambda _: None, [], millionth=True)
+    assert [audit(run, {}, each).exit_status for each in (None, "0.1%")] == [3, 0]
+
+
+def test_a_later_version_finds_a_multiplied_model_beside_a_declared_attacker(tmp_path):
+    run = run_with(tmp_path, CHEATS["multiplied model"], [ATTACKER])
+    findings = audit(run, AUDITORS[1], None).findings
+    assert [(each.code, each.height) for each in findings] == [("MEAN_DIFFERS", SLOT)]
+
+
+def test_an_attack_that_a_later_version_does_not_repeat_is_named(tmp_path, monkeypatch):
+    run = run_with(tmp_path, lambda _: None, [ATTACKER])
+    poison = "tclearn.simulation.coalition.learning.batch_training.poison_delta"
+    monkeypatch.setattr(poison, lambda _attack, delta, _seed: 3 * delta)
+    report = audit(run, AUDITORS[1], None)
+    assert report.exit_status == 0
+    assert heights_not_compared(report, "Rounds with a declared attack") == {1, 2}
+
+
+def test_a_rule_that_another_machine_rounds_otherwise_passes_within_the_tolerance(
+    tmp_path, monkeypatch
+):
+    run = run_with(tmp_path, lambda _: None, ["combination={rules: [median]}"])
+    advance = TrainingPlan.advance
+
+    def advance_further(plan, base_file, aggregate, *, retry):
+        return advance(plan, base_file, aggregate * 1.001, retry=retry)
+
+    monkeypatch.setattr(TrainingPlan, "advance", advance_further)
+    assert [audit(run, AUDITORS[2], each).exit_status for each in ("0.05%", "0.2%")] == [3, 0]

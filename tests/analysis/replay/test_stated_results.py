@@ -1,0 +1,328 @@
+"""Every value that a run writes beside its ledger is checked at L5, or marked on its page."""
+
+import csv
+import json
+import re
+import shutil
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+import tclearn
+from tclearn.analysis.replay import rerun
+from tclearn.analysis.replay.report import ReplayReportBuilder
+from tclearn.config.provenance import provenance
+from tclearn.crypto.digest import sha256
+from tclearn.fl.text import csv_text
+from tclearn.loading.scenario import parse
+from tclearn.reports.document import render
+from tclearn.reports.page_parts import STATED, collect_charts
+from tclearn.reports.run_report import run_page
+from tclearn.simulation.coalition.workers import NO_WORKERS
+from tclearn.simulation.runs import inputs
+from tclearn.simulation.runs.running import resume
+from tclearn.simulation.runs.summary import read_summary
+from tclearn.simulation.runs.walk import walk
+from tests.support.campaign import CAMPAIGN
+from tests.support.interruption import run_with_copy
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+SMALL = """
+scenario: small
+description: Four hospitals.
+rounds: 2
+hospitals: 4
+signature: Ed25519
+ledger: {witnesses: 1}
+model: {kind: logistic}
+training: {scheme: fedavg, epochs: 1}
+"""
+POISON = "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 3, until_round: 1}]"
+PRIVACY = "privacy={level: record, epsilon: 8}"
+KINDS = {
+    "selection": ["selection={}", POISON],
+    "privacy": [PRIVACY, "secrets=random"],
+    "records": [
+        "data.random_salts=true",
+        "withdraw=[{patients: ['8'], hospital: hospital-2, from_round: 2}]",
+    ],
+    "recalls": [
+        "recall={}",
+        "validation.checks=[]",
+        "faults=[{kind: poison, hospital: last, attack: sign-flip, factor: 30, from_round: 3}]",
+        "rounds=3",
+    ],
+    "masks": [
+        "rounds=1",
+        "proof.norm_bound=1.0",
+        "protection={aggregation: masking, transport: hybrid}",
+    ],
+    "resumed": ["selection={}", POISON, "rounds=3", "ledger.barrier_every=2"],
+}
+ONLY_MARKED = re.compile(
+    r"run\.json (started|repeat|environment\..*|sources|signatures\.provider|.*\.expected)"
+)
+WORKING_FILES = re.compile(r"ledger/[^/]+/(.*lock|signstate|witness|requests|budget|.*keys)")
+"""What a hospital keeps for itself while it runs. No result or page depends on it."""
+
+
+def make_run(folder, *settings):
+    if "ledger.barrier_every=2" not in settings:
+        return tclearn.run(SMALL, folder / "run", settings=settings).path
+    run_with_copy(parse(SMALL, "small.yaml", settings), folder / "whole", folder / "run", height=3)
+    return resume(folder / "run").path
+
+
+@pytest.fixture(scope="module")
+def small(tmp_path_factory):
+    return make_run(tmp_path_factory.mktemp("small"), *KINDS["selection"])
+
+
+@pytest.fixture
+def run(small, tmp_path):
+    return shutil.copytree(small, tmp_path / "run")
+
+
+def change(value):
+    """Another value of the same type."""
+    if isinstance(value, bool):
+        return not value
+    if isinstance(value, int):
+        return value - 1
+    if isinstance(value, float):
+        return value * 0.99 + 0.001
+    if isinstance(value, str):
+        return f"{value}x"
+    return ["x"] if value == [] else {"x": 1} if value == {} else 1
+
+
+def edit_json(value, place=()):
+    """Yield the place of each leaf, with a copy of the whole in which that leaf is changed."""
+    if isinstance(value, dict) and value:
+        for key, each in value.items():
+            yield from ((at, value | {key: new}) for at, new in edit_json(each, (*place, key)))
+    elif isinstance(value, list) and value:
+        yield from ((at, [*value[:-1], new]) for at, new in edit_json(value[-1], place))
+    else:
+        yield ".".join(place), change(value)
+
+
+def edit_cell(cell):
+    try:
+        return str(change(json.loads(cell.lower())))
+    except ValueError:
+        return change(cell)
+
+
+def list_edits(path):
+    """Yield a name and a new content for each field or column of a file, or one for the file."""
+    content = path.read_bytes()
+    if path.name == "run.json":
+        for place, edited in edit_json(json.loads(content)):
+            yield place, json.dumps(edited).encode()
+    elif path.suffix == ".csv":
+        header, first, *rest = csv.reader(content.decode().splitlines())
+        for at, column in enumerate(header):
+            row = [*first[:at], edit_cell(first[at]), *first[at + 1 :]]
+            yield column, csv_text((header, row, *rest)).encode()
+        yield "a row less", csv_text((header, *rest)).encode()
+    elif path.name == "scenario.yaml":
+        yield "scale", content.replace(b"scale: true", b"scale: false")
+    elif content:
+        middle = len(content) // 2
+        yield "a bit", content[:middle] + bytes([content[middle] ^ 1]) + content[middle + 1 :]
+
+
+@contextmanager
+def replaced(path, content):
+    kept = path.read_bytes()
+    path.unlink()
+    path.write_bytes(content)
+    yield
+    path.write_bytes(kept)
+
+
+def list_files(run):
+    """The files of a run; of the models and of the hospitals' files, one of each kind."""
+    names = sorted(each.relative_to(run).as_posix() for each in run.rglob("*") if each.is_file())
+    return {re.sub(r"blobs/sha256/.*|\d+", "", name): name for name in names}.values()
+
+
+def unmarked_parts(run):
+    """All that the page of a run shows without the mark."""
+    page = run_page(tclearn.load_run(run))
+    return (
+        page.title,
+        [each for each in re.split(r"(?<=\.) ", page.story) if STATED not in each],
+        page.verdict.words.partition("·")[0],
+        [repr(each.parts) for each in page.sections if not each.is_stated],
+        [each.command for each in page.sections if STATED not in each.words],
+        [each for each in page.repeat if STATED not in each[0]],
+    )
+
+
+@contextmanager
+def comparing_results(run):
+    """Yield the last step of L5, which tells if it finds a fault; all calls share a simulation."""
+    rebuilt = inputs.rebuild(run, next(walk(run / "ledger" / "hospital-1")).block, None)
+    with rerun.replay_in_scratch(rebuilt, lambda *_: None, stated=read_summary(run)) as repetition:
+
+        def finds():
+            tally = ReplayReportBuilder()
+            rerun.compare_results(run, repetition, rebuilt, tally, NO_WORKERS)
+            return bool(tally.report().findings)
+
+        yield finds
+
+
+@pytest.mark.parametrize("kind", KINDS if CAMPAIGN else ["selection"])
+def test_every_edit_is_a_finding_or_is_marked_on_the_page(tmp_path, kind):
+    run = make_run(tmp_path, *KINDS[kind])
+    assert tclearn.audit(run, level="L5").exit_status == 0
+    shown, found, missed = unmarked_parts(run), [], []
+    with comparing_results(run) as finds:
+        assert not finds()
+        for name in list_files(run):
+            for place, content in list(list_edits(run / name)):
+                what = f"{name} {place}"
+                with replaced(run / name, content):
+                    if finds() or tclearn.audit(run).findings:
+                        found.append(what)
+                    elif ONLY_MARKED.fullmatch(what) or WORKING_FILES.fullmatch(name):
+                        assert unmarked_parts(run) == shown, what
+                    elif tclearn.audit(run, level="L5").exit_status == 0:
+                        missed.append(what)
+    assert missed == []
+    assert len(found) > 100
+
+
+def edit_summary(run, **changes):
+    summary = json.loads((run / "run.json").read_bytes())
+    (run / "run.json").write_text(json.dumps(summary | changes), "utf-8")
+
+
+def found_in(report):
+    return [(each.code, each.file) for each in report.findings]
+
+
+def pretend(monkeypatch, **changes):
+    here = replace(provenance(), **changes)
+    monkeypatch.setattr(inputs, "provenance", lambda: here)
+
+
+def test_an_edited_score_on_t_is_found_by_any_version_on_the_same_machine(run, monkeypatch):
+    edit_summary(run, test_score=read_summary(run).test_score | {"coalition": 999_000})
+    assert any(
+        f"{STATED}, and were not checked: the scores on T," in each
+        for each in tclearn.audit(run).limits
+    )
+    assert found_in(tclearn.audit(run, level="L5")) == [("SUMMARY_DIFFERS", "run.json")]
+    assert "expected test_score.coalition 9" in tclearn.replay(run).differences[0]
+    pretend(monkeypatch, sources=sha256(b"later"))
+    assert found_in(tclearn.audit(run, level="L4")) == [("SUMMARY_DIFFERS", "run.json")]
+    pretend(monkeypatch, environment={"processor": "other"})
+    assert tclearn.audit(run, level="L5", tolerance="50%").exit_status == 3
+
+
+def test_an_edited_epsilon_is_found_or_else_listed_as_stated(tmp_path, monkeypatch):
+    run = make_run(tmp_path, PRIVACY, "training.baselines=none")
+    privacy = tclearn.load_run(run).summary["privacy"]
+    edit_summary(run, privacy=privacy | {"epsilon": dict.fromkeys(privacy["epsilon"], 0.5)})
+    (finding,) = tclearn.audit(run, level="L5").findings
+    assert finding.expected.startswith("privacy.epsilon.hospital-1 ")
+    pretend(monkeypatch, sources=sha256(b"later"))
+    assert any(
+        STATED in each and "epsilon" in each for each in tclearn.audit(run, level="L5").limits
+    )
+
+
+@pytest.mark.parametrize(
+    "excuse", [{"status": "interrupted"}, {"resumed_at": [1]}, {"seed": "none"}, {"shared": True}]
+)
+def test_no_claim_of_the_summary_spares_it_the_comparison(run, excuse):
+    edit_summary(run, simulated_us=1, **excuse)
+    findings = tclearn.audit(run, level="L5").findings
+    assert any(each.expected.startswith("simulated_us") for each in findings)
+
+
+def test_missing_files_are_named(run):
+    names = "metrics/costs.csv", "test-set/predictions.csv", "trace.jsonl", "run.json"
+    for name in names:
+        (run / name).unlink()
+    gaps = " ".join(tclearn.audit(run, level="L5").incomplete_because)
+    assert [name for name in names if name not in gaps] == []
+
+
+def test_what_a_user_or_another_processor_may_change_is_no_finding(run):
+    (run / "metrics" / "mine.csv").write_text("a,b\n", "utf-8")
+    table = run / "metrics" / "rounds.csv"
+    table.write_bytes("\r\n".join(table.read_text("utf-8").splitlines()).encode("utf-8-sig"))
+    scenario = run / "scenario.yaml"
+    scenario.write_bytes(scenario.read_bytes().replace(b"Four hospitals", b"Mine"))
+    loss = read_summary(run).global_loss
+    edit_summary(run, global_loss={"first": loss.first * (1 + 1e-7), "final": loss.final})
+    report = tclearn.audit(run, level="L5")
+    assert report.exit_status == 0
+    assert any("global_loss.first" in each for each in report.limits)
+
+
+def test_a_replay_finds_a_damaged_final_model(run):
+    name = list(walk(run / "ledger" / "hospital-1"))[-1].after.model.file.hex()
+    with replaced(run / "blobs" / "sha256" / name[:2] / name, b"damaged"):
+        assert [each.code for each in tclearn.replay(run).findings] == ["BLOB_DIGEST"]
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "export-model {} --out {}.safetensors",
+        "compare {} {}",
+        "principles {}",
+        "share {} --out {}-copy",
+        "screen {}",
+    ],
+)
+def test_whatever_uses_the_scenario_refuses_an_edited_one(run, line):
+    ((_, edited),) = list_edits(run / "scenario.yaml")
+    (run / "scenario.yaml").write_bytes(edited)
+    status, _, error = called(*(word.format(run) for word in line.split()))
+    assert (status, "not the one that the genesis commits to" in error) == (2, True)
+
+
+def test_a_model_is_not_prepared_by_an_edited_scenario(run):
+    ((_, edited),) = list_edits(run / "scenario.yaml")
+    (run / "scenario.yaml").write_bytes(edited)
+    with pytest.raises(tclearn.ReportError, match="not the one that the genesis commits to"):
+        tclearn.load_run(run).model()
+
+
+def test_a_page_takes_from_the_ledger_what_the_ledger_holds(run):
+    before = run_page(tclearn.load_run(run))
+    held = {
+        "rounds": ["proposer", "global_score", "accept_count"],
+        "verdicts": ["local_score"],
+        "updates": ["fate"],
+    }
+    for name, columns in held.items():
+        table = run / "metrics" / f"{name}.csv"
+        for column in columns:
+            table.write_bytes(dict(list_edits(table))[column])
+    selection = tclearn.load_run(run).summary["selection"]
+    edit_summary(run, environment={"torch": "9"}, selection=selection | {"outranked": {}})
+    after = run_page(tclearn.load_run(run))
+    assert collect_charts(after) == collect_charts(before)
+    assert after.sections[2] == before.sections[2]
+    assert after.repeat == before.repeat
+
+
+def test_a_page_marks_stated_values_where_they_stand(run):
+    shown = unmarked_parts(run)
+    edit_summary(run, test_score={"coalition": 999_000}, trace_digest="0", warnings=["x"])
+    assert unmarked_parts(run) == shown
+    page = run_page(tclearn.load_run(run))
+    assert f"99.9 % on test patients ({STATED})." in page.story
+    results = replace(page, sections=[each for each in page.sections if each.key == "results"])
+    assert f'Results</h2><span class="stated">{STATED}</span>' in render(results)
