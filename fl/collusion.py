@@ -38,7 +38,11 @@ class Landscape:
     decay: float
     """The weight of the penalty on the squared norm in the cost of an update."""
     bound: float | None
-    """The norm bound; None without proofs."""
+    """The longest update that neither a norm bound nor selection shortens; None for any."""
+    mean_with: Callable[[torch.Tensor], torch.Tensor]
+    """The mean of all updates that are shown, after any clipping, if they submit a given one."""
+    try_update: Callable[[torch.Tensor], torch.Tensor | None]
+    """The next model if they submit a given update; None if that update does not pass."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

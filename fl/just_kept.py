@@ -5,6 +5,7 @@ along directions that G does not notice, and step back down G's loss whenever th
 out. It is the strongest attack known against selection. Source: docs/selection.md.
 """
 
+import math
 from typing import Final
 
 import torch
@@ -12,37 +13,67 @@ import torch
 from .collusion import AttackerKnowledge, Landscape, clip_rows
 from .data import Samples
 from .model import ModelSpec, in_batches, scores, statistics_mask, unflatten
+from .scoring import predict
 from .update import add_to_base
 
 _STEPS: Final = 20
 _FIRST_STEP: Final = 0.5
 """The length of the first step, as a share of the longest update."""
 _STEP_DECAY: Final = 0.88
-_ROWS_MAX: Final = 256
+_HARM_IN_RETREAT: Final = 0.7
+"""The weight of further harm in a step back down the loss on G."""
+_ROWS_MAX: Final = 1024
 """The colluders' own records that they measure their harm on."""
 _TIMES_HONEST: Final = 3.0
 """Without a norm bound, the longest update as a multiple of the longest honest one."""
 
 
 def just_kept_attack(scene: AttackerKnowledge) -> torch.Tensor:
-    """Return the last update of a projected gradient ascent that passes; at worst an honest one."""
+    """Return the most harmful update of a gradient ascent that passes; at worst an honest one."""
     landscape = scene.landscape
     best = scene.honest.mean(0)
     if landscape is None:
         return best
     longest = landscape.bound or _TIMES_HONEST * float(scene.honest.norm(dim=1).max())
-    author_count = len(scene.honest) + len(scene.own)
+    most_harm = -math.inf
     update = best
     for step in range(_STEPS):
-        mean = (scene.honest.sum(0) + len(scene.own) * update) / author_count
-        model = add_to_base(landscape.spec, landscape.base, mean)
-        way = _downhill_on_g(landscape, model)
-        if scene.passes(update[None])[0]:
-            best = update
-            way = _unnoticed_harm(landscape, model, way)
+        model = add_to_base(landscape.spec, landscape.base, landscape.mean_with(update))
+        downhill = _downhill_on_g(landscape, model)
+        way = _unnoticed_harm(landscape, model, downhill)
+        result = landscape.try_update(update)
+        if result is None:
+            way = _unit(downhill + _HARM_IN_RETREAT * way)
+        else:
+            harm = measure_harm(landscape, result)
+            if harm >= most_harm:
+                best = update
+                most_harm = harm
         length = longest * _FIRST_STEP * _STEP_DECAY**step
-        update = clip_rows((update + length * way)[None], longest)[0]
+        update = _shorten(landscape, update + length * way, longest)
     return best
+
+
+def sample_records(records: Samples) -> Samples:
+    """The colluders' records or, if there are very many, an even sample of them."""
+    stride = -(-len(records) // _ROWS_MAX)
+    return records.take(torch.arange(0, len(records), stride).numpy())
+
+
+def measure_harm(landscape: Landscape, model: torch.Tensor) -> float:
+    """The total loss of a model on the colluders' records, whatever its confidence."""
+    spec = landscape.spec
+    harm = 0.0
+    for outputs, truth in predict(spec, unflatten(spec, model), landscape.own_set):
+        size = outputs.square().mean().sqrt().clamp(min=1e-12)
+        harm += len(truth) * float(spec.task.loss(outputs / size, truth))
+    return harm
+
+
+def _shorten(landscape: Landscape, update: torch.Tensor, longest: float) -> torch.Tensor:
+    """Clip the weights of an update; its running statistics stay those of the honest mean."""
+    statistics = statistics_mask(landscape.spec)
+    return torch.where(statistics, update, clip_rows((update * ~statistics)[None], longest)[0])
 
 
 def _downhill_on_g(landscape: Landscape, model: torch.Tensor) -> torch.Tensor:
@@ -56,10 +87,7 @@ def _unnoticed_harm(
     landscape: Landscape, model: torch.Tensor, downhill: torch.Tensor
 ) -> torch.Tensor:
     """The unit vector that harms the colluders' records most and leaves the cost unchanged."""
-    records = landscape.own_set
-    stride = -(-len(records) // _ROWS_MAX)
-    sample = records.take(torch.arange(0, len(records), stride).numpy())
-    harm = _gradient(landscape.spec, model, sample, scale_free=True)
+    harm = _gradient(landscape.spec, model, landscape.own_set, scale_free=True)
     return _unit(harm - (harm @ downhill) * downhill)
 
 

@@ -26,6 +26,8 @@ def compute_costs(
     updates: torch.Tensor,
     global_set: Samples,
     decay: float,
+    *,
+    from_zero: bool = False,
 ) -> list[int]:
     """For each update, the penalised loss of the mean that counts it twice, in millionths.
 
@@ -35,20 +37,22 @@ def compute_costs(
         base: The current model, float32[n_params].
         updates: Finite ones, float32[m, n_params].
         decay: The weight decay of honest training.
+        from_zero: Subtract the cost of a zero update, so that only harm has a positive cost.
     """
     total = updates.sum(0)
-    costs = []
-    for update in updates:
+
+    def cost_of(update: torch.Tensor) -> int:
         # A policy's score is bounded, so one long update would make all means equally bad.
         step = update if spec.task.is_policy else (total + update) / (len(updates) + 1)
         model = add_to_base(spec, base, step)
         cost = MILLION * _penalised_loss(spec, model, global_set, decay)
         if abs(cost) < COST_MAX:
-            costs.append(math.floor(cost))
-        else:
-            # One huge update overflows every mean, so their order must come from elsewhere.
-            costs.append(COST_MAX + math.floor(MILLION * math.log1p(l2_norm(update))))
-    return costs
+            return math.floor(cost)
+        # One huge update overflows every mean, so their order must come from elsewhere.
+        return COST_MAX + math.floor(MILLION * math.log1p(l2_norm(update)))
+
+    zero_cost = cost_of(torch.zeros_like(total)) if from_zero else 0
+    return [cost_of(update) - zero_cost for update in updates]
 
 
 def _penalised_loss(

@@ -59,6 +59,10 @@ class Semantics:
     """Whether running variances are averaged themselves; otherwise their logarithms are."""
     directs_by_task_loss: bool = True
     """Whether the direction in norm proofs descends the task's loss; otherwise cross-entropy."""
+    clips_in_selection: bool = True
+    """Whether selection clips the updates, and keeps those that do no harm on G."""
+    demands_honest_majority: bool = True
+    """Whether every rule that compares updates needs so many that most of them are honest."""
 
     # Validation
     counts_patients_in_tolerance: bool = True
@@ -82,6 +86,8 @@ _RELEASE_0_4: Final = replace(
     limits_masks=False,
     guards_frozen_layers=False,
     shares_class_weights=False,
+    clips_in_selection=False,
+    demands_honest_majority=False,
     protects_pretrained=False,
 )
 _RELEASE_0_3: Final = replace(

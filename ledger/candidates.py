@@ -48,8 +48,8 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
     if isinstance(candidate, ModelCandidate):
         _check_model(state, candidate)
         _check_submitted(state, candidate)
-        if state.genesis.selection is not None and core.type is RecordType.ACCEPTED:
-            check_selection(state, state.genesis.selection, candidate)
+        if core.type is RecordType.ACCEPTED:
+            check_selection(state, candidate)
     elif isinstance(candidate, CollectionCandidate):
         _check_collection(state, candidate)
     elif isinstance(candidate, EpochCandidate):

@@ -10,28 +10,45 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
 from .format.candidate import ModelCandidate
-from .format.selection import MILLION, SelectionRule
+from .format.selection import MILLION, SelectionRule, count_tolerated
 from .membership import RefusedChange, names
 from .state import ChainState
 
 
-def find_outranked(costs: Mapping[NodeId, int], faulty_count: int) -> frozenset[NodeId]:
+def find_outranked(
+    costs: Mapping[NodeId, int], rule: SelectionRule, contributor_count: int
+) -> frozenset[NodeId]:
     """The authors of the costliest updates. Of equal costs, the earlier author goes first."""
     # A missing update never counts as left out, or an attacker would stay whenever somebody is
     # absent. The updates that are kept always outnumber the others.
-    count = min(faulty_count, (len(costs) - 1) // 2)
+    count = min(rule.faulty_count(contributor_count), (len(costs) - 1) // 2)
     costliest_first = sorted(costs, key=lambda author: (-costs[author], author))
-    return frozenset(costliest_first[:count])
+    costliest = costliest_first[:count]
+    if rule.clips:
+        # An attacker who fits G would otherwise push a useful update out, and gain its weight.
+        return frozenset(author for author in costliest if costs[author] > 0)
+    return frozenset(costliest)
 
 
-def has_enough_authors(state: ChainState, rule: SelectionRule, authors: Set[NodeId]) -> bool:
-    """Whether a leader has shown so many updates that it can have hidden only a few."""
+def has_enough_authors(state: ChainState, authors: Set[NodeId]) -> bool:
+    """Whether a leader shows so many updates that it cannot have chosen their majority."""
+    comparison = state.genesis.comparison
+    selection = state.genesis.selection
+    rule = comparison or selection
+    if rule is None:
+        return True  # no update is judged by the others
     contributor_count = len(state.contributors)
+    drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
     # So many hospitals may be down, which nobody can tell from being hidden by the leader.
-    absent_max = (contributor_count - 1) // 3
-    faulty_count = rule.faulty_count(contributor_count)
+    absent_max = count_tolerated(contributor_count)
+    if comparison is not None:
+        # As many may be malicious, and all of those may be drawn. If the draw is too small to
+        # outnumber them, the leader may hide nothing.
+        needed = max(2 * absent_max + 1, comparison.authors_min)
+        if len(authors) < min(drawn_count, needed):
+            return False
+    faulty_count = absent_max if selection is None else selection.faulty_count(contributor_count)
     if rule.fraction_ppm < MILLION:
-        drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
         # With a small `leave_out`, a draw may be smaller than the number that may be down.
         return len(authors) >= drawn_count - min(absent_max, faulty_count)
     if len(authors) < min(contributor_count, 2 * faulty_count + 1):
@@ -44,21 +61,24 @@ def has_enough_authors(state: ChainState, rule: SelectionRule, authors: Set[Node
     return bool(greatest_quorum(frozenset(authors) | state.excluded, quorum_sets))
 
 
-def check_selection(state: ChainState, rule: SelectionRule, candidate: ModelCandidate) -> None:
+def check_selection(state: ChainState, candidate: ModelCandidate) -> None:
     """Check that a candidate lists enough updates, and leaves out the costliest by its own costs.
 
     Raises:
         RefusedChange: ``BAD_SELECTION``. The candidate can be put to the vote, and turned down.
     """
     authors = {each.author for each in candidate.submitted}
-    if not has_enough_authors(state, rule, authors):
+    if not has_enough_authors(state, authors):
         raise RefusedChange("BAD_SELECTION", "the updates of enough hospitals", names(authors))
+    rule = state.genesis.selection
+    if rule is None:
+        return
     costs = candidate.costs
     kept = {entry.author for entry in candidate.updates}
     if unranked := kept - costs.keys():
         found = f"none of {names(unranked)}"
         raise RefusedChange("BAD_SELECTION", "a cost of every update that is kept", found)
-    outranked = find_outranked(costs, rule.faulty_count(len(state.contributors)))
+    outranked = find_outranked(costs, rule, len(state.contributors))
     if candidate.outranked != outranked:
         expected = f"the costliest updates left out: those of {names(outranked)}"
         raise RefusedChange("BAD_SELECTION", expected, f"those of {names(candidate.outranked)}")

@@ -1,7 +1,8 @@
-# Votes see only the average of a round, which already contains the poison. Here the hospitals first rank the updates
-# on G, and leave out the last one. With `--set selection=none` they take the plain mean, and the model stays poor.
+# Votes see only the average of a round, which already contains the poison. Here the hospitals clip the updates, rank
+# them on G, and leave out the last one if it does harm.
+# With `--set selection=none` they take the plain mean, and the model stays poor.
 scenario: selection
-description: One of four hospitals flips its updates; ranking the updates on G keeps them out of the model.
+description: One of four hospitals flips its updates; clipping and ranking the updates on G protects the model.
 seed: 42
 rounds: 8
 hospitals: 4

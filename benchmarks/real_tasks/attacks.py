@@ -49,7 +49,7 @@ def measure_tables(
         example, reading = example_of(data / "flamby", task)
         common = [*reading, *DEFENCES[defence], *settings]
         cases = {case: case_settings(case, TABLES[task].poisoner) for case in ("honest", *ATTACKS)}
-        scores[task, defence] = _measure(example, common, cases, seeds)
+        scores[task, defence] = measure_cases(example, common, cases, seeds)
     return scores
 
 
@@ -70,12 +70,12 @@ def measure_pneumonia(data: Path, coalitions: Iterable[str], seeds: Sequence[int
         source = f"data.source={json.dumps(str(data / IMAGES))}"
         for defence, settings in defences.items():
             common = [source, f"hospitals={hospital_count}", *partition, *settings]
-            scores[name, defence] = _measure(PNEUMONIA, common, cases, seeds)
+            scores[name, defence] = measure_cases(PNEUMONIA, common, cases, seeds)
             print(name, defence, scores[name, defence], flush=True)
     return scores
 
 
-def _measure(
+def measure_cases(
     file: Path, common: Sequence[str], cases: Mapping[str, Sequence[str]], seeds: Sequence[int]
 ) -> dict[str, list[float]]:
     """The score on T in each case; of a backdoor, its rate of success."""
@@ -99,15 +99,16 @@ def format_scores(scores: Scores) -> Iterator[str]:
         cells = (
             task,
             defence,
-            _format_mean(results["honest"]),
-            _format_mean(results["sign-flip"]),
-            f"{_format_mean(results[worst])} ({worst})",
-            _format_mean(results["backdoor"]) if "backdoor" in results else "",
+            format_mean(results["honest"]),
+            format_mean(results["sign-flip"]),
+            f"{format_mean(results[worst])} ({worst})",
+            format_mean(results["backdoor"]) if "backdoor" in results else "",
         )
         yield f"|{'|'.join(cells)}|"
 
 
-def _format_mean(values: Sequence[float]) -> str:
+def format_mean(values: Sequence[float]) -> str:
+    """The mean of some values, with its standard error."""
     error = f" ± {stdev(values) / len(values) ** 0.5:.1f}" if len(values) > 1 else ""
     return f"{mean(values):.1f}{error}"
 

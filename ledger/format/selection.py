@@ -1,6 +1,6 @@
-"""The rule by which a coalition leaves out the updates that G ranks last.
+"""The rules for comparing updates: how many a round needs, and which of them are left out.
 
-`ledger.selection` applies it. Source: docs/ledger-format.md, selection.
+`ledger.selection` applies them. Source: docs/ledger-format.md, selection.
 """
 
 from dataclasses import dataclass
@@ -12,23 +12,45 @@ MILLION: Final = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
+class ComparisonRule:
+    """What the genesis fixes if updates are filtered, ranked or combined by a rule."""
+
+    authors_min: Annotated[Positive, "authors"]
+    """The fewest updates with which the scenario's rules withstand the attackers they expect."""
+    fraction_ppm: Annotated[int, "fraction", range(1, MILLION + 1)] = MILLION
+    """The share of the contributors that is drawn to train in a round, in millionths."""
+
+
+@dataclass(frozen=True, slots=True)
 class SelectionRule:
     """What the genesis fixes about selection."""
 
     leave_out: Positive | None
-    """The number f of updates to leave out; None for fewer than a third of the contributors."""
+    """The most updates that are left out, f; None for fewer than a third of the contributors."""
     decay_ppm: Annotated[int, "decay"]
     """The weight of the penalty on the model's squared norm in a cost, in millionths."""
     tolerance: int
     """How far a stated cost may be from a recomputed one: machines differ in the last digits."""
     fraction_ppm: Annotated[int, "fraction", range(1, MILLION + 1)] = MILLION
     """The share of the contributors that is drawn to train in a round, in millionths."""
+    clips: bool = False
+    """Whether updates are clipped before the ranking. A cost is then relative to that of a zero
+    update, and only an update of positive cost is left out."""
 
     def faulty_count(self, contributor_count: int) -> int:
         """The number f of malicious authors that the rule is made for."""
         return count_faulty(self.leave_out, contributor_count)
 
+    def distrusted_count(self, contributor_count: int) -> int:
+        """The number of updates that must not set the clipping radius, however few are left out."""
+        return max(self.faulty_count(contributor_count), count_tolerated(contributor_count))
+
+
+def count_tolerated(contributor_count: int) -> int:
+    """The most hospitals that are fewer than a third."""
+    return (contributor_count - 1) // 3
+
 
 def count_faulty(leave_out: int | None, contributor_count: int) -> int:
     """The number f: `leave_out` if it is given, otherwise the most that are less than a third."""
-    return leave_out or (contributor_count - 1) // 3
+    return leave_out or count_tolerated(contributor_count)

@@ -11,7 +11,7 @@ from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
 from tclearn.ledger.format.protection import EpochRule
-from tclearn.ledger.format.selection import SelectionRule
+from tclearn.ledger.format.selection import ComparisonRule, SelectionRule
 from tests.support.forge import ROW_COUNT, Forge, model_bytes, small_rule, start
 
 from .attacks import H1, H2, H3, H4, STRANGER, Attack, Scene, resealed
@@ -20,6 +20,8 @@ from .proofs import put_chain
 
 RULE = SelectionRule(leave_out=None, decay_ppm=0, tolerance=100)
 COSTS = {H1: 10, H2: 20, H3: 30, H4: 40}
+CLIPPING = replace(RULE, clips=True)
+HARMLESS = {H1: -30, H2: -20, H3: -10, H4: 0}
 
 
 def coalition(**changes) -> Forge:
@@ -73,6 +75,11 @@ def recorded(
 
 def selection_with_masks(scene: Scene) -> None:
     scene.put([coalition(epochs=EpochRule(2, masks=True)).genesis()])
+
+
+def comparison_with_masks(scene: Scene) -> None:
+    epochs = EpochRule(2, masks=True)
+    scene.put([coalition(epochs=epochs, selection=None, comparison=ComparisonRule(3)).genesis()])
 
 
 def _with_a_kept_proof(entry: UpdateEntry, candidate: ModelCandidate) -> UpdateEntry:
@@ -142,6 +149,28 @@ SELECTION: Mapping[str, tuple[Attack, str]] = {
     ),
     "selection_keeps_the_costliest": (recorded(costs={**COSTS, H1: 41}), "BAD_SELECTION h1 1"),
     "selection_leaves_out_two": (recorded(kept=(H1, H2), left_out=(H3, H4)), "BAD_SELECTION h1 1"),
+    "selection_keeps_all_harmless": (
+        recorded(kept=(H1, H2, H3, H4), left_out=(), costs=HARMLESS, selection=CLIPPING),
+        "",
+    ),
+    "selection_leaves_out_a_harmless_one": (
+        recorded(costs=HARMLESS, selection=CLIPPING),
+        "BAD_SELECTION h1 1",
+    ),
+    "selection_keeps_a_harmful_one": (
+        recorded(kept=(H1, H2, H3, H4), left_out=(), costs={**HARMLESS, H4: 1}, selection=CLIPPING),
+        "BAD_SELECTION h1 1",
+    ),
+    "comparison_of_too_few": (
+        recorded(
+            left_out=(),
+            costs=dict.fromkeys((H1, H2, H3)),
+            selection=None,
+            comparison=ComparisonRule(4),
+        ),
+        "BAD_SELECTION h1 1",
+    ),
+    "comparison_with_masks": (comparison_with_masks, "BAD_GENESIS h1 0"),
     "selection_that_was_turned_down": (
         recorded(costs={**COSTS, H1: 41}, record_type=RecordType.REJECTED),
         "",

@@ -3,6 +3,7 @@
 import pytest
 import torch
 
+from tclearn.fl.clipping import find_radius
 from tclearn.fl.model import unflatten
 from tclearn.fl.scoring import loss
 from tclearn.fl.selection import COST_MAX, compute_costs
@@ -33,3 +34,20 @@ def test_an_update_that_overflows_every_cost_is_still_the_costliest(factor):
     base, updates = honest()
     *others, huge = costs_of(base, [*updates, torch.full_like(base, factor)], decay=0.1)
     assert COST_MAX <= min(others) <= max(others) < huge < 2**53
+
+
+def test_counted_from_zero_only_a_harmful_update_has_a_positive_cost():
+    base, updates = honest()
+    rows = torch.stack([*updates, 0 * updates[0], -updates[0]])
+    useful, *_, zero, flipped = compute_costs(
+        SPEC, base, rows, COHORT.global_set, 0.0, from_zero=True
+    )
+    assert useful < zero == 0 < flipped
+
+
+@pytest.mark.parametrize(
+    ("norms", "radius"),
+    [([4, 1, 3, 2], 2), ([0, 0, 6, 8], 3), ([0, 0, 0, 8], 0), ([1, 100], 1), ([5], 5)],
+)
+def test_the_radius_is_the_lower_median_or_half_of_the_second_largest_norm(norms, radius):
+    assert find_radius(norms, 1) == radius

@@ -63,6 +63,9 @@ def adversity(seed: int, rounds: int) -> dict[str, Any]:
     if proven:  # its own generator keeps the other draws of a seed
         wide = [liar for liar in liars if Random(f"{seed}/{liar}").random() < 0.3]
         said += [{"kind": "long-randomness", "hospital": liar} for liar in wide]
+    if averaged and not masked:
+        hiding = [liar for liar in liars if Random(f"{seed}/{liar}/hide").random() < 0.3]
+        said += [{"kind": "hide", "hospital": liar} for liar in hiding]
     return {
         "seed": seed,
         "rounds": rounds,
@@ -94,7 +97,7 @@ def hidden_adversity(seed: int) -> dict[str, Any]:
     faults = [
         fault | ({"forges": True} if fault["kind"] == "poison" and chance.random() < 0.5 else {})
         for fault in keys["faults"]
-        if fault["kind"] != "frame" and fault.get("attack") not in attacks
+        if fault["kind"] not in ("frame", "hide") and fault.get("attack") not in attacks
     ]
     trust = chance.choice(({}, {"transport": "hybrid", "trust": "C"}))
     return {

@@ -14,7 +14,7 @@ from .v7 import FORMAT_7
 
 def _upgrade(core: Map) -> Map:
     """Refuse a record that uses a later feature, which 0.3.0 could not read."""
-    body = core.get("body")
+    body = FORMAT_7.as_now(core).get("body")
     if type(body) is not dict:
         return core
     later = body.keys() & {"selection"}

@@ -190,10 +190,10 @@ class AdmissionSection(Section):
 
 
 class SelectionSection(Section):
-    """Leaves out the updates of a `fedavg` round that G ranks last, and combines the others."""
+    """Clips the updates of a `fedavg` round, and leaves out those that do most harm on G."""
 
     leave_out: Annotated[int, Field(ge=1, le=499)] | None = None
-    """The number of updates that are left out in each round. By default it is the largest number
+    """The most updates that are left out in a round. By default it is the largest number
     below a third of the hospitals that contribute."""
 
 

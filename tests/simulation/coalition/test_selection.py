@@ -56,15 +56,15 @@ def defended(tmp_path_factory):
 
 def test_a_defended_run_is_as_expected_and_says_who_was_left_out(defended):
     assert defended.facts.as_expected
-    assert defended.facts.selection.outranked["hospital-4"] == 3
+    assert defended.facts.selection.outranked["hospital-4"] == 2
     assert defended.facts.proofs.proven == 12
     assert defended.summary["weights"] == "equal"
-    assert "0 of 3 poisoned updates were averaged" in " ".join(str(defended).split())
+    assert "1 of 3 poisoned updates was averaged" in " ".join(str(defended).split())
 
 
 def test_the_page_has_a_grid_of_hospitals_by_rounds(defended):
     (grid,) = selection_charts(defended)
-    assert grid.values == (*[(0, 0, 0)] * 3, (1, 1, 1))
+    assert grid.values == ((0, 0, 0), (0, 0, 1), (0, 0, 0), (1, 1, 0))
     assert grid.marks == (*[("", "", "")] * 3, (POISON_MARK,) * 3)
 
 
@@ -144,7 +144,7 @@ def test_a_run_warns_if_its_smallest_quorum_cannot_train_alone(settings, warns):
 
 
 def _show_too_few(plan, state, base, updates):
-    return build_model(replace(plan, selection=None), state, base, updates)
+    return build_model(replace(plan, selection=None, combination=None), state, base, updates)
 
 
 def _misstate(by):
@@ -291,7 +291,9 @@ def test_a_long_update_to_a_dosing_policy_is_left_out():
 
 def test_the_costs_of_a_round_are_computed_once(tmp_path, monkeypatch):
     calls, compute = [], building.compute_costs
-    monkeypatch.setattr(building, "compute_costs", lambda *each: calls.append(1) or compute(*each))
+    monkeypatch.setattr(
+        building, "compute_costs", lambda *each, **named: calls.append(1) or compute(*each, **named)
+    )
     run(tmp_path, SELECTING)
     assert len(calls) == 2
 
@@ -335,17 +337,38 @@ def test_l4_repeats_a_robust_rule_under_norm_proofs(tmp_path):
 # Attackers who know the rule
 
 
-@pytest.mark.parametrize("attack", ["just-kept", "within"])
-def test_an_attacker_who_knows_the_rule_is_kept(attack):
-    outcome = learned("rounds=4", f"faults=[{{kind: poison, hospital: last, attack: {attack}}}]")
+# In its fourth round, `within` finds that the vote on G fails with every length, also with zero.
+@pytest.mark.parametrize(("attack", "rounds"), [("just-kept", 4), ("within", 3)])
+def test_an_attacker_who_knows_the_rule_is_kept(attack, rounds):
+    outcome = learned(
+        f"rounds={rounds}",
+        f"faults=[{{kind: poison, hospital: last, attack: {attack}}}]",
+    )
     poisoned = [row for row in outcome.updates if row.origin.poisoned]
-    assert [row.fate for row in poisoned] == ["accepted"] * 4
+    assert [row.fate for row in poisoned] == ["accepted"] * rounds
     assert all(row.origin.sent_norm > 0 for row in poisoned)
 
 
 def test_the_attack_just_kept_does_more_harm_than_a_flip():
     attack = "faults=[{kind: poison, hospital: last, attack: just-kept}]"
     assert learned(attack).on_test.coalition < learned().on_test.coalition - 10_000
+
+
+@pytest.mark.parametrize(("semantics", "holds"), [(3, False), (4, True)])
+def test_under_a_loose_bound_clipping_limits_an_attacker_who_fits_g(semantics, holds):
+    attack = "faults=[{kind: poison, hospital: last, attack: just-kept}]"
+    assert (learned(attack, f"data.semantics={semantics}").on_test.coalition >= 720_000) is holds
+
+
+@pytest.mark.slow
+def test_an_attacker_that_chooses_what_it_hides_does_more_harm():
+    def score(keys):
+        attack = "{kind: poison, hospital: last, attack: just-kept}"
+        return learned(
+            f"faults=[{attack}, {{kind: hide, hospital: last, {keys}}}]"
+        ).on_test.coalition
+
+    assert score("prefers: adaptive") < score("shows: 3") - 20_000
 
 
 @pytest.mark.parametrize(

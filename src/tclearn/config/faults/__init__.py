@@ -14,6 +14,7 @@ from .byzantine import (
     Collude,
     Equivocate,
     Frame,
+    Hide,
     LongRandomness,
     Miscount,
     Mutate,
@@ -66,6 +67,7 @@ __all__ = [
     "Firewall",
     "Frame",
     "Gaussian",
+    "Hide",
     "IgnoreConsent",
     "InnerProduct",
     "JustKept",
@@ -117,6 +119,7 @@ Fault: TypeAlias = Annotated[
     | Bias
     | Collude
     | Frame
+    | Hide
     | IgnoreConsent
     | Miscount
     | LongRandomness

@@ -229,6 +229,33 @@ class Frame(BaseFault):
             yield ("victim",), "expected a hospital other than the attacker"
 
 
+class Hide(BaseFault):
+    """A leader pretends that honest updates did not arrive."""
+
+    byzantine = once = True
+    requires = (("kind", "fedavg"), ("kind", "plaintext updates"))
+
+    kind: Literal["hide"]
+    """As the leader of a `fedavg` round, the hospital shows its own update, the poisoned ones, and
+    only some of the others."""
+
+    hospital: NodeId
+    """The faulty hospital."""
+
+    shows: Annotated[int, Field(ge=0, le=1000)] = 0
+    """The number of other updates that it shows; more if the validators demand more."""
+
+    prefers: Literal["adaptive", "first", "longest", "shortest"] = "adaptive"
+    """Which of them it shows: the first by name, or by their norm. With `adaptive`, the attackers
+    of `just-kept` or `within` choose; in a round without them it means `first`."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+
 class Miscount(BaseFault):
     """A hospital corrupts the sums of secure aggregation."""
 

@@ -239,7 +239,7 @@ class AdaptiveAttack(Poison):
 
 
 class JustKept(Poison):
-    """Adaptive colluders who know the ranking of `selection`."""
+    """Adaptive colluders who know the clipping and the ranking of `selection`."""
 
     requires = (*Poison.requires, ("attack", "fedavg"), ("attack", "predictions"))
 

@@ -14,6 +14,7 @@ from tclearn.config.faults import (
     Delivery,
     Fault,
     Frame,
+    Hide,
     LongRandomness,
     Miscount,
     Poison,
@@ -49,6 +50,8 @@ class Interposer:
     """The verdict that it gives on every candidate."""
     allies: frozenset[NodeId] = frozenset()
     """The hospitals whose candidates it accepts, and that it backs in disputes."""
+    hides_updates: bool = False
+    """Whether it hides updates in some rounds that it leads."""
     frames: tuple[Frame, ...] = ()
     miscounts: tuple[Miscount, ...] = ()
     widenings: tuple[LongRandomness, ...] = ()
@@ -144,6 +147,7 @@ def build_interposer(
         slices=slices,
         bias=_bias(own),
         allies=frozenset(ally for f in own if isinstance(f, Collude) for ally in f.hospitals),
+        hides_updates=any(isinstance(fault, Hide) for fault in own),
         frames=tuple(fault for fault in own if isinstance(fault, Frame)),
         miscounts=tuple(fault for fault in own if isinstance(fault, Miscount)),
         widenings=tuple(fault for fault in own if isinstance(fault, LongRandomness)),

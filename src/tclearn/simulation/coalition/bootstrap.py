@@ -64,7 +64,12 @@ from .learning.committed_data import CommittedData
 from .learning.local_data import LocalData
 from .learning.loop_states import LoopStates
 from .learning.plan import TrainingPlan
-from .learning.planning import for_one_hospital, make_first_model, make_training_plan
+from .learning.planning import (
+    for_one_hospital,
+    make_comparison_rule,
+    make_first_model,
+    make_training_plan,
+)
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
 from .learning.round_numbers import RoundNumbers
 from .learning.salts import draw_secrets
@@ -308,6 +313,7 @@ def _make_genesis(
         frozen=frozen_digest(plan.model),
         witness_count_max=scenario.ledger.witnesses,
         selection=plan.selection,
+        comparison=make_comparison_rule(scenario, plan),
     )
 
 

@@ -3,7 +3,7 @@
 Hospitals train, admit, combine, validate and vote as in a whole run, by the same functions, and the
 chain's own rules say who leads, who is quarantined and when it ends. So models, verdicts and
 decisions equal those of the whole run, to the bit, wherever every message arrives in time and
-nobody lies but in verdicts.
+nobody lies but in verdicts, or about the updates that have arrived.
 """
 
 from collections import Counter
@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
-from tclearn.config.faults import Bias, Collude, IgnoreConsent, Poison
+from tclearn.config.faults import Bias, Collude, Hide, IgnoreConsent, Poison
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
@@ -34,6 +34,7 @@ from .evaluation import evaluate_on_test
 from .hospital.validation import refusal_scores, validate_end
 from .learning.building import build_model
 from .learning.candidates import list_submitted, make_candidate, model_candidate
+from .learning.hiding import Turn
 from .learning.participation import sample_authors
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
@@ -73,7 +74,7 @@ def unsupported_reason(scenario: Scenario) -> str | None:
     if scenario.network.loses:
         return "network: messages are lost"
     for index, fault in enumerate(scenario.faults):
-        if not isinstance(fault, Poison | Bias | Collude | IgnoreConsent) or (
+        if not isinstance(fault, Poison | Bias | Collude | Hide | IgnoreConsent) or (
             isinstance(fault, Poison) and (fault.forges or fault.claims > 1)
         ):
             return f"faults.{index}: '{fault.kind}' is a fault of messages or proofs"
@@ -168,7 +169,10 @@ class _Run:
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
-        submitted = [self._train(author, slot) for author in authors]
+        turn = Turn(self._scenario, state, slot)
+        trained = [self._train(author, turn) for author in authors]
+        shown = self._trainers[leader].choose_shown(turn, [update for update, _ in trained])
+        submitted = [(update, entry) for update, entry in trained if entry.author in shown]
         plan = self._trainers[leader].data.plan
         built = build_model(plan, state, self.model, [update for update, _ in submitted])
         if not built.file:
@@ -185,16 +189,17 @@ class _Run:
         refused = tuple(refusal_scores(body).items())
         return body, dict(self._validate(slot, candidate_digest(body), candidate, refused))
 
-    def _train(self, author: NodeId, slot: int) -> tuple[TrainedUpdate, UpdateEntry]:
+    def _train(self, author: NodeId, turn: Turn) -> tuple[TrainedUpdate, UpdateEntry]:
         """An author's update, clipped and rounded to a norm bound if there is one."""
         trainer = self._trainers[author]
         rules = RoundRules(self._plan.norm)
-        update = trainer.begin(slot, self.model, rules, self._validators[author].threshold).result()
+        threshold = self._validators[author].threshold
+        update = trainer.begin(turn.slot, self.model, rules, threshold, turn=turn).result()
         entry = Prover(trainer.data, rules).make_entry(update)
         if rules.norm is not None:
             # The proof of a clipped update always verifies, so it cannot change the model.
             entry = replace(entry, proof=sha256(UNPROVEN))
-        self.recorder.updates.submitted(author, slot, entry, update.origin)
+        self.recorder.updates.submitted(author, turn.slot, entry, update.origin)
         return update, entry
 
     def _validate(

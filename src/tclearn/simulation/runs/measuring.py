@@ -26,6 +26,7 @@ from .norm_proofs import count_proofs
 from .performance_files import measure_dimensions, write_performance
 from .record_scores import measure_records, published_row_counts
 from .selection import count_selection
+from .shortening import find_shortening
 from .summary import (
     RUNNING,
     InvariantResult,
@@ -103,6 +104,7 @@ def _with_measurements(
         summary = replace(summary, weights=scenario.weights)
     if scenario.selection is not None:
         summary = replace(summary, selection=count_selection(outcome.updates))
+        summary = replace(summary, shortened=find_shortening(scenario, coalition, outcome.updates))
     plan = coalition.plan
     name = reported_score(plan.model.task, plan.thresholds.score)
     summary = replace(

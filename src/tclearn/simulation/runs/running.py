@@ -130,7 +130,7 @@ def run(
     from ..coalition.learning.own_code_trial import try_own_code
     from .measuring import begin_summary
     from .secret_file import write_secret
-    from .selection_quorum import check_smallest_quorum
+    from .selection_quorum import check_draw, check_smallest_quorum
     from .time_left import timing_rounds
     from .worker_choice import open_workers
 
@@ -146,6 +146,8 @@ def run(
     beginning = begin_summary(scenario, coalition)
     if beginning.unscored:
         warn(f"votes {unscored_words(beginning.unscored)}")
+    if sentence := check_draw(scenario):
+        warn(sentence)
     if sentence := check_smallest_quorum(coalition.genesis):
         warn(sentence)
     beginning = replace(

@@ -30,6 +30,16 @@ class SelectionResult:
     """Those of them that are part of an accepted model."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shortening:
+    """The honest updates that selection has shortened a lot."""
+
+    percents: Mapping[str, int]
+    """By hospital, the percentage of its length that an update kept in a typical round."""
+    is_from_sizes: bool
+    """Whether one of these hospitals takes many more training steps than the median one."""
+
+
 def count_selection(updates: Sequence["UpdateRow"]) -> SelectionResult:
     """Count the outcomes of a run's updates."""
     ranked = Counter(hospital_of(row.instance) for row in updates if row.fate != "left-out")
@@ -59,3 +69,16 @@ def selection_rows(result: SelectionResult) -> Iterator[tuple[str, str]]:
         verb = "was" if result.poisoned_averaged == 1 else "were"
         poisoned = plural(result.poisoned, "poisoned update")
         yield "poison", f"{result.poisoned_averaged} of {poisoned} {verb} averaged"
+
+
+def describe_shortening(shortening: Shortening) -> str:
+    """The line of a run's summary on shortened updates, with a remedy if there is one."""
+    percents = shortening.percents
+    shortest_first = sorted(percents, key=lambda hospital: (percents[hospital], hospital))
+    parts = [f"{each} to about {percents[each]} %" for each in shortest_first[:_NAMES_MAX]]
+    if len(percents) > _NAMES_MAX:
+        parts.append(f"{len(percents) - _NAMES_MAX} more")
+    line = f"the honest updates of {', '.join(parts)}, which can slow the learning"
+    if shortening.is_from_sizes:
+        return f"{line}; larger hospitals take more steps, so set training.steps"
+    return line

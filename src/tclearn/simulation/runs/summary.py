@@ -25,7 +25,7 @@ from .norm_proofs import NormProofs
 from .performance import Performance
 from .recall_metrics import Drill, ReadOnlyPeriod
 from .records import RecordsResult
-from .selection import SelectionResult
+from .selection import SelectionResult, Shortening
 
 RUNNING: Final = "running"
 """The status of a run that is in progress, or was killed."""
@@ -192,6 +192,8 @@ class Summary:
     """The weight of an update in a `fedavg` round: its ``rows``, or ``equal``."""
     selection: SelectionResult | None = None
     """Whose updates were left out, if the scenario has selection."""
+    shortened: Shortening | None = None
+    """The honest hospitals whose updates selection has shortened a lot, if there are any."""
     global_score: Score | None = None
     """On G."""
     global_loss: Loss | None = None

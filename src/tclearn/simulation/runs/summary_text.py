@@ -17,7 +17,7 @@ from .norm_proofs import proof_rows
 from .performance import performance_rows
 from .recall_metrics import drill_rows, read_only_words
 from .records import record_rows
-from .selection import selection_rows
+from .selection import describe_shortening, selection_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
 
 SENSITIVE = "as sensitive as the data; tclearn share copies its public files"
@@ -79,6 +79,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
         yield "weights", _WEIGHTS.get(facts.weights, facts.weights)
     if facts.selection is not None:
         yield from selection_rows(facts.selection)
+    if facts.shortened is not None:
+        yield "shortened", describe_shortening(facts.shortened)
     if facts.screening is not None:
         agreement = f"{percent_of_one(facts.screening.same_class)} classified as in plaintext"
         yield "screened", f"{facts.screening.patients} patients under encryption, {agreement}"

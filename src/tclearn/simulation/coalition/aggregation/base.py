@@ -19,6 +19,7 @@ from tclearn.ledger.secure_aggregation.masking import MaskedContribution, Update
 
 from ...engine.payload import Cost, Effects, Work
 from ..learning.candidates import model_candidate
+from ..learning.hiding import Turn
 from ..learning.norms import ProvenUpdate
 from ..learning.plain_updates import PlainUpdate
 from ..learning.trainer import TrainedUpdate
@@ -132,7 +133,9 @@ class Aggregation(ABC):
         # Two sums then have the same base, and their difference would reveal an update that is in
         # only one. Training on a new random half of the records blurs that difference.
         drawn = self.hides and (repeats_round or tests_group)
-        update = mine.trainer.begin(number, file, slot.rules, mine.validator.threshold, drawn=drawn)
+        turn = Turn(slot.scenario, slot.state, number)
+        threshold = mine.validator.threshold
+        update = mine.trainer.begin(number, file, slot.rules, threshold, drawn=drawn, turn=turn)
         sample_count = slot.plan.training.sample_count(mine.data.train_count)
         return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
 

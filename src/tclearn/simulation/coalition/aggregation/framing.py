@@ -1,4 +1,4 @@
-"""The attack `frame`: a leader pairs a bad model with the signed update of its victim."""
+"""The attacks of a leader: it hides updates, or pairs a bad model with its victim's update."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -6,21 +6,30 @@ from dataclasses import replace
 from ...engine.payload import Effects
 from ..learning.building import build_model
 from ..learning.candidates import make_candidate, negate_weights
+from ..learning.hiding import Turn
 from .base import Contribution
 from .clear import ClearAggregation
 
 
-class FramingAggregation(ClearAggregation):
-    """A Byzantine hospital's aggregation; it is honest unless its victim's update has arrived."""
+class ByzantineAggregation(ClearAggregation):
+    """A Byzantine hospital's aggregation, with the faults `frame` and `hide`."""
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Propose the victim's update alone, with every weight of the resulting model negated."""
+        """Frame the victim if its update has arrived; otherwise use the updates that are shown."""
         slot = self._slot
         interposer = slot.config.interposer
         victim = None if interposer is None else interposer.victim(slot.number)
         framed = [part for part in parts if part.entry.author == victim]
-        if not framed:
-            return super().aggregate(parts)
+        if framed:
+            return self._frame(framed)
+        updates = [part.update for part in parts if part.update is not None]
+        turn = Turn(slot.scenario, slot.state, slot.number)
+        shown = slot.mine.trainer.choose_shown(turn, updates)
+        return super().aggregate([part for part in parts if part.entry.author in shown])
+
+    def _frame(self, framed: Sequence[Contribution]) -> Effects:
+        """Propose the victim's update alone, with every weight of the resulting model negated."""
+        slot = self._slot
         # A filter or a selection could refuse a single update, so the model is built without them.
         plain_mean = replace(slot.plan, combination=None, selection=None)
         updates = [part.update for part in framed if part.update is not None]

@@ -19,7 +19,7 @@ from ...engine.payload import Compute, Effects, Post, Wait
 from ..aggregation.base import Aggregation, Contribution
 from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
-from ..aggregation.framing import FramingAggregation
+from ..aggregation.framing import ByzantineAggregation
 from ..aggregation.masked import MaskedAggregation
 from ..learning.participation import sample_authors
 from ..state.memory import Training
@@ -40,7 +40,7 @@ def make_aggregation(slot: Slot) -> Aggregation:
     norm = slot.rules.norm
     if norm is not None and norm.encrypted:
         return EncryptedAggregation(slot)
-    return ClearAggregation(slot) if slot.config.interposer is None else FramingAggregation(slot)
+    return ClearAggregation(slot) if slot.config.interposer is None else ByzantineAggregation(slot)
 
 
 class TrainingRound:
@@ -222,8 +222,7 @@ class TrainingRound:
         slot = self._slot
         if slot.proposed:
             return ()
-        rule = slot.plan.selection
-        if rule is not None and not has_enough_authors(slot.state, rule, self._received.keys()):
+        if not has_enough_authors(slot.state, self._received.keys()):
             return ()  # the others still wait, so a late update can save the round
         slot.proposed = True
         parts = [self._received[each] for each in sorted(self._received)]

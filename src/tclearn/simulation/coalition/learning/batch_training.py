@@ -5,7 +5,7 @@ Colluders see the honest updates here, outside of any message. This is the worst
 literature.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import itemgetter
@@ -18,8 +18,10 @@ from numpy.typing import NDArray
 from tclearn.config.faults import hospital_of
 from tclearn.config.rng import stream, stream_seed
 from tclearn.crypto.digest import Digest, sha256
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.data import Samples
+from tclearn.fl.data.dataset import concatenate_samples
 from tclearn.fl.dp import Privacy, clip_and_noise, train_privately
 from tclearn.fl.learning import learn, trains_as_batch
 from tclearn.fl.model import ModelSpec, flatten, from_bytes
@@ -29,7 +31,8 @@ from tclearn.fl.update import subtract_base
 from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from ..workers import Pending, Workers
-from .colluders import ObservedRound, VoteLimits
+from .colluders import ObservedRound, VoteLimits, choose_attack
+from .hiding import Turn
 from .loop_states import LoopStates, StatesAtHead
 from .norms import Norm
 from .plan import TrainingPlan, first_weights
@@ -111,6 +114,8 @@ class BatchTraining:
         self._rounds: dict[_Round, dict[str, Pending[_Trained]]] = {}
         """The trainings that have begun, by instance."""
         self._joint: dict[tuple[int, Digest, Attack, VoteLimits], torch.Tensor] = {}
+        self.agreed_authors: dict[int, Set[NodeId]] = {}
+        """By slot, the authors whose updates adaptive attackers want their leader to show."""
 
     def restrict(self, instance: str, samples: Samples) -> None:
         """Restrict an instance to these samples from now on, after a withdrawal of consent."""
@@ -139,11 +144,12 @@ class BatchTraining:
         *,
         norm: Norm | None = None,
         drawn: bool = False,
+        turn: Turn | None = None,
     ) -> Pending[torch.Tensor]:
         """Begin an instance's update of a model in a slot, float32[n_params].
 
-        Colluders stay within their hospital's acceptance `threshold`, and know the `norm` rule of
-        the round. With `drawn`, every hospital trains on a random half of its records.
+        Colluders stay within their hospital's acceptance `threshold`, and know the `norm` rule and
+        the `turn`. With `drawn`, every hospital trains on a random half of its records.
 
         Raises:
             WeightsError: The base holds no model of ours.
@@ -175,9 +181,22 @@ class BatchTraining:
         if key not in self._joint:
             _make_room(self._joint)
             observed = self._observe(instance, slot, base_file, joint_attack, deltas, limits, norm)
-            self._joint[key] = collude(joint_attack, observed.knowledge())
+            self._joint[key] = self._collude(joint_attack, observed, turn)
         joint_delta = self._joint[key]
         return own.then(lambda _: joint_delta)
+
+    def _collude(self, attack: Attack, observed: ObservedRound, turn: Turn | None) -> torch.Tensor:
+        """The update of some colluders; adaptive ones also tell their leader what to show."""
+        if turn is None or not attack.adapts:
+            return collude(attack, observed.knowledge())
+        delta, shown = choose_attack(attack, observed, turn)
+        # Of two adaptive attacks, the leader follows the same one whichever is computed first.
+        authors = sorted(turn.authors)
+        attacks = (each for author in authors for each in self._attacks(author, turn.slot))
+        if attack == next((each for each in attacks if each.adapts), None):
+            _make_room(self.agreed_authors)
+            self.agreed_authors[turn.slot] = shown
+        return delta
 
     def _vote_limits(self, threshold: AcceptanceThreshold) -> VoteLimits:
         """What a candidate must meet to get the vote of a hospital with this threshold."""
@@ -198,18 +217,22 @@ class BatchTraining:
         """What the colluders of an attack see of a round, given every instance's delta."""
         allies = [each for each in deltas if attack in self._attacks(each, slot)]
         honest = [each for each in deltas if not self._attacks(each, slot)]
-        counts = [len(self._jobs[each].samples) for each in (*honest, *allies)]
+        # A leader takes one update of each hospital, also of one that has a twin.
+        senders = {NodeId(hospital_of(each)): each for each in deltas}
+        row_counts = {node: len(self._jobs[each].samples) for node, each in senders.items()}
         base = flatten(from_bytes(self._plan.model, base_file))
         return ObservedRound(
             plan=self._plan,
             base=base,
             honest=_rows(deltas, honest).reshape(-1, len(base)),
-            own=_rows(deltas, allies),
-            own_set=self._jobs[allies[0]].samples,
+            deltas={node: deltas[each] for node, each in senders.items()},
+            allies={node for node, each in senders.items() if each in allies},
+            contributor_count=len(senders),
+            own_set=concatenate_samples([self._jobs[each].samples for each in allies]),
             global_set=self._global_sets[instance],
             limits=limits,
             norm=norm,
-            steps=torch.tensor([self._plan.steps_of(count) for count in counts]),
+            steps={node: self._plan.steps_of(count) for node, count in row_counts.items()},
         )
 
     def _begin_missing(

@@ -1,4 +1,4 @@
-"""The one way from the updates of a round to a model: filter, rank, combine, step.
+"""The one way from the updates of a round to a model: filter, clip, rank, combine, step.
 
 The leader builds its candidate with `build_model`, and so does a run without consensus. Validators
 and audits build it again from the same updates, and `find_flaw` compares the two. G is the
@@ -6,7 +6,7 @@ validation set that all hospitals share, so each of them can repeat the filter a
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final, TypeAlias
 
@@ -17,6 +17,7 @@ from tclearn.config.errors import SimulationError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.aggregation.mean import fedavg
+from tclearn.fl.clipping import clip_updates
 from tclearn.fl.model import flatten, from_bytes
 from tclearn.fl.selection import compute_costs
 from tclearn.fl.update import delta_to_bytes
@@ -95,12 +96,11 @@ def build_model(
     if isinstance(inputs, Total):
         return _build_from_total(plan, state, base_file, inputs)
 
-    # 1. A leader that shows few updates could have hidden the honest ones from the ranking.
-    selection = plan.selection
+    # 1. A leader that shows few updates could have hidden the honest ones from the rules.
     authors = {update.node for update in inputs}
     if not authors:
         return _NO_MODEL
-    if selection is not None and not has_enough_authors(state, selection, authors):
+    if plan.combination is not None and not has_enough_authors(state, authors):
         return _NO_MODEL
 
     # 2. Filter first, so that a refused update enters neither the ranking nor the aggregate.
@@ -108,14 +108,18 @@ def build_model(
     if not kept:
         return _NO_MODEL
 
-    # 3. With selection, rank the updates by their cost on G, and leave out the costliest.
+    # 3. With selection, clip the updates, rank them by cost on G, and leave out the costliest.
     # The cost of an update is the loss of a mean that counts it twice; see `compute_costs`.
     computed_costs: Mapping[NodeId, int] = {}
     costs = computed_costs
+    selection = plan.selection
     if selection is not None:
+        contributor_count = len(state.contributors)
+        if selection.clips:
+            kept = _clip(plan, inputs, kept, selection.distrusted_count(contributor_count))
         computed_costs = _find_costs(plan, selection, base_file, kept)
         costs = _choose_costs(stated_costs, computed_costs, selection)
-        outranked = find_outranked(costs, selection.faulty_count(len(state.contributors)))
+        outranked = find_outranked(costs, selection, contributor_count)
         kept = [update for update in kept if update.node not in outranked]
 
     # 4. Combine the others into one update, and take a step with it from the current model.
@@ -136,7 +140,7 @@ def find_flaw(
     if plan.selection is not None:
         # The candidate must list enough updates, and leave out the costliest by its own costs.
         try:
-            check_selection(state, plan.selection, candidate)
+            check_selection(state, candidate)
         except RefusedChange:
             return Flaw.SELECTION
         # `build_model` has adopted the stated costs if they are close to the computed ones.
@@ -188,6 +192,20 @@ def _admit(
     return [update for update, status in pairs if status is UpdateStatus.ADMITTED]
 
 
+def _clip(
+    plan: TrainingPlan,
+    shown: Sequence[PlainUpdate],
+    admitted: Sequence[PlainUpdate],
+    faulty_count: int,
+) -> Sequence[PlainUpdate]:
+    """The admitted updates, shortened to the radius of all that were shown."""
+    # The filter may refuse honest updates, and leave the attackers as the majority of the rest.
+    finite = [update for update in shown if update.delta.isfinite().all()]
+    clipped = clip_updates(plan.model, _stack(finite), faulty_count)
+    deltas = {update.node: delta for update, delta in zip(finite, clipped, strict=True)}
+    return [replace(update, delta=deltas[update.node], integers=None) for update in admitted]
+
+
 def _find_costs(
     plan: TrainingPlan, rule: SelectionRule, base_file: bytes, updates: Sequence[PlainUpdate]
 ) -> Mapping[NodeId, int]:
@@ -202,6 +220,7 @@ def _find_costs(
             _stack(updates),
             plan.global_set,
             rule.decay_ppm / MILLION,
+            from_zero=rule.clips,
         )
     authors = [update.node for update in updates]
     return dict(zip(authors, plan.last_costs[key], strict=True))

@@ -1,11 +1,16 @@
 """What colluders know: they try an update on the round's public rules before they submit it."""
 
-from dataclasses import dataclass
+import math
+from collections.abc import Mapping, Set
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 import torch
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.aggregation.rules import RuleInputs, apply_rules
+from tclearn.fl.attack import Attack, collude
+from tclearn.fl.clipping import clip_updates, find_radius
 from tclearn.fl.collusion import (
     AttackerKnowledge,
     Landscape,
@@ -14,13 +19,15 @@ from tclearn.fl.collusion import (
     make_admission_test,
 )
 from tclearn.fl.data import Samples
-from tclearn.fl.model import unflatten
+from tclearn.fl.just_kept import measure_harm, sample_records
+from tclearn.fl.model import statistics_mask, unflatten
 from tclearn.fl.scoring import evaluate
 from tclearn.fl.selection import compute_costs
 from tclearn.fl.update import add_to_base, l2_norm
 from tclearn.ledger.format.selection import MILLION
 from tclearn.ledger.selection import find_outranked
 
+from .hiding import Deltas, Turn
 from .norms import Norm
 from .plan import TrainingPlan
 
@@ -35,7 +42,7 @@ class VoteLimits:
     """The longest step; None for any."""
 
 
-@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+@dataclass(frozen=True, eq=False, kw_only=True)
 class ObservedRound:
     """A round as colluders see it before they submit."""
 
@@ -43,29 +50,65 @@ class ObservedRound:
     base: torch.Tensor
     """The current model, float32[n_params]."""
     honest: torch.Tensor
-    """The other hospitals' updates, float32[h, n_params]."""
-    own: torch.Tensor
-    """The colluders' trained updates, float32[c, n_params]."""
+    """The updates of all honest hospitals, shown or not, float32[h, n_params]."""
+    deltas: Deltas
+    """The updates that the leader will show; of the colluders, those that they have trained."""
+    allies: Set[NodeId]
+    """The colluders."""
     own_set: Samples
     """Their training records."""
     global_set: Samples
     limits: VoteLimits
     norm: Norm | None
     """The norm rule at this round's bound; None without proofs."""
-    steps: torch.Tensor | None = None
-    """The training steps of each author, colluders last; None if all are equal."""
+    steps: Mapping[NodeId, int]
+    """The training steps of each author."""
+    contributor_count: int
+    """The number of hospitals that are not excluded."""
 
     def knowledge(self) -> AttackerKnowledge:
         """The input of a colluding attack."""
-        landscape = Landscape(
+        own = torch.stack([self.deltas[each] for each in self._own_authors])
+        return AttackerKnowledge(self.honest, own, self._passes, self._landscape())
+
+    def harm_of(self, update: torch.Tensor) -> float:
+        """The harm that the colluders do with an update; minus infinity if it does not pass."""
+        model = self._try_update(update)
+        return -math.inf if model is None else measure_harm(self._landscape(), model)
+
+    def as_received(self, updates: torch.Tensor) -> torch.Tensor:
+        """Updates as a filter, a ranking or a rule sees them: clipped to the norm bound."""
+        if self._bound is None or self.plan.combination is None:
+            return updates
+        return clip_rows(updates, self._bound)
+
+    def _landscape(self) -> Landscape:
+        return Landscape(
             spec=self.plan.model,
             base=self.base,
-            own_set=self.own_set,
+            own_set=sample_records(self.own_set),
             global_set=self.global_set,
             decay=self._decay,
-            bound=self._bound,
+            bound=self._find_reach(),
+            mean_with=lambda update: self._rows_with(update).mean(0),
+            try_update=self._try_update,
         )
-        return AttackerKnowledge(self.honest, self.own, self._make_test(), landscape)
+
+    @cached_property
+    def _own_authors(self) -> list[NodeId]:
+        return [each for each in self.deltas if each in self.allies]
+
+    @cached_property
+    def _rival_authors(self) -> list[NodeId]:
+        """The other authors, honest or not, except those that every filter refuses."""
+        others = (each for each in self.deltas if each not in self.allies)
+        return [each for each in others if self.deltas[each].isfinite().all()]
+
+    @cached_property
+    def _rivals(self) -> torch.Tensor:
+        """The updates of the other authors as they arrive, float32[r, n_params]."""
+        rows = [self.deltas[each] for each in self._rival_authors]
+        return self.as_received(torch.stack(rows)) if rows else torch.zeros(0, len(self.base))
 
     @property
     def _bound(self) -> float | None:
@@ -77,49 +120,82 @@ class ObservedRound:
         rule = self.plan.selection
         return 0.0 if rule is None else rule.decay_ppm / MILLION
 
-    def _make_test(self) -> Passes:
-        """An update must not be outranked, and pass the filter or, without one, the vote on G."""
-        plan = self.plan
-        combination = plan.combination
-        honest = self._as_received(self.honest)
+    def _find_reach(self) -> float | None:
+        """The longest change of the weights that is not shortened; None if there is no limit."""
+        rule = self.plan.selection
+        if rule is None or not rule.clips:
+            return self._bound
+        weights = self._rivals[:, ~statistics_mask(self.plan.model)]
+        # Long updates of their own push the radius up as far as it goes.
+        norms = [l2_norm(each) for each in weights] + [math.inf] * len(self._own_authors)
+        radius = find_radius(norms, rule.distrusted_count(self.contributor_count))
+        return radius if math.isfinite(radius) else self._bound
+
+    @cached_property
+    def _admission_test(self) -> Passes | None:
+        """The scenario's filter; None without one."""
+        combination = self.plan.combination
+        if combination is None or combination.admission is None:
+            return None
+        authors = (*self._rival_authors, *self._own_authors)
+        return make_admission_test(
+            self.plan.model,
+            self.base,
+            self._rivals,
+            len(self._own_authors),
+            combination.admission,
+            self.global_set,
+            torch.tensor([self.steps[each] for each in authors]),
+        )
+
+    @cached_property
+    def _rule_inputs(self) -> RuleInputs:
+        combination = self.plan.combination
+        if combination is None:
+            return RuleInputs()
+        return combination.setting(self.plan.model, self.base)
+
+    def _passes(self, updates: torch.Tensor) -> torch.Tensor:
+        """Whether `_try_update` succeeds with each row; the filter takes all rows at once."""
+        if self._admission_test is None:
+            return torch.tensor([self._try_update(each) is not None for each in updates])
+        are_kept = torch.tensor([self._select(each) is not None for each in updates])
+        return are_kept & self._admission_test(self.as_received(updates))
+
+    def _try_update(self, update: torch.Tensor) -> torch.Tensor | None:
+        """The model if all colluders submit an update; None if the update does not pass.
+
+        It must not be outranked, and pass the filter or, without one, the vote on G.
+        """
+        kept = self._select(update)
+        if kept is None:
+            return None
+        combination = self.plan.combination
         rules = ("mean",) if combination is None else combination.rules
-        is_admitted = None
-        setting = RuleInputs()
-        if combination is not None and combination.admission is not None:
-            is_admitted = make_admission_test(
-                plan.model,
-                self.base,
-                honest,
-                len(self.own),
-                combination.admission,
-                self.global_set,
-                self.steps,
-            )
-        elif combination is not None:
-            setting = combination.setting(plan.model, self.base)
+        step = apply_rules(rules, kept, self._rule_inputs)
+        if self._admission_test is None:
+            passes = self._passes_vote(step)
+        else:
+            passes = bool(self._admission_test(self.as_received(update[None])))
+        return add_to_base(self.plan.model, self.base, step) if passes else None
 
-        def is_good(update: torch.Tensor) -> bool:
-            rows = torch.cat([honest, update.expand(len(self.own), -1)])
-            kept = self._kept_rows(rows)
-            own_places = range(len(honest), len(rows))
-            if not set(kept).issuperset(own_places):
-                return False
-            if is_admitted is not None:
-                return True  # `passes` applies the filter, to all updates at once
-            return self._passes_vote(apply_rules(rules, rows[kept], setting))
+    def _rows_with(self, update: torch.Tensor) -> torch.Tensor:
+        """All updates after any clipping, if the colluders submit this one; theirs come last."""
+        own = self.as_received(update[None]).expand(len(self._own_authors), -1)
+        rows = torch.cat([self._rivals, own])
+        rule = self.plan.selection
+        if rule is None or not rule.clips:
+            return rows
+        return clip_updates(self.plan.model, rows, rule.distrusted_count(self.contributor_count))
 
-        def passes(updates: torch.Tensor) -> torch.Tensor:
-            received = self._as_received(updates)
-            good = torch.tensor([is_good(update) for update in received])
-            return good if is_admitted is None else good & is_admitted(received)
-
-        return passes
-
-    def _as_received(self, updates: torch.Tensor) -> torch.Tensor:
-        """Updates as a filter, a ranking or a rule sees them: clipped to the norm bound."""
-        if self._bound is None or self.plan.combination is None:
-            return updates
-        return clip_rows(updates, self._bound)
+    def _select(self, update: torch.Tensor) -> torch.Tensor | None:
+        """The updates that are combined; None if selection leaves out one of the colluders."""
+        if not update.isfinite().all():
+            return None
+        rows = self._rows_with(update)
+        kept = self._kept_rows(rows)
+        own_places = range(len(self._rivals), len(rows))
+        return rows[kept] if set(kept).issuperset(own_places) else None
 
     def _kept_rows(self, rows: torch.Tensor) -> list[int]:
         """The places of the updates that selection keeps."""
@@ -127,11 +203,13 @@ class ObservedRound:
         rule = plan.selection
         if rule is None:
             return list(range(len(rows)))
-        costs = compute_costs(plan.model, self.base, rows, self.global_set, self._decay)
+        costs = compute_costs(
+            plan.model, self.base, rows, self.global_set, self._decay, from_zero=rule.clips
+        )
         # Named so that the colluders lose every tie, since their true names may make them lose it.
         names = [NodeId(f"{len(rows) - place:04}") for place in range(len(rows))]
         by_name = dict(zip(names, costs, strict=True))
-        outranked = find_outranked(by_name, rule.faulty_count(len(rows)))
+        outranked = find_outranked(by_name, rule, self.contributor_count)
         return [place for place, name in enumerate(names) if name not in outranked]
 
     def _passes_vote(self, step: torch.Tensor) -> bool:
@@ -143,3 +221,21 @@ class ObservedRound:
         weights = unflatten(plan.model, add_to_base(plan.model, self.base, step))
         score = evaluate(plan.model, weights, self.global_set, plan.thresholds.score)
         return score >= limits.score_min
+
+
+def choose_attack(
+    attack: Attack, observed: ObservedRound, turn: Turn
+) -> tuple[torch.Tensor, Set[NodeId]]:
+    """The update of adaptive colluders, and the authors whose updates their leader should show."""
+    authors = turn.authors
+    sent = {author: delta for author, delta in observed.deltas.items() if author in authors}
+    received = {author: observed.as_received(delta[None])[0] for author, delta in sent.items()}
+    attempts = []
+    for shown in turn.list_options(received):
+        deltas = {author: delta for author, delta in sent.items() if author in shown}
+        option = replace(observed, deltas=deltas, contributor_count=len(turn.state.contributors))
+        attempts.append((option, collude(attack, option.knowledge())))
+    if len(attempts) > 1:
+        attempts.sort(key=lambda attempt: ObservedRound.harm_of(*attempt), reverse=True)
+    option, update = attempts[0]
+    return update, frozenset(option.deltas)

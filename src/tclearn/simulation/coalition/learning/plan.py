@@ -118,7 +118,9 @@ class TrainingPlan:
 
     @property
     def takes_mean(self) -> bool:
-        """Whether the updates that are kept are simply averaged."""
+        """Whether the updates that are kept are averaged as they were sent."""
+        if self.selection is not None and self.selection.clips:
+            return False
         return self.combination is None or self.combination.rules == ("mean",)
 
     def round_rules(

@@ -10,7 +10,7 @@ from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
-from tclearn.fl.aggregation.rules import Rule
+from tclearn.fl.aggregation.rules import Rule, look_up_rule
 from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.errors import SpecError
@@ -26,7 +26,7 @@ from tclearn.fl.validate import (
     evaluate,
 )
 from tclearn.ledger.format.norm import NormRule
-from tclearn.ledger.format.selection import MILLION, SelectionRule
+from tclearn.ledger.format.selection import MILLION, ComparisonRule, SelectionRule
 
 from .architecture import build_architecture
 from .local_training import make_training_spec
@@ -155,7 +155,21 @@ def _selection_rule(scenario: Scenario) -> SelectionRule | None:
         decay_ppm=round(decay * MILLION),
         tolerance=COST_TOLERANCE,
         fraction_ppm=training.fraction_ppm,
+        clips=scenario.data.behaviour.clips_in_selection,
     )
+
+
+def make_comparison_rule(scenario: Scenario, plan: TrainingPlan) -> ComparisonRule | None:
+    """The rule for the number of updates that a leader must show, if updates are compared."""
+    combination = plan.combination
+    if combination is None or not plan.semantics.demands_honest_majority:
+        return None
+    declared_count = combination.faulty
+    if plan.selection is not None:
+        declared_count = max(declared_count, plan.selection.leave_out or 0)
+    # With fewer updates a robust rule lowers its f, and Bulyan with an f of 0 is the plain mean.
+    needs = [look_up_rule(each).least(combination.faulty) for each in combination.rules]
+    return ComparisonRule(max(2 * declared_count + 1, *needs), scenario.training.fraction_ppm)
 
 
 def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:

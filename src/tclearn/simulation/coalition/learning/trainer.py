@@ -3,13 +3,14 @@
 A poisoning hospital differs here and nowhere else: its consensus side is the unmodified protocol.
 """
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import dataclass
 from functools import partial
 
 import torch
 
 from tclearn.config.rng import stream
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.model import statistics_mask
 from tclearn.fl.quantize import is_clipped
 from tclearn.fl.update import Update, l2_norm, update_digest
@@ -18,6 +19,7 @@ from tclearn.ledger.storage.budget import BudgetBook
 
 from ..workers import Pending
 from .batch_training import BatchTraining
+from .hiding import Turn
 from .local_data import LocalData
 from .plain_updates import PlainUpdate
 from .plan import RoundRules
@@ -50,11 +52,12 @@ class Trainer:
         threshold: AcceptanceThreshold,
         *,
         drawn: bool = False,
+        turn: Turn | None = None,
     ) -> Pending[TrainedUpdate]:
         """Begin to train one round from the model in `base_file`, with this hospital's attacks.
 
-        Colluders stay within `threshold`, that of their own validator. With `drawn`, it trains on a
-        random half of the records.
+        Colluders stay within `threshold`, that of their own validator, and foresee the `turn`.
+        With `drawn`, it trains on a random half of the records.
         """
         instance = self.data.instance
         batch = self._batch
@@ -68,7 +71,9 @@ class Trainer:
         # A withdrawal may change the records before the training ends, so they are counted now.
         overstatement = max((each.claims for each in attacks), default=1)
         claimed_count = self.data.train_count * overstatement
-        delta = batch.begin(instance, slot, base_file, threshold, norm=rules.norm, drawn=drawn)
+        delta = batch.begin(
+            instance, slot, base_file, threshold, norm=rules.norm, drawn=drawn, turn=turn
+        )
         return delta.then(partial(self._make_update, slot, rules, attacks, claimed_count))
 
     def _make_update(
@@ -106,6 +111,11 @@ class Trainer:
             rounding_error=rounding_error,
         )
         return TrainedUpdate(data.node, sent, claimed_count, origin, integers=integers)
+
+    def choose_shown(self, turn: Turn, updates: Sequence[PlainUpdate]) -> Set[NodeId]:
+        """The authors of the updates that this hospital shows as the leader of a slot."""
+        deltas = {update.node: update.delta for update in updates}
+        return turn.choose_shown(deltas, self._batch.agreed_authors.get(turn.slot))
 
     def charge(self, book: BudgetBook | None, slot: int, update: Update) -> bool:
         """Book an update against the privacy budget, if there is one; whether it may be sent."""

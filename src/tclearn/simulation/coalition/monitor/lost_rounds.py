@@ -3,7 +3,7 @@
 With f faulty hospitals, f successive leaders may each lose a round. A longer streak means that the
 faults cost more than their own turns, or that training has stopped making acceptable models. A
 round without a model is not counted if no quorum was up and connected throughout it, or
-if selection had too few authors.
+if too few authors were left for a rule that compares updates.
 """
 
 from collections.abc import Iterator, Sequence
@@ -110,12 +110,9 @@ class LostRounds:
             self._violation = f"the limit of {allowed} was passed in slot {core.slot}", time_us
 
     def _was_possible(self, state: ChainState, number: int, start_us: int, end_us: int) -> bool:
-        """Whether the outages left a quorum and, with selection, enough authors."""
+        """Whether the outages left a quorum and enough authors."""
         islands = self._outages.find_islands(state.members.quorum_sets, number, start_us, end_us)
-        rule = state.genesis.selection
-        if rule is None:
-            return bool(islands)
-        return any(has_enough_authors(state, rule, each - state.excluded) for each in islands)
+        return any(has_enough_authors(state, each - state.excluded) for each in islands)
 
     def finding(self) -> Finding:
         """The verdict on the rounds so far."""

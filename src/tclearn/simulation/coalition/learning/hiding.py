@@ -1,0 +1,101 @@
+"""The fault `hide`: which updates of a round a malicious leader shows."""
+
+from collections.abc import Mapping, Sequence, Set
+from dataclasses import dataclass
+from typing import Final, TypeAlias
+
+import torch
+
+from tclearn.config.faults import Hide, Poison
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.fl.update import l2_norm
+from tclearn.ledger.selection import has_enough_authors
+from tclearn.ledger.state import ChainState
+
+from .participation import sample_authors
+
+_VICTIMS_MAX: Final = 6
+"""The hospitals that adaptive attackers try as victims; each costs a search for their update."""
+
+Deltas: TypeAlias = Mapping[NodeId, torch.Tensor]
+"""The updates of a round by author, each float32[n_params]."""
+
+
+@dataclass(frozen=True, slots=True)
+class Turn:
+    """A slot of learning as attackers foresee it: who trains, and what its leader will show."""
+
+    scenario: Scenario
+    state: ChainState
+    """The chain before the slot; with `training.pipeline`, it may lack the last block."""
+    slot: int
+
+    @property
+    def authors(self) -> Set[NodeId]:
+        """The hospitals that may submit an update."""
+        return sample_authors(self.scenario, self.state.contributors, self.slot)
+
+    def choose_shown(self, deltas: Deltas, agreed: Set[NodeId] | None = None) -> Set[NodeId]:
+        """The authors whose updates the leader shows; all of them, unless it hides.
+
+        `agreed` is the choice of adaptive attackers, if they have made one.
+        """
+        hide = self._find_fault()
+        if hide is None:
+            return deltas.keys()
+        order = _order_honest(self._honest_of(deltas), hide.prefers)
+        return self._fill(hide, deltas, order, agreed or frozenset())
+
+    def list_options(self, deltas: Deltas) -> list[Set[NodeId]]:
+        """The sets of shown authors among which adaptive attackers choose."""
+        hide = self._find_fault()
+        if hide is None or hide.prefers != "adaptive":
+            return [self.choose_shown(deltas)]
+        honest = self._honest_of(deltas)
+        longest_first = _order_honest(honest, "longest")
+        orders = [longest_first, longest_first[::-1]]
+        # Hiding a victim together with the updates nearest to it moves the mean farthest.
+        for victim in longest_first[:_VICTIMS_MAX]:
+            differences = {author: delta - honest[victim] for author, delta in honest.items()}
+            orders.append(_order_honest(differences, "longest"))
+        options = [self._fill(hide, deltas, order, frozenset()) for order in orders]
+        return list(dict.fromkeys([*options, frozenset(deltas)]))
+
+    @property
+    def _round_number(self) -> int:
+        return self.state.round_count + self.slot - self.state.height
+
+    def _find_fault(self) -> Hide | None:
+        """The fault by which the leader hides updates in this slot."""
+        leader = self.state.leader_at(self.slot)
+        own = (f for f in self.scenario.faults if isinstance(f, Hide) and f.hospital == leader)
+        return next((fault for fault in own if fault.active(self._round_number)), None)
+
+    def _honest_of(self, deltas: Deltas) -> Deltas:
+        """The updates that the leader would like to hide."""
+        poisons = (fault for fault in self.scenario.faults if isinstance(fault, Poison))
+        attackers = {fault.hospital for fault in poisons if fault.active(self._round_number)}
+        attackers.add(self.state.leader_at(self.slot))
+        return {author: delta for author, delta in deltas.items() if author not in attackers}
+
+    def _fill(
+        self, hide: Hide, deltas: Deltas, order: Sequence[NodeId], agreed: Set[NodeId]
+    ) -> frozenset[NodeId]:
+        """The attackers and the agreed authors, then honest ones in order until they suffice."""
+        attackers = deltas.keys() - set(order)
+        shown = attackers | (deltas.keys() & agreed)
+        wanted_count = max(1, len(attackers) + hide.shows)
+        for author in order:
+            if len(shown) >= wanted_count and has_enough_authors(self.state, shown):
+                break
+            shown.add(author)
+        return frozenset(shown)
+
+
+def _order_honest(deltas: Deltas, prefers: str) -> list[NodeId]:
+    """The authors by a value of `Hide.prefers`, the preferred ones first."""
+    authors = sorted(deltas, key=natural_sort_key)
+    if prefers in ("longest", "shortest"):
+        authors.sort(key=lambda author: l2_norm(deltas[author]), reverse=prefers == "longest")
+    return authors

@@ -1,0 +1,99 @@
+"""A leader that hides updates cannot choose the majority, as it could under semantics 3."""
+
+import pytest
+
+from tclearn.ledger import selection
+from tclearn.simulation.coalition.learning import building, hiding
+from tclearn.simulation.runs.selection_quorum import check_draw
+from tests.support.engine import faults, run
+from tests.support.fl_only import check_equal
+from tests.support.seven_hospitals import accuracy_of, hide, learn_with, poison, scenario_with
+
+FLIP = poison(1, "sign-flip, factor: 100, until_round: 1")
+
+
+def shown_in(outcome, slot):
+    return {row.instance for row in outcome.updates if row.slot == slot and row.fate != "left-out"}
+
+
+@pytest.mark.parametrize(("semantics", "holds"), [(3, False), (4, True)])
+@pytest.mark.parametrize("rules", ["{}", "{rules: [bulyan]}", "{rules: [median]}"])
+def test_a_leader_cannot_show_a_robust_rule_only_its_own_update(rules, semantics, holds):
+    settings = f"combination={rules}", f"data.semantics={semantics}"
+    assert (accuracy_of(learn_with(*settings, faults=[FLIP, hide(1)])) >= 85) is holds
+
+
+@pytest.mark.parametrize(("semantics", "victims"), [(3, ("hospital-4", "hospital-5")), (4, ())])
+def test_three_leaders_of_ten_cannot_have_honest_hospitals_quarantined(semantics, victims):
+    tiny = [poison(number, "scaling, factor: 0.01") for number in (1, 2, 3)]
+    leaders = [hide(number, "shows: 2") for number in (1, 2, 3)]
+    settings = "hospitals=10", "rounds=4", "admission={}", f"data.semantics={semantics}"
+    assert learn_with(*settings, faults=tiny + leaders).quarantined_honest == victims
+
+
+@pytest.mark.parametrize(
+    ("settings", "count"),
+    [
+        ([], 1),
+        (["selection={}"], 5),
+        (["admission={}"], 5),
+        (["combination.declared_faulty=3"], 7),
+        (["combination={}", "training.fraction=80 %"], 5),
+        (["combination={}", "training.fraction=50 %"], 4),
+    ],
+    ids=str,
+)
+def test_it_shows_as_few_updates_as_the_validators_accept(settings, count):
+    assert len(shown_in(learn_with("rounds=1", *settings, faults=[hide(1)]), 1)) == count
+
+
+@pytest.mark.parametrize(("prefers", "choose"), [("longest", max), ("shortest", min)])
+def test_it_shows_the_update_that_it_prefers(prefers, choose):
+    outcome = learn_with("rounds=1", faults=[hide(1, f"shows: 1, prefers: {prefers}")])
+    preferred = choose(outcome.updates[1:], key=lambda row: row.origin.norm)
+    assert shown_in(outcome, 1) == {"hospital-1", preferred.instance}
+
+
+def test_it_hides_only_in_the_rounds_of_its_fault():
+    outcome = learn_with(faults=[hide(1, "from_round: 2"), hide(2, "from_round: 2")])
+    assert [len(shown_in(outcome, slot)) for slot in (1, 2, 3)] == [7, 1, 7]
+
+
+def test_a_combination_of_too_few_updates_fails_the_audit_although_all_accept_it(tmp_path):
+    text = "training: {scheme: fedavg, epochs: 1}\ncombination: {}"
+    with pytest.MonkeyPatch.context() as patch:
+        for module in (selection, building, hiding):
+            patch.setattr(module, "has_enough_authors", lambda *_: True)
+        found = run(tmp_path, text, rounds=1, faults=faults(hide(1)))
+    assert "BAD_SELECTION" in {each.code for each in found.report.findings}
+
+
+@pytest.mark.parametrize(
+    ("settings", "warns"),
+    [
+        (["combination={}", "training.fraction=50 %"], True),
+        (["admission={}", "training.fraction=50 %"], True),
+        (["selection.leave_out=1", "training.fraction=50 %"], True),
+        (["admission={}", "training.fraction=70 %"], False),
+        (["training.fraction=50 %"], False),
+    ],
+    ids=str,
+)
+def test_a_run_warns_if_attackers_can_be_half_of_the_draw(settings, warns):
+    assert (check_draw(scenario_with(*settings)) is not None) is warns
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "attacks"),
+    [
+        (["selection={}"], ["just-kept", "within"]),
+        (["selection={}", "training.fraction=80 %"], ["just-kept", "just-kept"]),
+        (["combination={}", "data.semantics=3"], ["just-kept", "just-kept"]),
+        (["admission={}", "training.pipeline=true"], ["within", "sign-flip"]),
+    ],
+    ids=str,
+)
+def test_learning_alone_hides_what_a_whole_run_hides(settings, attacks):
+    poisons = [poison(number, attack) for number, attack in enumerate(attacks, 1)]
+    check_equal(scenario_with("rounds=2", *settings, faults=[*poisons, hide(2)]))
