@@ -59,6 +59,26 @@ def test_the_ledger_is_studied_with_each_membership_that_takes_effect(more, expe
     assert fork_theory(FIVE + more) == expected
 
 
+def test_the_ledger_is_also_studied_without_a_change_that_may_fail():
+    swap = "[{kind: join, hospital: e, from_round: 1}, {kind: leave, hospital: a, from_round: 2}]"
+    *planned, failed = list_memberships(parse(f"{FIVE}notices: {swap}", "five"))
+    assert [len(each.keys["hospitals"]) for each in planned] == [4, 5, 4]
+    assert failed.name == "3 members after a failure of the join of e"
+    assert failed.keys["hospitals"] == ["b", "c", "d"]
+
+
+def test_declared_quorum_sets_are_also_studied_without_an_earlier_change():
+    changes = ", ".join(
+        f"{{kind: trust, hospital: {name}, from_round: 1,"
+        f" quorum_sets: {{{name}: {{threshold: {count}, validators: [a, b, c, d, e]}}}}}}"
+        for name, count in (("a", 5), ("b", 3))
+    )
+    memberships = list_memberships(parse(f"{FIVE}{DECLARED}notices: [{changes}]", "five"))
+    sets = [each.keys["protocol"]["quorum_sets"] for each in memberships]
+    thresholds = [(each["a"]["threshold"], each["b"]["threshold"]) for each in sets]
+    assert thresholds == [(4, 4), (5, 4), (5, 3), (4, 3)]
+
+
 def test_members_that_need_another_hospital_as_a_relay_are_linked_directly():
     ring = "network: {graph: [[a, b], [b, e], [e, c], [c, d]]}\n"
     scenario = parse(FIVE + ring + "notices: [{kind: join, hospital: e, from_round: 2}]", "five")

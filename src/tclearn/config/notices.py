@@ -10,6 +10,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .checks import DEFAULT, Path, Problem, problems_in_quorum_sets, unknown_hospital
 from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, yaml_default
+from .quorum_sets import build_quorum_sets
 from .sections import ProtocolSection, QuorumSetSection
 
 NOTICES_MAX: Final = 10_000
@@ -143,6 +144,15 @@ def founders_of(hospitals: Sequence[NodeId], notices: Iterable[Notice]) -> tuple
         if isinstance(notice, Join | Leave):
             first.setdefault(notice.hospital, notice)
     return tuple(each for each in hospitals if not isinstance(first.get(each), Join))
+
+
+def declared_after(change: MembershipChange, before: QuorumSets) -> QuorumSets:
+    """The quorum sets after a change that declares some; other members keep theirs."""
+    members = before.keys() | {change.hospital}
+    if isinstance(change, Leave):
+        members.remove(change.hospital)
+    unchanged = {each: before[each] for each in sorted(members) if each in before}
+    return unchanged | build_quorum_sets(change.quorum_sets, sorted(members))
 
 
 def problems_in_notices(

@@ -1,6 +1,7 @@
 """The memberships that a scenario passes through, each as the keys of a scenario of its own.
 
 The coalition may refuse a notice, so the memberships are read from the ledger of an honest run.
+Faults can make any change fail, so the memberships that result then are added.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -11,13 +12,15 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.notices import MembershipChange
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
-from tclearn.consensus.quorums.sets import QuorumSet, greatest_quorum
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.membership import DECLARED, Membership, founding_membership, memberships_after
 from tclearn.loading.scenario import parse, resolve_scenario
 from tclearn.simulation.engine.directory import MemoryRun
+
+from .failed_changes import list_alternatives
 
 _OF_AGREEMENT: Final = ("hospitals", "protocol", "network", "signature")
 
@@ -33,20 +36,39 @@ class Members:
 
 
 def list_memberships(honest: Scenario) -> tuple[Members, ...]:
-    """The distinct memberships of a scenario without faults, in the order of their first block."""
+    """The distinct memberships of a scenario: those of an honest run, then the possible ones."""
     tree = resolve_scenario(honest)
     keys = {key: tree[key] for key in _OF_AGREEMENT}
     if not any(isinstance(each, MembershipChange) for each in honest.notices):
         return (Members(plural(len(honest.hospitals), "member"), keys),)
     distinct: list[Members] = []
-    for membership in _run_for_memberships(honest):
-        members = _restrict(keys, membership)
+    for when, sets in _list_quorum_sets(honest):
+        members = _restrict(keys, sets, when)
         if all(members.keys != each.keys for each in distinct):
-            distinct.append(members)
+            # One failure can lead to several memberships of a size, and names are a study's keys.
+            twin_count = sum(each.name.startswith(members.name) for each in distinct)
+            suffix = f" ({twin_count + 1})" if twin_count else ""
+            distinct.append(Members(members.name + suffix, members.keys))
     return tuple(distinct)
 
 
-def _run_for_memberships(scenario: Scenario) -> tuple[Membership, ...]:
+def _list_quorum_sets(honest: Scenario) -> Iterator[tuple[str, QuorumSets]]:
+    """Yield when each membership occurs, and its quorum sets."""
+    genesis, history = _run_for_memberships(honest)
+    yield from ((f"from block {each.since}", each.quorum_sets) for each in history)
+
+    def shape_of(sets: QuorumSets) -> object:
+        # Under a rule, the thresholds depend only on the number of members.
+        return frozenset(sets.items()) if genesis.rule == DECLARED else len(sets)
+
+    known = {shape_of(each.quorum_sets) for each in history}
+    for condition, sets in list_alternatives(honest, genesis):
+        if shape_of(sets) not in known:
+            known.add(shape_of(sets))
+            yield condition, sets
+
+
+def _run_for_memberships(scenario: Scenario) -> tuple[Genesis, tuple[Membership, ...]]:
     from tclearn.simulation.coalition.bootstrap import bootstrap  # loads torch
     from tclearn.simulation.coalition.run import simulate
 
@@ -60,22 +82,22 @@ def _run_for_memberships(scenario: Scenario) -> tuple[Membership, ...]:
     for payload in longest:
         block, _ = decode_block(payload)
         history = memberships_after(history, genesis, block.core)
-    return history
+    return genesis, history
 
 
-def _restrict(keys: Mapping[str, Any], membership: Membership) -> Members:
+def _restrict(keys: Mapping[str, Any], sets: QuorumSets, when: str) -> Members:
     """The same protocol and network among the members alone."""
     # A member whose slices have all left can decide nothing, and no quorum counts on it.
-    deciding = greatest_quorum(membership.quorum_sets.keys(), membership.quorum_sets)
+    deciding = greatest_quorum(sets.keys(), sets)
     hospitals = [each for each in keys["hospitals"] if each in deciding]
     protocol = dict(keys["protocol"])
     if protocol["rule"] == DECLARED:
         protocol["quorum_sets"] = {
-            each: _write_quorum_set(membership.quorum_sets[each], deciding) for each in hospitals
+            each: _write_quorum_set(sets[each], deciding) for each in hospitals
         }
     network = _restrict_network(keys["network"], deciding)
     restricted = {**keys, "hospitals": hospitals, "protocol": protocol, "network": network}
-    name = f"{plural(len(hospitals), 'member')} from block {membership.since}"
+    name = f"{plural(len(hospitals), 'member')} {when}"
     try:
         parse(as_yaml({"scenario": "members", **restricted}), "members")
     except ScenarioError:  # the graph needs the others as relays, or has no such shape without them
