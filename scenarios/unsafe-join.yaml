@@ -1,6 +1,7 @@
 # Hospitals choose their own quorum sets, provided that all quorums intersect. hospital-6 asks to join with quorum
 # sets that allow two disjoint quorums of three. The coalition refuses, and the ledger names the two quorums.
-# hospital-5 then widens its quorum set, which is harmless.
+# hospital-5 then requires all five members. Quorums still intersect, so this is accepted, but now one silent hospital
+# halts the ledger. The run warns of that.
 scenario: unsafe-join
 description: A hospital asks to join with quorum sets that would break quorum intersection; the coalition refuses.
 seed: 42

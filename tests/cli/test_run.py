@@ -11,7 +11,8 @@ from ruamel.yaml import YAML
 
 from tclearn.cli.commands.runs import run as run_command
 from tclearn.config.errors import ScenarioError
-from tclearn.loading.scenario import library
+from tclearn.loading.scenario import library, load
+from tclearn.simulation.adversaries import expand_faults
 from tests.support.campaign import CAMPAIGN
 from tests.support.program import (
     PROGRAM,
@@ -87,6 +88,8 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
     assert audited.stderr == ""
     status, judgement = AUDITS.get(name, (audited.returncode, report["verdict"]))
     assert (audited.returncode, report["verdict"]) == (status, judgement)
+    if not any(fault.lies for fault in expand_faults(load(name)).faults):
+        assert report["verdict"] != "INVALID", report["findings"]
     for finding in report["findings"]:
         assert {"code", "height", "node", "expected", "found"} <= finding.keys()
     if name == "majority-twin":

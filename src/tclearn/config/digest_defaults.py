@@ -76,7 +76,7 @@ _LATER: Final = later_keys(
         ReviewSection: {"images": "records"},
         Poison: {"evades": None, "stolen_key": False},
         Opinion: {"answers": None},
-        Expectations: {"budget": "held", "learning": None},
+        Expectations: {"budget": "held", "learning": None, "requests": "held"},
     }
 )
 

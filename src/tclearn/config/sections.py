@@ -291,3 +291,7 @@ class Expectations(Section):
 
     opening: Verdict = "held"
     """With secure aggregation, every sum equals that of the trained updates."""
+
+    requests: Verdict = "held"
+    """With `notices` or `recall`, the ledger does not end over the request of a correct hospital
+    that reaches a quorum."""

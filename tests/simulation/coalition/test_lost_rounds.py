@@ -4,7 +4,8 @@ import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition.monitor.lost_rounds import Outages, count_tolerated_failures
+from tclearn.simulation.coalition.monitor.outages import Outages
+from tclearn.simulation.coalition.monitor.tolerance import count_tolerated_failures
 from tests.support.engine import faults, run, status_of
 
 NODES = tuple(f"hospital-{number}" for number in range(1, 6))

@@ -96,7 +96,7 @@ def test_a_backdoor_that_one_hospital_heard_of_needs_the_trust_of_the_others(
 
 def test_harm_in_the_last_model_delays_the_end(tmp_path):
     done = run(tmp_path, FEDAVG, rounds=3, recall={"every": 9}, faults=[RUIN], validation=UNCHECKED)
-    assert done.types == [*["accepted"] * 3, "rejected", "roll-back", "end"]
+    assert done.types == [*["accepted"] * 3, "roll-back", "end"]
     assert done.outcome.rejected_count == 0
     (recall,) = drill(done).recalls
     assert (recall.ground, recall.poisoned_withdrawn, recall.poisoned_kept) == ("global-harm", 1, 0)

@@ -18,6 +18,6 @@ def review_by_a(owner):
 def test_the_review_of_a_hospital_that_has_left_is_passed_over():
     reviews = Reviews(ReviewRule(2, 1, {}), lot=bytes(32))
     state = SimpleNamespace(reviews=reviews, members=SimpleNamespace(nodes={"a", "b"}))
-    assert merge_reviews([review_by_a("gone")], state, set()) is None
-    notice, *_ = merge_reviews([review_by_a("gone"), review_by_a("b")], state, set())
+    assert merge_reviews([review_by_a("gone")], state) is None
+    notice, *_ = merge_reviews([review_by_a("gone"), review_by_a("b")], state)
     assert notice.owner == "b"

@@ -38,6 +38,7 @@ from tclearn.simulation.coalition.hospital.validation import (
 )
 from tclearn.simulation.coalition.learning.building import Flaw, are_close
 from tclearn.simulation.coalition.learning.validator import stated_scores
+from tclearn.simulation.coalition.outcome import REQUEST_PENDING
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
 
 from .differences import Kind
@@ -247,8 +248,9 @@ class _Replica:
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
                 recalls = self._work.inputs.scenario.recall is not None
-                if seal.reason == PENDING_REASON or (recalls and seal.reason == RECALL_PENDING):
-                    return None  # the ledger does not show which evidence a hospital held
+                is_pending = seal.reason in (PENDING_REASON, REQUEST_PENDING)
+                if is_pending or (recalls and seal.reason == RECALL_PENDING):
+                    return None  # the ledger does not show the evidence or requests that it held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)
             case CollectionCandidate() if self._cache.has_false_direction(before, body):

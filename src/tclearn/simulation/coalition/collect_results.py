@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.units import format_duration
@@ -15,9 +15,14 @@ from ..engine.payload import Work
 from ..engine.trace import TraceWriter
 from .bootstrap import Coalition
 from .evaluation import evaluate_on_test
+from .governance.agenda import Agenda
+from .governance.request_queue import request_wait_us
 from .hospital.hospital import Hospital
 from .learning.privacy import budget_findings, privacy_loss
+from .monitor.outages import Outages
+from .monitor.requests import judge_requests, list_open_requests
 from .monitor.run_monitor import RunMonitor
+from .monitor.tolerance import describe_weakenings
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 from .workers import Workers
@@ -95,6 +100,38 @@ def conclude(
         loss,
         tuple(monitor.checker.defences.rows),
     )
+
+
+def add_governance(
+    outcome: Outcome,
+    scenario: Scenario,
+    coalition: Coalition,
+    hosts: Sequence[tuple[Host, Hospital]],
+    correct: Set[str],
+) -> Outcome:
+    """Add the invariant `requests`, and the warnings about requests, tolerance and outages."""
+    replicas = (each.replica for host, each in hosts if host.instance in correct or not correct)
+    longest = max(replicas, key=lambda each: each.state.height)
+    state = longest.state
+    agenda = Agenda(scenario, coalition)
+    agenda.follow(longest)
+    last_made = filter(None, (each.last_request for _, each in hosts))
+    requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_made)))
+    outages = Outages(scenario.faults, scenario.network.gst_us)
+    findings = dict(outcome.findings)
+    if scenario.notices or scenario.recall is not None:
+        wait_us = request_wait_us(scenario)
+        findings[Invariant.REQUESTS] = judge_requests(requests, state, correct, outages, wait_us)
+    warnings = (
+        *(f"open request, never decided: {each}" for each in requests),
+        *(
+            f"the withdrawal of {each} was refused, so it has sent no update since"
+            for each in sorted(agenda.refused_withdrawals)
+        ),
+        *describe_weakenings(state.memberships),
+        *outages.describe(state.round_count + 1, outcome.time_us),
+    )
+    return replace(outcome, findings=findings, warnings=warnings)
 
 
 def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:

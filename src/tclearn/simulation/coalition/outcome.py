@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
-from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.poisoner_search import Search
 from tclearn.ledger.wire import Purpose
 
@@ -15,6 +15,9 @@ from ..engine.payload import Work
 from .evaluation import HeldOutScores
 from .learning.privacy import PrivacyLoss
 from .learning.update_log import UpdateRow
+
+REQUEST_PENDING: Final = "request"
+"""Reason of a verdict on an end while a request is undecided, or may still come."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,6 +185,8 @@ class Outcome:
     """An upper bound on the privacy loss; None if updates are not noised."""
     defences: tuple[DefenceRow, ...] = ()
     """One row per round."""
+    warnings: tuple[str, ...] = ()
+    """A sentence for each open request, loss of tolerance, crash and partition."""
 
     @property
     def accepted_count(self) -> int:
@@ -193,14 +198,14 @@ class Outcome:
         """Rounds whose candidate was rejected or never came."""
         rejected = (row for row in self.rounds if row.type is RecordType.REJECTED and not row.about)
         return sum(
-            bool(row.authors) or RECALL_PENDING not in row.reject_reasons for row in rejected
+            bool(row.authors) or REQUEST_PENDING not in row.reject_reasons for row in rejected
         )
 
     @property
     def empty_count(self) -> int:
         """Those of them in which no candidate came."""
         empty = (row for row in self.rounds if row.is_empty)
-        return sum(RECALL_PENDING not in row.reject_reasons for row in empty)
+        return sum(REQUEST_PENDING not in row.reject_reasons for row in empty)
 
     @property
     def as_expected(self) -> bool:

@@ -33,13 +33,13 @@ from ..engine.simpy_clock import SimpyClock
 from ..engine.trace import TraceField, TraceWriter
 from .barriers import is_over, replay_to_monitors, reseed_links
 from .bootstrap import Coalition, files_key, make_batch_training
-from .collect_results import StopReason, conclude
+from .collect_results import StopReason, add_governance, conclude
 from .hospital.hospital import Hospital
 from .learning.plan import TrainingPlan
 from .learning.round_numbers import RoundNumbers
 from .loop_state_files import load_states, save_states
 from .monitor.checker import InvariantChecker
-from .monitor.lost_rounds import Outages
+from .monitor.outages import Outages
 from .monitor.recorder import Recorder
 from .monitor.run_monitor import Progress, RunMonitor
 from .monitor.secrecy import make_secrecy_checker
@@ -295,7 +295,7 @@ class _Simulation:
                 self._directory.forget(host.instance)
             else:
                 hospitals.append((host, hospital))
-        return conclude(
+        outcome = conclude(
             self._scenario,
             self._coalition,
             self._monitor,
@@ -306,6 +306,8 @@ class _Simulation:
             end,
             self._workers,
         )
+        correct = self._plan.correct & self._monitor.checker.honest
+        return add_governance(outcome, self._scenario, self._coalition, self._hosts, correct)
 
 
 def _make_run_plan(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:

@@ -34,10 +34,13 @@ class Invariant(StrEnum):
     BUDGET = "budget"
     CONFIDENTIALITY = "confidentiality"
     OPENING = "opening"
+    REQUESTS = "requests"
 
 
-CONDITIONAL: Final = frozenset({Invariant.BUDGET, Invariant.CONFIDENTIALITY, Invariant.OPENING})
-"""The invariants that apply only with differential privacy or secure aggregation."""
+CONDITIONAL: Final = frozenset(
+    {Invariant.BUDGET, Invariant.CONFIDENTIALITY, Invariant.OPENING, Invariant.REQUESTS}
+)
+"""The invariants that apply only with differential privacy, secure aggregation or requests."""
 
 
 @unique

@@ -26,6 +26,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield f"no model was accepted, although the scenario has no faults{_cause(outcome)}"
     elif has_result and outcome.stopped_by is None and outcome.on_test is not None:
         yield from warn_of_bad_model(coalition, outcome.on_test)
+    yield from outcome.warnings
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_loose_bound(scenario, coalition.plan, outcome.updates)
 

@@ -12,7 +12,6 @@ from tclearn.fl.attack import Target
 from tclearn.fl.backdoor_detection import implausible_triggers
 from tclearn.ledger.data_commitments import UNLEARNING
 from tclearn.ledger.format.block import Core, RecordType
-from tclearn.ledger.format.candidate import EndCandidate
 from tclearn.ledger.format.notice import Notice, RollBackNotice
 from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, RecallGround
 from tclearn.ledger.state import ChainState
@@ -22,9 +21,6 @@ from ..learning.triggers import is_valid_trigger, target_of, trigger_of
 from ..state.incarnation import Incarnation
 from .examination import Examination, Harm
 from .key_watch import KeyWatch
-
-_ENDS_REFUSED_MAX: Final = 3
-"""How often the end of the ledger is refused for a recall that no leader proposes."""
 
 
 class RecallManager:
@@ -44,7 +40,6 @@ class RecallManager:
         self._examined_round: int | None = None
         self._alarmed = False
         self._refused: set[tuple[RecallGround, int]] = set()
-        self._refused_end_count = 0
 
     def settle(self, core: Core) -> None:
         """Process a new block."""
@@ -56,8 +51,6 @@ class RecallManager:
                 if notice.author == self._mine.node:
                     self._harm, self._alarmed = None, False
                     self._refused.add((ground, notice.height))
-            case RecordType.REJECTED, EndCandidate():
-                self._refused_end_count += 1
             case _:
                 pass
 
@@ -123,11 +116,6 @@ class RecallManager:
         values = ", ".join(f"{cohort.feature_names[at]} = {each:g}" for at, each in target.trigger)
         reason = f"the model answers {cohort.class_names[target.label]} when {values}"
         return reason.encode()[:REASON_MAX].decode(errors="ignore")
-
-    @property
-    def delays_end(self) -> bool:
-        """Whether this hospital refuses to end the ledger, because its recall is undecided."""
-        return self._harm is not None and self._refused_end_count < _ENDS_REFUSED_MAX
 
     @property
     def fallback_height(self) -> int | None:

@@ -1,18 +1,19 @@
 """Peer review of data: an owner shows a block, and the reviewers that are drawn sign a score.
 
 The owner sends sums to all members, or images to its reviewers. The leader of the slot for which
-the scores are signed puts them to the vote as one notice (`notices`). `ledger.reviewing` draws
-the reviewers, and applies the result.
+the scores are signed puts them to the vote as one notice (`request_queue`). `ledger.reviewing`
+draws the reviewers, and applies the result.
 """
 
-from collections.abc import Sequence, Set
-from dataclasses import asdict, replace
+from collections.abc import Sequence
+from dataclasses import asdict
 from typing import Final
 
 import numpy as np
 
 from tclearn.config.faults import hospital_of
 from tclearn.config.rng import stream
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.review_sums import (
@@ -140,35 +141,29 @@ class DataReview:
         return (Post(mine.config.peers, review, mine.signing),)
 
 
-def merge_reviews(
-    messages: Sequence[NoticeMessage], state: ChainState, outdated: Set[NodeId]
-) -> Motion | None:
-    """All reviews of one block of data as one notice; None if none is due.
+def is_score_due(reviewer: NodeId, owner: NodeId, state: ChainState) -> bool:
+    """Whether a member's block awaits its review, and this reviewer is drawn for it."""
+    reviews, members = state.reviews, state.members.nodes
+    # An owner may have left since it showed its block, and then no block may name it.
+    if reviews is None or owner in reviews.done or owner not in members:
+        return False
+    return reviewer in reviews.reviewers_of(owner, members)
 
-    The owners in `outdated` showed their block before the current draw. If most of their reviewers
-    are missing for that reason, they show it again instead of failing.
-    """
-    reviews = state.reviews
-    if reviews is None:
+
+def merge_reviews(messages: Sequence[NoticeMessage], state: ChainState) -> Motion | None:
+    """The scores of the first block of data that has enough of them, as one notice."""
+    if state.reviews is None:
         return None
-    scores: dict[NodeId, tuple[int, NodeSeal]] = {}
-    first: QualityNotice | None = None
+    blocks: dict[tuple[NodeId, Digest], dict[NodeId, tuple[int, NodeSeal]]] = {}
     for each in messages:
         notice = each.notice
-        if not isinstance(notice, QualityNotice) or notice.owner in reviews.done:
-            continue
-        if notice.owner not in state.members.nodes:
-            continue  # it has left since it showed its block, and no block may name it
-        first = first or notice
-        drawn = reviews.reviewers_of(notice.owner, state.members.nodes)
-        ((node, score),) = notice.reviews  # by one, whose signature was checked
-        if node in drawn and (notice.owner, notice.data) == (first.owner, first.data):
-            scores[node] = score, each.seal
-    if first is None or not scores:
-        return None
-    drawn = reviews.reviewers_of(first.owner, state.members.nodes)
-    if first.owner in outdated and len(scores) <= len(drawn) // 2:
-        return None
-    by_reviewer = sorted(scores.items())
-    node_scores = tuple((node, score) for node, (score, _) in by_reviewer)
-    return replace(first, reviews=node_scores), b"", tuple(seal for _, (_, seal) in by_reviewer)
+        if isinstance(notice, QualityNotice) and is_score_due(each.seal.node, notice.owner, state):
+            ((reviewer, score),) = notice.reviews  # by one, whose signature was checked
+            blocks.setdefault((notice.owner, notice.data), {})[reviewer] = score, each.seal
+    for (owner, data), signed in blocks.items():
+        by_reviewer = sorted(signed.items())
+        scores = tuple((reviewer, score) for reviewer, (score, _) in by_reviewer)
+        merged = QualityNotice(owner, data, scores)
+        if state.reviews.is_conclusive(merged, state.members.nodes):
+            return merged, b"", tuple(seal for _, (_, seal) in by_reviewer)
+    return None

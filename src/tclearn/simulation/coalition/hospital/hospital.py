@@ -9,6 +9,7 @@ sends or waits: each returns effects, which the host carries out in order.
 """
 
 from collections.abc import Mapping, Sequence
+from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import hospital_of
@@ -21,6 +22,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.notice import Notice
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.wire import ONE_SIGNATURE, WireMessage
 
@@ -37,11 +39,13 @@ from ...engine.payload import (
     Refused,
     SlotOpened,
     SyncRequest,
+    Wait,
     Work,
 )
 from ...engine.trace import TraceField, short
 from ..aggregation.epochs import EpochExchange, candidates_for_keys
 from ..aggregation.unmasking import Unmasking
+from ..governance.agenda import Agenda, is_training_over
 from ..governance.notices import NoticePool
 from ..governance.reviewing import DataReview
 from ..state.incarnation import Incarnation
@@ -50,7 +54,7 @@ from ..state.shared import SharedContext
 from ..state.slot import Slot
 from ..wire.block_builder import make_end_candidate
 from ..wire.handlers import collect_handlers
-from ..wire.messages import MissedAnswer, StatementMessage
+from ..wire.messages import MissedAnswer, NoticeMessage, StatementMessage
 from .checkpoints import HEADS, CosigningExchange
 from .reachability import Reachability
 from .state_sync import READ, CatchUp
@@ -58,17 +62,23 @@ from .statements import StatementExchange
 from .training_round import TrainingRound
 from .validation import validate_draft
 
+_REQUEST_WAIT: Final = "request"
+
 
 class _OpenSlot:
     """A slot with the parts that work in it."""
 
-    def __init__(self, slot: Slot) -> None:
+    def __init__(self, slot: Slot, agenda: Agenda) -> None:
         self.slot = slot
         self.statements = StatementExchange(slot)
-        self.training = TrainingRound(slot)
+        self.training = TrainingRound(slot, agenda)
         self.handlers = collect_handlers(self.statements, self.training, self.training.aggregation)
         self._exchange: EpochExchange | Unmasking | None = None
         """The exchange that takes the place of training in this slot, if any."""
+        self.takes_requests = False
+        """Whether this hospital leads, and a request that arrives may still take the slot."""
+        self.awaits_request = False
+        """Whether it holds back its proposal for such a request."""
 
     def learn(self) -> Effects:
         """Take the next step of learning: make keys, recover a masked sum, or train."""
@@ -132,6 +142,12 @@ class Hospital:
             return 0
         return max(book.spent().values(), default=0)
 
+    @property
+    def last_request(self) -> tuple[int, Notice] | None:
+        """The request that it was making in its last slot, after the height of its ledger then."""
+        request = self._notices.request
+        return None if request is None else (self._notices.asked_height, request)
+
     # Incarnations
 
     def start(self) -> None:
@@ -153,21 +169,27 @@ class Hospital:
     def pause(self) -> None:
         """Keep the replica and the requests over the next stop: a barrier's, and no crash."""
         if self._running:
-            self._notices.store_requests()
+            self._notices.queue.store()
             self._paused = self.replica
 
     def _incarnate(self) -> None:
         """Open the files, and make the parts that live until the next crash."""
         incarnation = Incarnation(self._config, self._shared, self._paused)
         self._incarnation = incarnation
+        if self._paused is None:  # the agenda follows the replica, and is kept with it
+            self._agenda = Agenda(self._shared.scenario, self._shared.coalition)
         self._paused = None
         self._cosigning = CosigningExchange(incarnation)
-        self._notices = NoticePool(incarnation)
-        self._reviewing = DataReview(incarnation, self._notices.keep)
+        self._notices = NoticePool(incarnation, self._agenda)
+        self._reviewing = DataReview(incarnation, self._notices.queue.keep)
         self._catch_up = CatchUp(incarnation, self._append)
         self._reachability = Reachability(incarnation, self._served_height, self._resume)
         self._handlers = collect_handlers(
-            self._cosigning, self._notices, self._reviewing, self._catch_up, self._reachability
+            self._cosigning,
+            self._notices.queue,
+            self._reviewing,
+            self._catch_up,
+            self._reachability,
         )
         self._members = incarnation.replica.state.members
         """The members when the last slot opened."""
@@ -209,7 +231,7 @@ class Hospital:
             missed = SyncRequest(self.node, number, everything=True)
             requests.append(Post(self._config.peers, missed))
 
-        self._current = _OpenSlot(Slot(self._incarnation))
+        self._current = _OpenSlot(Slot(self._incarnation), self._agenda)
         # A proposal that it kept on disk before a crash is received again, with its draft.
         kept_proposals = tuple(self._incarnation.proposals(number))
         work = self._current.training.postpone() if self._is_deferred else self._take_part()
@@ -253,16 +275,45 @@ class Hospital:
             return ()  # before a crash; a second proposal would be evidence against it
         # Evidence and notices go before learning, but do not interrupt the opening of a masked sum.
         if slot.leads and not state.collection:
-            motion = self._incarnation.evidence.next_motion(state)
-            if motion is None:
-                motion = self._notices.next_motion(state)
-            if motion is not None:
-                return slot.propose(*motion)
-        if state.round_count < slot.scenario.rounds:
-            return self._open.learn()
-        if slot.leads:
-            return slot.propose(make_end_candidate(state))
-        return ()
+            return self._lead()
+        return () if is_training_over(state) else self._open.learn()
+
+    def _lead(self) -> Effects:
+        """Use a free slot for evidence, a request, a step of learning or the end, in this order."""
+        current, state, queue = self._open, self.replica.state, self._notices.queue
+        motion = self._incarnation.evidence.next_motion(state)
+        if motion is not None:
+            return current.slot.propose(*motion)
+        current.takes_requests = not state.needs_keys  # a key exchange cannot be called off
+        if not current.takes_requests or not queue.is_worth_waiting():
+            return self._propose_request_or_end() or current.learn()
+        # Training goes on meanwhile, so that a wait in vain does not cost the round.
+        current.awaits_request = True
+        current.training.hold()
+        learning = () if is_training_over(state) else current.learn()
+        return (Wait(queue.wait_us, _REQUEST_WAIT, current.slot.number), *learning)
+
+    def _propose_request_or_end(self) -> Effects:
+        """Propose the first request, or the end after the last round; otherwise do nothing."""
+        slot = self._open.slot
+        motion = self._notices.queue.next_motion()
+        if motion is not None:
+            return slot.propose(*motion)
+        return slot.propose(make_end_candidate(slot.state)) if is_training_over(slot.state) else ()
+
+    def _reconsider(self, *, is_time_up: bool) -> Effects:
+        """As a leader that has not proposed: go on after a request, or after the wait for one."""
+        current, queue = self._current, self._notices.queue
+        if current is None or not current.takes_requests or current.slot.proposed:
+            return ()
+        if not current.awaits_request:
+            return self._propose_request_or_end()
+        if is_time_up:
+            queue.give_up()
+        elif queue.is_worth_waiting():
+            return ()
+        current.awaits_request = False
+        return self._propose_request_or_end() or current.training.release()
 
     def _requests(self) -> list[Effect]:
         """Send the requests that are due: for votes on its notices, and for reviews of data."""
@@ -273,7 +324,8 @@ class Hospital:
         if not self._is_deferred:
             return ()
         self._is_deferred = False
-        return (*self._take_part(), *self._requests())
+        requests = self._requests()  # first, because a leader may propose its own
+        return (*self._take_part(), *requests)
 
     def _served_height(self) -> int:
         """The model to use without a quorum: the current one, unless this hospital found harm."""
@@ -308,6 +360,8 @@ class Hospital:
             return self._cosigning.ask()
         if key == Reachability.TIMER:
             return self._reachability.due()
+        if key == _REQUEST_WAIT:
+            return self._reconsider(is_time_up=True)
         if key == READ:
             return () if self._is_finished else self._catch_up.poll()
         return () if self._current is None else self._current.due(key)
@@ -381,6 +435,8 @@ class Hospital:
         except (SignatureError, Violation, FlError) as error:
             author = message.label[1] if message.label else NodeId(hospital_of(sender))
             effects.append(Refused(author, str(error)))
+        if isinstance(message, NoticeMessage):
+            effects.extend(self._reconsider(is_time_up=False))
         return effects
 
     def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:

@@ -18,7 +18,7 @@ from tclearn.ledger.format.norm import (
     check_short_count,
     check_total,
 )
-from tclearn.ledger.format.notice import EvidenceNotice, Notice
+from tclearn.ledger.format.notice import EvidenceNotice, Notice, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.reputation import check_row_counts
 from tclearn.ledger.secure_aggregation.masking import check_masked_sum
@@ -107,7 +107,15 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
         check_exhibit(draft.file, candidate, slot.mine.shared.coalition.genesis, state.memberships)
     elif isinstance(candidate, Notice):
         slot.verifier.check_notice(candidate, proposal.slot, draft.attestations, state.members)
+    if isinstance(candidate, QualityNotice):
+        _check_scores(candidate, state)
     return draft
+
+
+def _check_scores(review: QualityNotice, state: ChainState) -> None:
+    """Keep a review with too few scores from the vote: to reject it would suspend its owner."""
+    if state.reviews is not None and not state.reviews.is_conclusive(review, state.members.nodes):
+        raise Violation("BAD_REVIEW", "enough scores to decide the review", "fewer")
 
 
 def _check_updates_in_draft(

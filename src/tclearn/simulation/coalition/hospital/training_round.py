@@ -21,6 +21,7 @@ from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
 from ..aggregation.framing import ByzantineAggregation
 from ..aggregation.masked import MaskedAggregation
+from ..governance.agenda import Agenda
 from ..learning.participation import sample_authors
 from ..state.memory import Training
 from ..state.slot import Slot
@@ -46,9 +47,10 @@ def make_aggregation(slot: Slot) -> Aggregation:
 class TrainingRound:
     """One hospital's updates in one slot: its own, and those that it receives."""
 
-    def __init__(self, slot: Slot) -> None:
+    def __init__(self, slot: Slot, agenda: Agenda) -> None:
         self.aggregation = make_aggregation(slot)
         self._slot = slot
+        self._agenda = agenda
         self._memory = slot.mine.memory
         self._averages = slot.scenario.training.scheme == "fedavg"
         self._own: Pending[Contribution] | None = None
@@ -58,6 +60,8 @@ class TrainingRound:
         """The number of updates with which the leader aggregates at once."""
         self._has_waited = False
         """Whether the leader's wait for updates has ended."""
+        self._is_held = False
+        """Whether the leader keeps the slot free for a request."""
 
     def begin(self) -> Effects:
         """Start to train, if this hospital is an author of the round."""
@@ -78,6 +82,8 @@ class TrainingRound:
             return ()  # in sequential training, only the leader trains
         if self._has_no_turn(slot.node, slot.number):
             return self._aggregate_or_wait() if slot.leads else ()
+        if self._agenda.lacks_consent(slot.node, slot.state.round_count):
+            return self._abstain("a withdrawal of consent is not accepted yet")
         ahead = self._usable_training()
         if ahead is None:
             return self._train(slot.number, slot.state.model.tensors, slot.model)
@@ -99,6 +105,15 @@ class TrainingRound:
         # One more than can ever arrive.
         self._awaited_count = len(self._slot.state.members.nodes) + 1
         return ()
+
+    def hold(self) -> None:
+        """Train and collect updates as usual, but propose no model before `release`."""
+        self._is_held = True
+
+    def release(self) -> Effects:
+        """End the `hold`, and propose the model if it is ready."""
+        self._is_held = False
+        return self._aggregate_if_complete()
 
     def train_ahead(self, answer: Validated) -> Effects:
         """Start the training of the next slot from a model that this hospital accepts."""
@@ -124,6 +139,8 @@ class TrainingRound:
         node = self._slot.node
         state = self._slot.state
         if node in state.excluded or self._has_no_turn(node, number):
+            return False
+        if self._agenda.lacks_consent(node, state.round_count + 1):
             return False
         return self._averages or state.leader_at(number) == node
 
@@ -220,7 +237,7 @@ class TrainingRound:
     def _aggregate(self) -> Effects:
         """Propose what follows from the updates so far, once in a slot."""
         slot = self._slot
-        if slot.proposed:
+        if slot.proposed or self._is_held:
             return ()
         if not has_enough_authors(slot.state, self._received.keys()):
             return ()  # the others still wait, so a late update can save the round

@@ -17,17 +17,18 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.format.notice import EvidenceNotice
-from tclearn.ledger.format.recall import RECALL_PENDING
 from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.secure_aggregation.masking import holds_packets
 from tclearn.ledger.state import ChainState
 
 from ..aggregation.epochs import matches_own_keys
-from ..governance.notices import NoticePool, notice_topic
+from ..governance.notices import NoticePool
+from ..governance.topics import notice_topic
 from ..learning.building import Flaw, Inputs, Total, build_model, find_flaw
 from ..learning.candidates import claim_of
 from ..learning.triggers import refuse_backdoor
 from ..learning.validator import stated_scores
+from ..outcome import REQUEST_PENDING
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
@@ -63,11 +64,11 @@ def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, 
             are_own_keys = matches_own_keys(slot.mine, candidate)
             reason = REASON_SOUND if are_own_keys else KEYS_REASON
             return _known(_verdict(slot.number, name, reason))
-        # Nothing can be recorded after the end, so evidence and recalls must come first.
+        # Nothing can be recorded after the end, so evidence and requests must come first.
         case EndCandidate() if _has_pending_evidence(slot.mine.evidence, slot.state):
             return _known(_verdict(slot.number, name, PENDING_REASON))
-        case EndCandidate() if notices.recalls is not None and notices.recalls.delays_end:
-            return _known(_verdict(slot.number, name, RECALL_PENDING))
+        case EndCandidate() if notices.queue.delays_end(draft.core.time_us):
+            return _known(_verdict(slot.number, name, REQUEST_PENDING))
         case EndCandidate():
             return _known(validate_end(slot.number, name, candidate, slot.state))
         case request if notice_topic(request) is not None:

@@ -7,16 +7,18 @@
 | chain | every honest replica is one unbroken chain |
 | termination | every correct hospital reaches the end record in time |
 | containment | no accepted model contains an update that was poisoned |
-| accountability | no honest hospital is convicted, or quarantined without cause |
+| accountability | no honest hospital is convicted, or quarantined or suspended without cause |
 | learning | few rounds in a row are lost: see `lost_rounds` |
 
-Where updates are hidden, `simulation.coalition.monitor.secrecy` judges two more.
+Where updates are hidden, `simulation.coalition.monitor.secrecy` judges two more. Where hospitals
+make requests, `simulation.coalition.monitor.requests` judges one.
 
 An honest hospital follows the protocol: it may stop, be cut off or learn from poisoned data. A
 correct one also runs to the end; a blameless one is honest and poisons nothing. There is cause to
 quarantine it where enough other blameless ones refused each candidate that counts, and it had put
-each forward itself: its data are unlike theirs. The checker keeps its own copy of everything it
-judges by.
+each forward itself: its data are unlike theirs. There is cause to suspend it where an honest
+reviewer fails its data, and no missing score could change the result. The checker keeps its own
+copy of everything it judges by.
 """
 
 from collections.abc import Mapping, Set
@@ -34,7 +36,7 @@ from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.genesis import Genesis
-from tclearn.ledger.format.notice import Action, MembershipNotice
+from tclearn.ledger.format.notice import Action, MembershipNotice, QualityNotice
 from tclearn.ledger.reputation import refusal_score_name
 from tclearn.ledger.state import ChainState
 
@@ -42,7 +44,8 @@ from ...engine.findings import CONDITIONAL, NOBODY, Finding, Invariant, Status
 from ...engine.trace import short
 from ..learning.poisoning import Poisoning
 from .defences import DefenceLog
-from .lost_rounds import LostRounds, Outages
+from .lost_rounds import LostRounds
+from .outages import Outages
 
 _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
@@ -52,7 +55,7 @@ _FORGET_EVERY = 32
 """Blocks between two clean-ups, which keep the memory of a long run flat."""
 
 _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITIONAL)
-"""`simulation.coalition.monitor.secrecy` judges the others."""
+"""The invariants of every run."""
 
 _HELD: Mapping[Invariant, str] = {
     Invariant.AGREEMENT: "no two honest hospitals recorded different blocks at one height",
@@ -107,6 +110,11 @@ class InvariantChecker:
         self._refused_updates: dict[tuple[int, str], set[NodeId]] = {}
         self._violations: dict[Invariant, Finding] = {}
 
+    @property
+    def honest(self) -> Set[str]:
+        """The honest instances that no adversary has corrupted."""
+        return self._honest
+
     def corrupted(self, hospital: NodeId) -> None:
         """Exempt a hospital that an adversary has corrupted; its signatures stay on the ledger."""
         self._honest = {each for each in self._honest if hospital_of(each) != hospital}
@@ -152,6 +160,7 @@ class InvariantChecker:
             return
         self._check_agreement(instance, block, time_us)
         self._check_quarantine(instance, block, time_us)
+        self._check_suspension(instance, block, time_us)
         self._check_containment(instance, block, time_us)
         self._check_chain(instance, block, time_us)
         self._check_validity(instance, block, time_us)
@@ -290,6 +299,9 @@ class InvariantChecker:
             case ModelCandidate(updates=entries) if core.type is RecordType.ACCEPTED and all(
                 entry.author != node for entry in entries
             ):
+                blameless_count = sum(entry.author in self._blameless for entry in body.entries)
+                if 2 * blameless_count <= len(body.entries):  # they may have set the median
+                    return f"{where}, in which half or more of the updates were attackers'"
                 refusers = self._refused_updates.get((core.slot, refusal_score_name(node)), set())
             case _:
                 return f"{where}, which it did not train and propose alone"
@@ -300,6 +312,23 @@ class InvariantChecker:
             return None
         names = ", ".join(sorted(refusers, key=natural_sort_key)) or "nobody"
         return f"{where}, which too few honest hospitals refused: {names}"
+
+    def _check_suspension(self, instance: str, block: Block, time_us: int) -> None:
+        """Judge the failed review of a blameless hospital by the scores of honest reviewers."""
+        notice, state = block.core.body, self._chains[instance]
+        reviews, members = state.reviews, state.members.nodes
+        if reviews is None or not isinstance(notice, QualityNotice):
+            return
+        if notice.owner not in self._blameless or reviews.score(notice, members) >= reviews.bar:
+            return
+        if not reviews.is_conclusive(notice, members):
+            why = "because scores were missing"
+        elif all(score >= reviews.bar for by, score in notice.reviews if by in self._honest):
+            why = "by the scores of attackers alone"
+        else:
+            return
+        reason = f"{notice.owner} was suspended at height {block.core.height} {why}"
+        self._violate(Invariant.ACCOUNTABILITY, reason, time_us)
 
     def _check_chain(self, instance: str, block: Block, time_us: int) -> None:
         try:

@@ -1,4 +1,4 @@
-"""The requests that a hospital holds for later slots, kept on disk over a barrier.
+"""The requests that a hospital knows of, kept on disk over a barrier.
 
 A leader proposes as soon as its slot opens. Without this file, the first leader after a barrier
 would know of no request, and with a barrier after every block none would ever be decided.
@@ -27,8 +27,6 @@ class KeptRequest:
     """The slot that it is signed for."""
     notice: Annotated[Notice, CANDIDATE]
     seal: NodeSeal
-    review_period: int | None = None
-    """For a review of data, the period in which the first review of its owner arrived."""
 
 
 _REQUEST = codec(KeptRequest)

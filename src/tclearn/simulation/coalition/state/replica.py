@@ -1,5 +1,6 @@
 """One hospital's replica of the ledger while the run goes on: chain state, segments, models."""
 
+from array import array
 from collections.abc import Iterator, Sequence
 from itertools import islice
 
@@ -44,6 +45,8 @@ class LiveReplica:
         """Each candidate since the first accepted model, with the current model at its time."""
         self.notices: list[Block] = []
         """The blocks that decide a notice."""
+        self.round_counts = array("q", [0])
+        """By height, the rounds of learning that have ended."""
         self._collected: CollectionFiles | None = None
         self.store = store
         """The records, with the checkpoints and guards beside them."""
@@ -151,6 +154,7 @@ class LiveReplica:
         body = block.core.body
         if isinstance(body, ModelCandidate) and self.best_score is not None:
             self.tried.append((self.state.model, body.model))
+        self.round_counts.append(state.round_count)
         if isinstance(body, Notice):
             self.notices.append(block)
         if state.model != self.state.model:

@@ -1,0 +1,243 @@
+"""The requests that a scenario announces, and what the ledger has made of them.
+
+Hospitals tell each other outside the ledger which requests they plan. Everything here follows from
+that plan and the blocks, so all hospitals with the same chain agree on it.
+
+Changes of membership are signed one after the other. No leader can then reorder them, and no quorum
+sets are signed for outdated members. A change that holds up another for too long *expires*: it
+loses its place, and may still be asked for after the others.
+"""
+
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from itertools import takewhile
+from typing import Final
+
+from tclearn.config import notices as planned
+from tclearn.config.recalls import hospitals_with_stolen_keys
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.body import Body
+from tclearn.ledger.format.notice import (
+    SIGNED_WITH_NEW_KEY,
+    MembershipNotice,
+    Notice,
+)
+from tclearn.ledger.state import ChainState
+
+from ..bootstrap import Coalition
+from ..state.replica import LiveReplica
+from ..wire.messages import AHEAD
+from .topics import About, notice_topic
+
+REQUESTS_PER_MODEL_MAX: Final = 2
+"""The slots that one hospital's requests may take before training has its turn."""
+UNANNOUNCED_AT_END_MAX: Final = 5
+"""A hospital's unplanned requests after the last round: a new key, and a recall on each ground."""
+
+
+class Agenda:
+    """The state of the requests on one chain."""
+
+    def __init__(self, scenario: Scenario, coalition: Coalition) -> None:
+        """Start at the genesis."""
+        self.announced_keys = _announced_keys(scenario, coalition)
+        """By hospital, the keys with which it may join, or replace a lost one."""
+        self.idle_count = 0
+        """The slots after the last round since a request was last decided or expired."""
+        self._round_count = scenario.rounds
+        self._undecided = sorted(scenario.notices, key=lambda each: each.from_round)
+        self._announced_counts: Counter[NodeId] = Counter()
+        for each in scenario.notices:
+            self._announced_counts[each.hospital] += scenario.rounds if _has_answers(each) else 1
+        self._height = 0
+        self._last_round_height = 0
+        self._decided_at: dict[About, int] = {}
+        self._heights_by_author: dict[NodeId, list[int]] = defaultdict(list)
+        self.refused_withdrawals: set[NodeId] = set()
+        """The hospitals whose last withdrawal was refused."""
+        self._expired: set[NodeId] = set()
+        """The hospitals whose next change has lost its place."""
+        self._held_up_count = 0
+        """The slots for which the first change has held up another."""
+
+    # Blocks
+
+    def follow(self, replica: LiveReplica) -> None:
+        """Process the blocks that are new since the last call."""
+        known_count = bisect_right(replica.notices, self._height, key=lambda each: each.core.height)
+        notices = {each.core.height: each.core for each in replica.notices[known_count:]}
+        for height in range(self._height + 1, replica.state.height + 1):
+            before, after = replica.round_counts[height - 1 : height + 1]
+            is_after_training = before >= self._round_count
+            if not is_after_training:
+                self._last_round_height = height
+            if height in notices:
+                self._settle(notices[height])
+            elif is_after_training or after > before:  # a request could have taken this slot
+                self.idle_count += is_after_training
+                self._age_first_change(before, replica.state.trust_at(height).nodes)
+        self._height = replica.state.height
+
+    def _settle(self, core: Core) -> None:
+        """Close the request that a block decides, whichever way."""
+        topic = notice_topic(core.body) if isinstance(core.body, Notice) else None
+        if topic is None or self.is_unheard(core.body) or self.is_repeat(topic, core.height):
+            return
+        self._decided_at[topic] = core.height
+        kind, author = topic
+        if kind == "quality":
+            return
+        # A leader that proposes its own requests beyond the limit must not delay the end for ever.
+        if self._has_slots_at_end(author):
+            self.idle_count = 0
+        self._heights_by_author[author].append(core.height)
+        if kind == "withdraw" and core.type is RecordType.REJECTED:
+            self.refused_withdrawals.add(author)
+        elif kind == "withdraw":
+            self.refused_withdrawals.discard(author)
+        asked = next((each for each in self._undecided if topic_of(each) == topic), None)
+        if asked is None or _has_answers(asked):  # an answer file has more rows
+            return
+        self._undecided.remove(asked)
+        if _is_change(asked):
+            self._held_up_count = 0
+            self._expired.discard(author)
+
+    def _age_first_change(self, round_count: int, members: Collection[NodeId]) -> None:
+        blocking = self._blocking_change(round_count, members)
+        if blocking is None:
+            return
+        self._held_up_count += 1
+        if self._held_up_count >= patience_slots(members):
+            self._expired.add(blocking.hospital)
+            self._held_up_count = 0
+            self.idle_count = 0
+
+    # Decided requests
+
+    def decided_at(self, topic: About) -> int | None:
+        """The height of the last decision on a topic."""
+        return self._decided_at.get(topic)
+
+    def is_repeat(self, topic: About, slot: int) -> bool:
+        """Whether a request for a slot may have been signed before its author knew the decision."""
+        return slot <= self._decided_at.get(topic, -AHEAD) + AHEAD
+
+    def is_unheard(self, body: Body) -> bool:
+        """Whether a request brings a key that was not announced outside the ledger."""
+        if not isinstance(body, MembershipNotice) or body.action not in SIGNED_WITH_NEW_KEY:
+            return False
+        announced = self.announced_keys.get(body.node, ())
+        return body.member is None or body.member.voting_key not in announced
+
+    def has_slots(self, author: NodeId, state: ChainState) -> bool:
+        """Whether a hospital's requests may take the next slot; this bounds a flood of them."""
+        if is_training_over(state):
+            return self._has_slots_at_end(author)
+        # Old requests do not count, because training may be stuck until the next one is decided.
+        since = max(state.models[-1].height, state.height - 2 * len(state.members.nodes))
+        return self._count_decided(author, since) < REQUESTS_PER_MODEL_MAX
+
+    def _has_slots_at_end(self, author: NodeId) -> bool:
+        allowed = self._announced_counts[author] + UNANNOUNCED_AT_END_MAX
+        return self._count_decided(author, self._last_round_height) < allowed
+
+    def _count_decided(self, author: NodeId, after_height: int) -> int:
+        heights = self._heights_by_author[author]
+        return len(heights) - bisect_right(heights, after_height)
+
+    # Undecided requests
+
+    def due(self, round_count: int) -> Iterator[planned.Notice]:
+        """The undecided notices that are due after some rounds, in the order of the plan."""
+        return takewhile(lambda each: each.from_round <= round_count + 1, self._undecided)
+
+    def expected(self, state: ChainState) -> Iterator[planned.Notice]:
+        """The due notices that an honest hospital asks for, whatever it finds in the models."""
+        for each in self.due(state.round_count):
+            if isinstance(each, planned.RollBack | planned.Unlearn) or _has_answers(each):
+                continue
+            if not isinstance(each, planned.Return) or each.hospital in state.quarantined:
+                yield each
+
+    def lacks_consent(self, node: NodeId, round_count: int) -> bool:
+        """Whether, after some rounds, a hospital has a withdrawal that is not accepted."""
+        is_due = ("withdraw", node) in map(topic_of, self.due(round_count))
+        return is_due or node in self.refused_withdrawals
+
+    def may_sign(self, asked: planned.Notice, state: ChainState) -> bool:
+        """Whether a due notice is possible, and waits for no other change of membership."""
+        members = state.members.nodes
+        if not isinstance(asked, planned.MembershipChange):
+            return is_possible(asked, members)
+        changes = self._next_changes(state.round_count, members)
+        in_line = [each for each in changes if each.hospital not in self._expired]
+        return asked is in_line[0] if in_line else asked in changes
+
+    def blocking_change(self, state: ChainState) -> planned.Notice | None:
+        """The change of membership for which another one is waiting."""
+        return self._blocking_change(state.round_count, state.members.nodes)
+
+    def _blocking_change(
+        self, round_count: int, members: Collection[NodeId]
+    ) -> planned.Notice | None:
+        changes = self._next_changes(round_count, members)
+        in_line = (each for each in changes if each.hospital not in self._expired)
+        return next(in_line, None) if len(changes) > 1 else None
+
+    def _next_changes(self, round_count: int, members: Collection[NodeId]) -> list[planned.Notice]:
+        """The first due change of each hospital, in the order of the plan."""
+        first: dict[NodeId, planned.Notice] = {}
+        for each in self.due(round_count):
+            if _is_change(each) and is_possible(each, members):
+                first.setdefault(each.hospital, each)
+        return list(first.values())
+
+
+def patience_slots(members: Collection[NodeId]) -> int:
+    """The slots after which a request has been signed, and every member has had its turn."""
+    return AHEAD + len(members)
+
+
+def is_training_over(state: ChainState) -> bool:
+    """Whether all rounds have ended, so that only notices and the end can follow."""
+    return state.round_count >= state.genesis.round_count
+
+
+def is_possible(asked: planned.Notice, members: Collection[NodeId]) -> bool:
+    """Whether a hospital may ask for this; one that is no member may only ask to join."""
+    return isinstance(asked, planned.Join) or asked.hospital in members
+
+
+def topic_of(asked: planned.Notice) -> About:
+    """The kind and the author of a scenario's notice."""
+    return asked.kind, asked.hospital
+
+
+def _is_change(asked: planned.Notice) -> bool:
+    """Whether a notice changes who can vote, or what a quorum is."""
+    return isinstance(asked, planned.MembershipChange | planned.Replace)
+
+
+def _has_answers(asked: planned.Notice) -> bool:
+    return isinstance(asked, planned.Opinion) and asked.answers is not None
+
+
+def _announced_keys(
+    scenario: Scenario, coalition: Coalition
+) -> Mapping[NodeId, tuple[PublicKey, ...]]:
+    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
+    announced = {
+        node: tuple(key.public_key for key in coalition.later_keys[node])
+        for node in hospitals_with_stolen_keys(scenario.faults)
+    }
+    for each in scenario.notices:
+        if isinstance(each, planned.Join | planned.Replace):
+            first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()
+            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
+            announced[each.hospital] = tuple(key.public_key for key in keys)
+    return announced

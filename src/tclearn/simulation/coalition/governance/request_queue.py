@@ -1,0 +1,229 @@
+"""The requests that a hospital has received: which to propose, and which to wait for.
+
+A signature holds for one slot, but the request is remembered until it is decided. A leader that has
+only a late signature waits. The chain then stands still, so the author can catch up and sign again.
+"""
+
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.errors import SignatureError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Core, RecordType
+from tclearn.ledger.format.notice import (
+    QualityNotice,
+    RollBackNotice,
+)
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.segments import REQUESTS_FILE
+
+from ...engine.payload import Effects
+from ..state.incarnation import Incarnation
+from ..state.kept_requests import KeptRequest, KeptRequests
+from ..wire.handlers import handles
+from ..wire.messages import AHEAD, Motion, NoticeMessage
+from .agenda import Agenda, is_possible, is_training_over, patience_slots, topic_of
+from .reviewing import is_score_due, merge_reviews
+from .topics import About, is_overtaken, notice_topic
+
+WAITS_PER_TIMEOUT: Final = 4
+"""A leader waits for a request for this part of the time that the others wait for its proposal."""
+
+_Requests = dict[tuple[NodeId, About], NoticeMessage]
+"""Requests by signer and topic."""
+
+
+class RequestQueue:
+    """The undecided requests that one hospital knows of, its own among them."""
+
+    def __init__(self, mine: Incarnation, agenda: Agenda) -> None:
+        """Start with the requests from before the last barrier."""
+        scenario = mine.shared.scenario
+        self.wait_us = request_wait_us(scenario)
+        """The longest wait of a leader for a request."""
+        self._mine = mine
+        self._agenda = agenda
+        self._by_slot: dict[int, _Requests] = {}
+        """The messages for the slots to come."""
+        self._heard: _Requests = {}
+        """The newest message of each request, late or not; the oldest request comes first."""
+        self._rollback_height: int | None = None
+        for block in mine.replica.notices:
+            self.settle(block.core)
+        if scenario.ledger.barrier_every is not None:
+            self._restore()
+
+    @property
+    def _state(self) -> ChainState:
+        return self._mine.replica.state
+
+    def store(self) -> None:
+        """Write the requests to disk, before a barrier clears the memory."""
+        messages = list(self._heard.values())
+        for requests in self._by_slot.values():
+            messages += requests.values()
+        with KeptRequests(self._mine.replica.store.guard(REQUESTS_FILE)) as file:
+            file.replace([KeptRequest(each.turn, each.notice, each.seal) for each in messages])
+
+    def _restore(self) -> None:
+        with KeptRequests(self._mine.replica.store.guard(REQUESTS_FILE)) as file:
+            requests = file.requests
+        for each in requests:
+            self.keep(self._mine.config.instance, NoticeMessage(each.turn, each.notice, each.seal))
+
+    def settle(self, core: Core) -> None:
+        """Forget what a new block has decided, after the agenda has followed it."""
+        if core.type is RecordType.ROLL_BACK:
+            self._rollback_height = core.height
+        self._by_slot.pop(core.height, None)
+        self._heard = {
+            (signer, topic): each
+            for (signer, topic), each in self._heard.items()
+            if not self._is_answered(each, topic)
+        }
+
+    @handles(NoticeMessage)
+    def keep(self, _: str, message: NoticeMessage) -> Effects:
+        """Keep a request until its slot: one notice of each kind per author.
+
+        The author's key in that slot counts, and the blocks until then may change it. No request is
+        therefore refused for its signature here. A request that the currently known key did not
+        sign gives way to any later one, so a forgery cannot displace a genuine request.
+        """
+        state = self._state
+        topic, signer = notice_topic(message.notice), message.seal.node
+        nodes = state.members.nodes.keys() | self._agenda.announced_keys.keys()
+        # Reviews are asked for one member after the other, by who may be a block ahead.
+        is_near = message.turn - state.height <= AHEAD + len(nodes)
+        if topic is None or not is_near or not {signer, topic[1]} <= nodes:
+            return ()
+        if self._agenda.is_unheard(message.notice):
+            return ()
+        self._remember(message, topic)
+        if message.turn > state.height:
+            requests = self._by_slot.setdefault(message.turn, {})
+            held = requests.get((signer, topic))
+            if held is None or not self._is_signed(held):
+                requests[signer, topic] = message
+        return ()
+
+    def _remember(self, message: NoticeMessage, topic: About) -> None:
+        key = message.seal.node, topic
+        is_known = key in self._heard and message.turn <= self._heard[key].turn
+        if is_known or self._is_answered(message, topic) or not self._is_signed(message):
+            return
+        if _is_review(message) and message.turn > self._state.height + 1:
+            self._heard.pop(key, None)  # a score that comes in time needs no wait
+        else:
+            self._heard[key] = message
+
+    def _is_answered(self, message: NoticeMessage, topic: About) -> bool:
+        """Whether a message may have been signed before a block that has settled its matter."""
+        heights = [self._agenda.decided_at(topic)]
+        if isinstance(message.notice, RollBackNotice):
+            heights.append(self._rollback_height)  # anybody's rollback may have removed the harm
+        signed_since = message.turn - slots_ahead(self._state)
+        return any(each is not None and signed_since < each for each in heights)
+
+    def _is_signed(self, message: NoticeMessage) -> bool:
+        """Whether its author signed it with the key that it has in the open slot."""
+        verifier, members = self._mine.shared.verifier, self._state.members
+        try:
+            verifier.check_notice(message.notice, message.turn, (message.seal,), members)
+        except SignatureError:
+            return False
+        return True
+
+    def _is_eligible(self, message: NoticeMessage) -> bool:
+        """Whether a request could be put to the vote now, if it were signed for the open slot."""
+        state, notice, signer = self._state, message.notice, message.seal.node
+        if isinstance(notice, QualityNotice):
+            is_wanted = is_score_due(signer, notice.owner, state)
+        else:
+            is_wanted = self._agenda.has_slots(signer, state) and not is_overtaken(notice, state)
+        return is_wanted and self._is_signed(message)
+
+    # As the leader
+
+    def next_motion(self) -> Motion | None:
+        """The first request that is signed for the open slot."""
+        signed = [each for each in self._line_up() if each.turn > self._state.height]
+        if signed and not _is_review(signed[0]):
+            return signed[0].notice, b"", (signed[0].seal,)
+        return merge_reviews(signed, self._state)
+
+    def _line_up(self) -> list[NoticeMessage]:
+        """The requests for the open slot and the late ones, by urgency and then by age."""
+        slot = self._state.height + 1
+        requests = self._heard | self._by_slot.get(slot, {})
+        eligible = (
+            each
+            for (_, topic), each in requests.items()
+            if each.turn <= slot and not self._agenda.is_repeat(topic, slot)
+            if self._is_eligible(each)
+        )
+        return sorted(eligible, key=_rank_urgency)
+
+    def is_worth_waiting(self) -> bool:
+        """Whether the request that should take the open slot may yet be signed for it."""
+        state = self._state
+        first = next(iter(self._line_up()), None)
+        if first is not None and _is_review(first):
+            return self.next_motion() is None  # scores are missing
+        if first is not None:
+            return first.turn <= state.height
+        if is_training_over(state):
+            return self._needs_last_call()
+        # A change must not expire merely because slots are shorter than its author's round trip.
+        blocking = self._agenda.blocking_change(state)
+        return blocking is not None and (blocking.hospital, topic_of(blocking)) not in self._heard
+
+    def give_up(self) -> None:
+        """After a wait in vain, let no late request slow the training until it is repeated."""
+        if not is_training_over(self._state):
+            height = self._state.height
+            self._heard = {key: each for key, each in self._heard.items() if each.turn > height}
+
+    # The end of the ledger
+
+    def _needs_last_call(self) -> bool:
+        """Whether a request may still come; a run without requests saves the wait."""
+        state = self._state
+        due = self._agenda.due(state.round_count)
+        may_recall = self._mine.shared.scenario.recall is not None
+        return may_recall or any(is_possible(each, state.members.nodes) for each in due)
+
+    def delays_end(self, proposed_us: int) -> bool:
+        """Whether this hospital refuses an end that was proposed at some time."""
+        state, agenda = self._state, self._agenda
+        members = state.members.nodes
+        if agenda.blocking_change(state) is not None:
+            return True  # until it is decided or expires
+        is_hasty = self._needs_last_call() and proposed_us < state.time_us + self.wait_us
+        requests = (each for each in self._heard.values() if not _is_review(each))
+        if is_hasty or any(map(self._is_eligible, requests)):
+            return agenda.idle_count < patience_slots(members)
+        # A request that was announced and never heard gets one proposal timeout in all.
+        is_expected = any(is_possible(each, members) for each in agenda.expected(state))
+        return is_expected and agenda.idle_count + 1 < WAITS_PER_TIMEOUT
+
+
+def request_wait_us(scenario: Scenario) -> int:
+    """The longest wait of a leader for a request."""
+    return scenario.protocol.proposal_timeout_us // WAITS_PER_TIMEOUT
+
+
+def slots_ahead(state: ChainState) -> int:
+    """How far beyond its last block an author signs; masks leave only every other slot free."""
+    return AHEAD + state.genesis.masks
+
+
+def _is_review(message: NoticeMessage) -> bool:
+    return isinstance(message.notice, QualityNotice)
+
+
+def _rank_urgency(message: NoticeMessage) -> tuple[bool, bool]:
+    """A recall that all can check comes first, and reviews of data come last."""
+    recall = message.notice.recall if isinstance(message.notice, RollBackNotice) else None
+    is_checkable_recall = recall is not None and recall.ground.is_checkable
+    return not is_checkable_recall, _is_review(message)

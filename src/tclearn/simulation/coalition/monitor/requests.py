@@ -1,0 +1,78 @@
+"""The invariant `requests`: the ledger does not end over the request of a correct hospital.
+
+A hospital is excused if it was down, delayed or cut off from every quorum when the ledger ended.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import dataclass
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.notice import Notice
+from tclearn.ledger.state import ChainState
+
+from ...engine.findings import NOBODY, Finding, Status
+from ..governance.agenda import Agenda, is_possible
+from ..governance.topics import is_overtaken, notice_topic
+from .outages import Outages
+
+
+@dataclass(frozen=True, slots=True)
+class OpenRequest:
+    """A request that was due at the end of a run, and not decided."""
+
+    kind: str
+    """The kind of its notice, or `recall`."""
+    hospital: NodeId
+    """Its author."""
+    is_possible: bool = True
+    """False if its author is no member, and so could not ask."""
+
+    def __str__(self) -> str:
+        remark = "" if self.is_possible else ", which is no member"
+        return f"{self.kind} of {self.hospital}{remark}"
+
+
+def list_open_requests(
+    agenda: Agenda, state: ChainState, last_made: Iterable[tuple[int, Notice]]
+) -> Iterator[OpenRequest]:
+    """Yield the requests that a chain leaves undecided; one may come more than once.
+
+    The plan shows most of them. Recalls and rollbacks depend on what a hospital has found, so
+    `last_made` gives the last request of each hospital, after the height at which it was made.
+    """
+    for each in agenda.expected(state):
+        yield OpenRequest(each.kind, each.hospital, is_possible(each, state.members.nodes))
+    for height, notice in last_made:
+        topic = notice_topic(notice)
+        if topic is None or is_overtaken(notice, state) or topic[1] not in state.members.nodes:
+            continue
+        if (agenda.decided_at(topic) or 0) <= height:
+            yield OpenRequest(*topic)
+
+
+def judge_requests(
+    requests: Sequence[OpenRequest],
+    state: ChainState,
+    correct: Set[str],
+    outages: Outages,
+    last_call_us: int,
+) -> Finding:
+    """The status of the invariant; `last_call_us` is the leader's wait before the end."""
+    if not correct:
+        return NOBODY
+    if not state.ended:
+        return Finding(Status.UNDECIDED, "the ledger has not ended")
+    if not requests:
+        return Finding(Status.HELD, "every request was decided")
+    span = state.round_count + 1, max(0, state.time_us - last_call_us), state.time_us
+    lost = [
+        each
+        for each in requests
+        if each.is_possible and each.hospital in correct
+        if outages.reaches_quorum(each.hospital, state.members.quorum_sets, *span)
+    ]
+    if not lost:
+        reason = "requests stay open only where the hospital is faulty, cut off or no member"
+        return Finding(Status.HELD, reason)
+    reason = f"the ledger ended without deciding the {'; the '.join(map(str, lost))}"
+    return Finding(Status.VIOLATED, reason, state.time_us)

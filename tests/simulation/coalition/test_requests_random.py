@@ -1,0 +1,59 @@
+"""Random whole runs with requests: each is decided once, and no honest hospital is shut out."""
+
+import json
+from contextlib import suppress
+
+import pytest
+
+from tclearn.ledger.audit import Judgement
+from tclearn.loading.scenario import parse, resolved_yaml
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.measuring import summarise_outcome
+from tclearn.simulation.runs.summary import Summary
+from tests.support.campaign import tries
+from tests.support.engine import MADE_BY, Run
+from tests.support.random_requests import draw_scenario, find_failures
+
+pytestmark = pytest.mark.slow
+
+LIES = {"equivocate", "twin", "mutate", "bias"}
+
+
+class KilledError(Exception):
+    """Ends a run as a power cut does."""
+
+
+def play(tree, folder):
+    """Run a scenario. One with barriers is killed after its first barrier, and resumed."""
+    scenario = parse(json.dumps(tree), "random.yaml")
+    directory = RunDirectory(folder / "run")
+    directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
+    coalition = bootstrap(scenario, MADE_BY)
+    barrier = None
+
+    def kill(row):
+        if row.height == 4:
+            raise KilledError
+
+    if scenario.ledger.barrier_every:
+        with suppress(KilledError):
+            simulate(scenario, coalition, directory, kill, lambda: None)
+        barrier = directory.go_back()
+    outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, None, barrier)
+    directory.forget_barriers()
+    beginning = Summary(status="running", chain_id=coalition.chain_id.hex())
+    directory.write_summary(summarise_outcome(beginning, outcome).as_json())
+    return Run(directory.path, coalition, outcome)
+
+
+@pytest.mark.parametrize("seed", range(tries(12, 500)))
+def test_every_request_is_decided_once_and_no_honest_hospital_is_shut_out(tmp_path, seed):
+    tree, faulty = draw_scenario(seed)
+    found = play(tree, tmp_path)
+    honest = next(each for each in tree["hospitals"] if each != faulty)
+    assert list(find_failures(tree, faulty, found.blocks(honest))) == [], tree["description"]
+    assert found.outcome.unexpected == (), tree["description"]
+    if not LIES & {each["kind"] for each in tree["faults"]}:
+        assert found.report.judgement is not Judgement.INVALID, found.report.findings
