@@ -212,4 +212,5 @@ def test_every_model_passes_over_t_once(monkeypatch):
     monkeypatch.setattr(scoring, "in_batches", counting)
     run = tclearn.run(scenario(["state"], label="state") | {"seed": 977}, "run")
     model_count = 1 + 2 + 3 + 3  # the coalition's; G alone and pooled; each site without and with G
+    model_count += 2  # the first model and a constant, with which the warnings compare
     assert passes.count(len(run.predictions)) == model_count
