@@ -1,7 +1,7 @@
 """A cache of the outputs of a model's large frozen parts, such as a pretrained backbone.
 
-It changes no result. G and L come in the same batches in every round, so their outputs are kept by
-batch. Training shuffles its rows, so theirs are kept by row, where `frozen_trials` allows that.
+G and L come in the same batches in every round, so their outputs are kept by batch.
+Training shuffles its rows, so theirs are kept by row, where `frozen_trials` allows that.
 """
 
 import copy
@@ -55,7 +55,8 @@ class FrozenOutputs:
         """Let the frozen parts of a module use the cache; their weights must stay as they are."""
         parts = {path: module.get_submodule(path) for path in self._paths}
         for path, part in parts.items():
-            vars(part)["forward"] = partial(FrozenOutputs._forward, self, path, part, by_row)
+            bound = (self, path, part, _list_addresses(part), by_row)
+            vars(part)["forward"] = partial(FrozenOutputs._forward, *bound)
         try:
             yield
         finally:
@@ -63,9 +64,18 @@ class FrozenOutputs:
                 del vars(part)["forward"]
 
     def _forward(
-        self, path: str, part: nn.Module, by_row: bool, /, *args: Any, **kwargs: Any
+        self,
+        path: str,
+        part: nn.Module,
+        addresses: list[int],
+        by_row: bool,
+        /,
+        *args: Any,
+        **kwargs: Any,
     ) -> Any:
-        if not self._is_inside_part and not kwargs and len(args) == 1 and _is_plain(args[0]):
+        is_plain = not self._is_inside_part and not kwargs and len(args) == 1 and _is_plain(args[0])
+        # An adapter may call the part with other weights, through `functional_call`.
+        if is_plain and _list_addresses(part) == addresses:
             # Only the outermost part that allows it is kept.
             self._is_inside_part = True
             try:
@@ -121,6 +131,10 @@ class FrozenOutputs:
         if key not in self._outputs and self._kept_bytes + size_bytes <= KEPT_BYTES_MAX:
             self._outputs[key] = _copy_with_layout(output)
             self._kept_bytes += size_bytes
+
+
+def _list_addresses(part: nn.Module) -> list[int]:
+    return [each.data_ptr() for each in (*part.parameters(), *part.buffers())]
 
 
 def _copy_with_layout(output: torch.Tensor) -> torch.Tensor:

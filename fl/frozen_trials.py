@@ -5,7 +5,7 @@ import io
 import pickle
 import re
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Literal
 
 import torch
@@ -25,6 +25,11 @@ _ROW_WISE: Final = re.compile(
 """Functions that round exactly, or by an order of summation that a probe shows. Others, such as
 `sigmoid`, round a few values differently at the end of a batch, which a probe would miss."""
 
+_READING_VALUES: Final = re.compile(
+    r"__(bool|int|float|index|array)__|item|tolist|numpy|equal|allclose"
+)
+"""Python code may branch on their results, so a trial says nothing about other rows."""
+
 _PROBE_VALUES_MIN: Final = 64
 """Fewer different outputs could be equal by chance after another order of summation."""
 
@@ -37,17 +42,22 @@ def digest_tensor(tensor: torch.Tensor) -> bytes:
 
 
 def digest_settings(part: nn.Module) -> bytes | None:
-    """Return a digest of the modes and attributes of all layers; None if one is no plain value."""
-    settings = [
-        {name: value for name, value in vars(layer).items() if name not in _NO_SETTINGS}
-        for layer in part.modules()
-    ]
+    """Return a digest of all layers' modes, attributes and hooks; None if one is no plain value."""
+    settings = [dict(_list_settings(layer)) for layer in part.modules()]
     file = io.BytesIO()
     try:
         _PlainPickler(file).dump(settings)
     except (pickle.PicklingError, TypeError, AttributeError):
         return None
     return hashlib.sha256(file.getvalue()).digest()
+
+
+def _list_settings(layer: nn.Module) -> Iterator[tuple[str, object]]:
+    for name, value in vars(layer).items():
+        if name not in _NO_SETTINGS:
+            yield name, value
+        elif "forward" in name and "hooks" in name and value:
+            yield name, [*value.values()]  # their keys differ from copy to copy
 
 
 def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
@@ -59,7 +69,7 @@ def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
         tensors = (rows, *part.buffers())
         return [read_generators(), digest_settings(part), *map(digest_tensor, tensors)]
 
-    recorder = _Recorder()
+    recorder = _Recorder((rows, *part.parameters(), *part.buffers()))
     try:
         with seeded(0):
             before = read_state()
@@ -70,7 +80,9 @@ def find_reuse(part: nn.Module, row: torch.Tensor) -> Reuse:
             has_effects = read_state() != before or recorder.has_survivors()
     except Exception:
         return "never"
-    if has_effects or output.requires_grad or output.dtype != torch.float32:
+    if has_effects or not recorder.is_self_contained:
+        return "never"
+    if output.requires_grad or output.dtype != torch.float32:
         return "never"
     keeps_rows_apart = output.shape[:1] == rows.shape[:1] and bool(output[1].isfinite().all())
     return "rows" if keeps_rows_apart and recorder.is_row_wise else "batches"
@@ -104,14 +116,17 @@ class _PlainPickler(pickle.Pickler):
 class _Recorder(TorchFunctionMode):
     """Watches the functions of torch that are called, and the tensors that they return."""
 
-    def __init__(self) -> None:
+    def __init__(self, inputs: Iterable[torch.Tensor]) -> None:
         super().__init__()
+        self.is_self_contained = True
+        """Whether all tensors came from the inputs, and no value of theirs went to Python."""
         self.is_row_wise = True
-        self._results: list[weakref.ref[torch.Tensor]] = []
+        self._inputs = {id(each): each for each in inputs}
+        self._results = weakref.WeakValueDictionary[int, torch.Tensor]()
 
     def has_survivors(self) -> bool:
         """Whether a result was stored somewhere, as by a hook that collects features."""
-        return any(each() is not None for each in self._results)
+        return bool(self._results)
 
     def __torch_function__(
         self,
@@ -120,9 +135,20 @@ class _Recorder(TorchFunctionMode):
         args: tuple[Any, ...] = (),
         kwargs: dict[str, Any] | None = None,
     ) -> Any:
+        used = map(id, _find_tensors([args, *(kwargs or {}).values()]))
+        are_known = all(each in self._inputs or each in self._results for each in used)
+        if not are_known or _READING_VALUES.fullmatch(func.__name__):
+            self.is_self_contained = False
         result = func(*args, **(kwargs or {}))
         if not _ROW_WISE.fullmatch(func.__name__.strip("_")):
             self.is_row_wise = False
-        results = result if isinstance(result, tuple) else (result,)
-        self._results += [weakref.ref(each) for each in results if isinstance(each, torch.Tensor)]
+        self._results.update({id(each): each for each in _find_tensors(result)})
         return result
+
+
+def _find_tensors(value: object) -> Iterator[torch.Tensor]:
+    if isinstance(value, torch.Tensor):
+        yield value
+    elif isinstance(value, list | tuple):
+        for each in value:
+            yield from _find_tensors(each)

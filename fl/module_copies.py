@@ -3,10 +3,14 @@
 import copy
 import io
 import pickle
-from types import FunctionType
+from types import BuiltinMethodType, FunctionType, ModuleType
+from typing import Final
 
 import torch
 from torch import nn
+
+_CONSTRUCTION_MARKS: Final = frozenset({"_is_buffer", "_is_hf_initialized"})
+"""Attributes that torch and transformers give to tensors, and read only during construction."""
 
 
 def is_copyable(module: nn.Module) -> bool:
@@ -28,8 +32,12 @@ class _Inspector(pickle.Pickler):
 
     def persistent_id(self, value: object) -> int | None:
         if isinstance(value, FunctionType):
-            if "<locals>" in value.__qualname__:
+            # A decorator's wrapper takes the name of the function, but not that of its code.
+            if "<locals>" in value.__code__.co_qualname:
                 raise pickle.PicklingError("a local function may refer to the original's layers")
+        elif isinstance(value, BuiltinMethodType):
+            if not isinstance(value.__self__, ModuleType | type | None):
+                raise pickle.PicklingError("a built-in method stays bound to the original")
         elif isinstance(value, torch.Tensor):
             self._check_tensor(value)
         elif not isinstance(value, type):
@@ -39,9 +47,11 @@ class _Inspector(pickle.Pickler):
     def _check_tensor(self, tensor: torch.Tensor) -> None:
         # torch has no public way to list the hooks of a tensor.
         hooks = ("_backward_hooks", "_post_accumulate_grad_hooks")
-        has_attributes = any(not name.startswith("_") for name in vars(tensor))
-        if has_attributes or any(getattr(tensor, name) for name in hooks):
+        attributes = vars(tensor).keys() - _CONSTRUCTION_MARKS
+        if attributes or any(getattr(tensor, name) for name in hooks):
             raise pickle.PicklingError("a copied parameter loses its hooks and attributes")
+        if isinstance(tensor, nn.Parameter) and tensor.clone().stride() != tensor.stride():
+            raise pickle.PicklingError("a copied slice has another layout, and may round otherwise")
         address = tensor.untyped_storage().data_ptr()
         if address and self._by_storage.setdefault(address, tensor) is not tensor:
             raise pickle.PicklingError("a copied parameter no longer shares its memory")

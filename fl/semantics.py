@@ -45,6 +45,8 @@ class Semantics:
     # Training
     guards_frozen_layers: bool = True
     """Whether frozen statistics stay in use, and a change outside the update stops the run."""
+    reuses_own_modules: bool = True
+    """Whether a user's module is copied, and its frozen outputs kept, where trials allow that."""
     shares_class_weights: bool = True
     """Whether all hospitals have the same class weights; otherwise each scales them by its rows."""
     rounds_count_for_delta: bool = True
@@ -85,6 +87,7 @@ _RELEASE_0_4: Final = replace(
     knows_lettered_missing=False,
     limits_masks=False,
     guards_frozen_layers=False,
+    reuses_own_modules=False,
     shares_class_weights=False,
     clips_in_selection=False,
     demands_honest_majority=False,

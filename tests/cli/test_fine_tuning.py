@@ -9,6 +9,9 @@ import pandas as pd
 import pytest
 
 import tclearn
+from tclearn.config.permission import code_allowed
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow
@@ -59,9 +62,24 @@ def test_a_model_finds_the_weights_beside_its_file_in_the_run_and_in_the_audit()
     truth = np.load("project/data.npz")["labels"][predictions.row - 1]
     assert ((predictions.probability_1 > 0.5) == truth).mean() > 0.9
     audit = ("audit", "out", "--level", "L5", "--allow-code")
-    assert "copy it there" in " ".join(called(*audit)[1].split())
-    Path("project/body.npy").rename("out/inputs/body.npy")
+    Path("project/body.npy").unlink()
     assert called(*audit)[0] == 0
+    np.save("out/inputs/body.npy", np.float32([[0, 1, 0]]))
+    assert "frozen tensors" in " ".join(called(*audit)[1].split())
+    Path("out/inputs/body.npy").unlink()
+    assert "copy it there" in " ".join(called(*audit)[1].split())
+
+
+@pytest.mark.parametrize(("semantics", "is_constructed"), [(3, True), (4, False)])
+def test_only_earlier_semantics_construct_a_module_for_each_training(
+    semantics, is_constructed, capsys
+):
+    Path("project/nets.py").write_text(NETS.replace("assert ", "print('built'); assert "))
+    with code_allowed(True):
+        net = bootstrap(load("project/run.yaml", [f"data.semantics={semantics}"])).plan.model.net
+    capsys.readouterr()
+    net.load(net.start(0))
+    assert ("built" in capsys.readouterr().out) == is_constructed
 
 
 def test_a_layer_that_is_unfrozen_in_a_later_round_stops_the_run():
@@ -111,3 +129,22 @@ def test_class_weights_take_effect_at_sites_with_one_class(weights, semantics, e
     run = tclearn.run("fedavg", data=frame, label="ill", site="site", settings=settings)
     # Without any information, a model learns the weighted share of the class.
     assert run.predictions.probability_1.mean() == pytest.approx(expected, abs=0.03)
+
+
+def found_with_class_weights(*settings):
+    weighted = ("model={kind: logistic}", "training.class_weights=balanced")
+    return bootstrap(load("fedavg", [*weighted, *settings]))
+
+
+def test_class_weights_do_not_count_patients_who_withdrew_before_round_1():
+    coalition = found_with_class_weights("withdraw=[{patients: 30 %, from_round: 1}]")
+    row_count = sum(len(share.train) for share in coalition.cohort.shares)
+    assert sum(coalition.plan.training.class_counts) == row_count
+
+
+def test_class_weights_do_not_foresee_a_withdrawal():
+    few, many = (
+        found_with_class_weights(f"withdraw=[{{patients: {share} %, from_round: 2}}]")
+        for share in (5, 30)
+    )
+    assert few.plan.training.class_counts == many.plan.training.class_counts

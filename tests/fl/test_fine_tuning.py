@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 import torch
 from torch import nn
+from torch.func import functional_call
 
 from tclearn.fl import frozen_outputs
 from tclearn.fl.data import Samples
@@ -131,6 +132,8 @@ def test_the_first_weights_are_those_of_the_constructor_for_each_seed():
         lambda module: setattr(module, "last", lambda rows: module.head(rows) + 1),
         lambda module: module.head.weight.register_hook(torch.sign),
         lambda module: setattr(module.head.weight, "rate", 0.1),
+        lambda module: setattr(module.head.weight, "_no_weight_decay", True),
+        lambda module: setattr(module.head.weight, "data", torch.ones(2, 512)[:, ::2]),
         lambda module: setattr(module.body[1].bias, "data", module.body[0].bias.data),
         lambda module: setattr(module, "numbers", (each for each in range(3))),
     ],
@@ -222,3 +225,86 @@ def test_kept_outputs_change_no_bit(step, monkeypatch):
     kept = results()
     monkeypatch.setattr(frozen_outputs, "PARAMETERS_MIN", 10**9)
     assert kept.equal(results())
+
+
+class AdaptedByHook(Tuned):
+    def __init__(self):
+        super().__init__()
+        self.body[0].register_forward_hook(self.adapt)
+
+    def adapt(self, _layer, _inputs, output):
+        return output + self.head.weight[0]
+
+
+class AdaptedByWeights(Tuned):
+    def forward(self, rows):
+        return self.head(functional_call(self.body, {"0.bias": self.head.weight[0]}, rows))
+
+
+def add_prompt(_body, _rows, features):
+    return features + STORED["prompt"]
+
+
+class AdaptedByGlobal(Tuned):
+    def forward(self, rows):
+        self.body.step = add_prompt
+        STORED["prompt"] = self.head.weight[0]
+        return super().forward(rows)
+
+
+class SwitchedByHook(AdaptedByHook):
+    def adapt(self, _layer, _inputs, output):
+        return output * self.factor
+
+    def forward(self, rows):
+        self.factor = 1
+        first = super().forward(rows)
+        self.factor = 2
+        return first + super().forward(rows)
+
+
+def shrink_large_rows(_body, rows, features):
+    if rows.max() > 1:
+        rows.div_(255)
+    return features
+
+
+class Branching(Tuned):
+    def forward(self, rows):
+        self.body.step = shrink_large_rows
+        return super().forward(rows) + rows[:, :2]
+
+
+class Decorated(Tuned):
+    def __init__(self):
+        super().__init__()
+        self.head.forward = torch.autocast("cpu", enabled=False)(self.head.forward)
+
+
+class Collecting(Tuned):
+    def __init__(self):
+        super().__init__()
+        self.outputs = []
+        self.collect = self.outputs.append
+
+    def forward(self, rows):
+        self.collect(super().forward(rows))
+        return self.outputs.pop()
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        *(AdaptedByHook, AdaptedByWeights, AdaptedByGlobal, SwitchedByHook),
+        *(Branching, Decorated, Collecting),
+    ],
+)
+def test_entangled_layers_give_the_results_of_a_module_that_is_built_anew(kind):
+    def results(reuse):
+        pin()
+        spec = describe_net(build_net("mine", kind, (400,), (2,), reuse=reuse))
+        with torch.no_grad():
+            scored = [score(spec, seed).flatten() for seed in (0, 1)]
+        return torch.cat([train(spec), *scored])
+
+    assert results(reuse=True).equal(results(reuse=False))

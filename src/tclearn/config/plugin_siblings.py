@@ -42,7 +42,7 @@ def seek_siblings(file: Path, read: Callable[[Path], bytes]) -> Mapping[str, byt
     """
 
     def look_up(path: str) -> bytes | None:
-        return read(file.parent / path) if _holds(file.parent, path) else None
+        return read(file.parent / path) if holds_file(file.parent, path) else None
 
     sought: dict[str, bytes | None] = {}
     sibling_count = 0
@@ -79,7 +79,7 @@ def _means_installed(name: str, look_up: Callable[[str], bytes | None]) -> bool:
     return source is not None and _Import(top, is_relative=False) in _list_imports(source, "")
 
 
-def _holds(folder: Path, path: str) -> bool:
+def holds_file(folder: Path, path: str) -> bool:
     """Whether a folder has a file. A link that leaves it does not count: a run may be anybody's."""
     with suppress(OSError):
         file = folder / path

@@ -130,7 +130,7 @@ def _digest_weights(scenario: Scenario, seed: int) -> str:
 
     pin()
     cohort = split_cohort(scenario.model_copy(update={"seed": seed}))
-    model = build_architecture(scenario.model, cohort)
+    model = build_architecture(scenario, cohort)
     first = sha256(to_bytes(initial_weights(model, 0)))
     return digest(_WEIGHTS_LABEL, [first, frozen_digest(model) or b""]).hex()
 

@@ -42,7 +42,7 @@ def find_cut_off(scenario: Scenario, run: Path, file: bytes) -> dict[str, Any] |
     pin()
     try:
         cohort = split_cohort(with_files)
-        spec = build_architecture(scenario.model, cohort)
+        spec = build_architecture(scenario, cohort)
         spec = replace(spec, evaluation_batch=scenario.validation.batch_size)
         cut_off = choose_cut_off(spec, from_bytes(spec, file), cohort.global_set)
     except (ScenarioError, FlError):
@@ -104,4 +104,4 @@ def _spec(scenario: Scenario, run: Path, file: bytes) -> ModelSpec:
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         raise MarkError(f"the data of {run} were not found, and the model depends on their format")
-    return build_architecture(scenario.model, split_cohort(with_files))
+    return build_architecture(scenario, split_cohort(with_files))

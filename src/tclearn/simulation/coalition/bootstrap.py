@@ -171,15 +171,14 @@ def bootstrap(
     pin()
     costs = load_profile(scenario.costs)
     cohort, data = _load_data(scenario, secrets, CURRENT if recorded is None else recorded.format)
-    first_cohort = cohort if data is None else data.timeline.first
+    first_cohort = cohort if data is None else data.timeline.cohort_at(1)
     plan = make_training_plan(
         scenario, cohort, first_cohort, None if recorded is None else recorded.norm
     )
     plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
     operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort)
-    first_set = cohort.global_set if data is None else data.timeline.global_set.at(1, 1)
-    first_model = make_first_model(scenario.seed, replace(plan, global_set=first_set))
+    first_model = make_first_model(scenario.seed, replace(plan, global_set=first_cohort.global_set))
     nodes = tuple(sorted(scenario.hospitals, key=natural_sort_key))
     keys = {node: voting_key(scenario, plan.secret, node) for node in nodes}
     witness_keys = {node: witness_key(plan.secret, node) for node in nodes}

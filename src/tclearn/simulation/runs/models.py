@@ -119,7 +119,7 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     if isinstance(scenario.model, LogisticModel | MlpModel):
         spec = read_model_spec(file)
     else:
-        spec = build_architecture(scenario.model, split_cohort(with_files))
+        spec = build_architecture(scenario, split_cohort(with_files))
         check_frozen(spec, recorded.chain)
     return PreprocessingModel(
         fit_scenario_preprocessing(with_files), as_module(spec, from_bytes(spec, file))

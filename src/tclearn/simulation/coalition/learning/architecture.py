@@ -7,8 +7,9 @@ from math import prod
 from typing import Any, Final
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.models import CnnModel, LogisticModel, MlpModel, Model, ModuleModel, UnetModel
+from tclearn.config.models import CnnModel, LogisticModel, MlpModel, ModuleModel, UnetModel
 from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
+from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, describe_net
@@ -26,12 +27,13 @@ _ALIASES: Final = {
 """Other names by which a constructor may ask for the sizes of the data."""
 
 
-def build_architecture(section: Model, cohort: Cohort) -> ModelSpec:
+def build_architecture(scenario: Scenario, cohort: Cohort) -> ModelSpec:
     """Return the architecture of the model.
 
     Raises:
         MisfitError: It does not fit the data, or is code that the user has not allowed.
     """
+    section = scenario.model
     task = cohort.task
     inputs = cohort.global_set.features.shape[1]
     shape = cohort.image_shape or (inputs,)
@@ -62,13 +64,20 @@ def build_architecture(section: Model, cohort: Cohort) -> ModelSpec:
                 return describe_net(build_net(name, make, shape, outputs), task)
             case ModuleModel(name=name):
                 plugin = load_plugin(f"{section.file}:{name}", repeatable=False)
-                return describe_net(_own_net(plugin, section.arguments, shape, outputs), task)
+                reuse = scenario.data.behaviour.reuses_own_modules
+                net = _own_net(plugin, section.arguments, shape, outputs, reuse=reuse)
+                return describe_net(net, task)
     except SpecError as error:  # the schema does not know the columns of the data
         raise MisfitError(("model",), str(error)) from None
 
 
 def _own_net(
-    model: Plugin, arguments: Mapping[str, Any], shape: tuple[int, ...], outputs: tuple[int, ...]
+    model: Plugin,
+    arguments: Mapping[str, Any],
+    shape: tuple[int, ...],
+    outputs: tuple[int, ...],
+    *,
+    reuse: bool,
 ) -> Net:
     """Build a user's module.
 
@@ -80,7 +89,7 @@ def _own_net(
         model.refuse("a class", f"{model.made!r:.60}")
     make = partial(_construct, model, {**_sizes(model.made, shape, outputs[0]), **arguments})
     guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
-    return build_net(f"{model.place}: {model.name}", make, shape, outputs, guard)
+    return build_net(f"{model.place}: {model.name}", make, shape, outputs, guard, reuse=reuse)
 
 
 def _construct(model: Plugin, arguments: Mapping[str, Any]) -> object:

@@ -46,12 +46,12 @@ def make_training_plan(
     """The settings of learning that all hospitals share.
 
     Args:
-        first: The data before any arrival or withdrawal.
+        first: The data of round 1.
         recorded: The rule of a stored run.
     """
     validation = scenario.validation
     training = scenario.training
-    model = build_architecture(scenario.model, cohort)
+    model = build_architecture(scenario, cohort)
     semantics = scenario.data.behaviour
     server = None
     if training.server is not None:
