@@ -193,6 +193,18 @@ def test_a_millionth_alone_is_excused_by_a_tolerance(tmp_path):
     assert [audit(run, {}, each).exit_status for each in (None, "0.1%")] == [3, 0]
 
 
+def test_a_rejection_at_a_near_tie_is_excused_and_named(tmp_path):
+    def reject_on_l(said):
+        scores = dict(said.scores)
+        scores["local"] = scores["local-min"] - 1
+        return replace(said, accept=False, reason="local-score", scores=tuple(scores.items()))
+
+    tied = ["training.learning_rate=0.000001", "validation={score: likelihood, epsilon_local: 0}"]
+    report = audit(run_with(tmp_path, lambda patch: change_verdicts(patch, reject_on_l), tied), {})
+    assert report.exit_status == 0
+    assert heights_not_compared(report, "Outcomes") == {SLOT}
+
+
 def test_a_later_version_finds_a_multiplied_model_beside_a_declared_attacker(tmp_path):
     run = run_with(tmp_path, CHEATS["multiplied model"], [ATTACKER])
     findings = audit(run, AUDITORS[1], None).findings

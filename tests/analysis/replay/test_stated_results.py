@@ -49,6 +49,7 @@ KINDS = {
         "data.random_salts=true",
         "withdraw=[{patients: ['8'], hospital: hospital-2, from_round: 2}]",
     ],
+    "arrivals": ["data.arrivals={rounds_per_year: 1}", PRIVACY, "secrets=random"],
     "recalls": [
         "recall={}",
         "validation.checks=[]",
@@ -72,7 +73,9 @@ WORKING_FILES = re.compile(r"ledger/[^/]+/(.*lock|signstate|witness|requests|bud
 def make_run(folder, *settings):
     if "ledger.barrier_every=2" not in settings:
         return tclearn.run(SMALL, folder / "run", settings=settings).path
-    run_with_copy(parse(SMALL, "small.yaml", settings), folder / "whole", folder / "run", height=3)
+    run_with_copy(
+        parse(SMALL, "small.yaml", None, settings), folder / "whole", folder / "run", height=3
+    )
     return resume(folder / "run").path
 
 
@@ -132,8 +135,8 @@ def list_edits(path):
     elif path.name == "scenario.yaml":
         yield "scale", content.replace(b"scale: true", b"scale: false")
     elif content:
-        middle = len(content) // 2
-        yield "a bit", content[:middle] + bytes([content[middle] ^ 1]) + content[middle + 1 :]
+        at = len(content) // 8
+        yield "a bit", content[:at] + bytes([content[at] ^ 1]) + content[at + 1 :]
 
 
 @contextmanager
@@ -228,7 +231,7 @@ def test_an_edited_score_on_t_is_found_by_any_version_on_the_same_machine(run, m
 
 
 def test_an_edited_epsilon_is_found_or_else_listed_as_stated(tmp_path, monkeypatch):
-    run = make_run(tmp_path, PRIVACY, "training.baselines=none")
+    run = make_run(tmp_path, "privacy={level: hospital, epsilon: 8}", "training.baselines=none")
     privacy = tclearn.load_run(run).summary["privacy"]
     edit_summary(run, privacy=privacy | {"epsilon": dict.fromkeys(privacy["epsilon"], 0.5)})
     (finding,) = tclearn.audit(run, level="L5").findings
@@ -246,6 +249,13 @@ def test_no_claim_of_the_summary_spares_it_the_comparison(run, excuse):
     edit_summary(run, simulated_us=1, **excuse)
     findings = tclearn.audit(run, level="L5").findings
     assert any(each.expected.startswith("simulated_us") for each in findings)
+
+
+def test_a_finding_quotes_no_value_of_a_patient(run):
+    table = run / "test-set" / "predictions.csv"
+    table.write_bytes(dict(list_edits(table))["row"])
+    (finding,) = tclearn.replay(run).findings
+    assert (finding.expected, finding.found) == ("row 2, row as it is computed here", "another")
 
 
 def test_missing_files_are_named(run):

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,7 @@ from tclearn.simulation.runs.results import RunResult
 from tclearn.simulation.runs.running import resume, run
 from tclearn.simulation.runs.summary import read_summary
 from tests.support.campaign import CAMPAIGN
-from tests.support.interruption import run_with_copy, stopped_after
+from tests.support.interruption import After, run_with_copy, stopped_after
 
 pytestmark = pytest.mark.slow
 
@@ -76,6 +77,14 @@ def test_a_resumed_run_counts_the_updates_of_all_its_rounds(selecting, tmp_path)
     assert resumed.updates.equals(whole.updates)
     assert (cut / "metrics" / "mine.csv").exists()
     assert tclearn.replay(cut).exit_status == 0
+
+
+def test_a_signal_while_blocks_are_repeated_changes_nothing(selecting, tmp_path):
+    cut = shutil.copytree(selecting / "cut", tmp_path / "cut")
+    files = read_files(cut)
+    stopped = resume(cut, stopping=lambda: nullcontext(After(3)))
+    assert (stopped.status, stopped.stopped_by) == ("interrupted", 15)
+    assert read_files(cut) == files
 
 
 @pytest.mark.parametrize("name", ["trace.jsonl", "barrier/updates-2.json"])
@@ -175,3 +184,4 @@ def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, na
         {key: one.verdict for key, one in each.verdicts.items()} for each in (resumed, whole)
     ]
     assert verdicts[0] == verdicts[1]
+    assert tclearn.replay(tmp_path / "cut").differences == ()

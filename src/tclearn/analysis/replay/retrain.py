@@ -7,7 +7,6 @@ bits differ, the model of the retrained updates is compared with the stored one 
 
 import math
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -85,8 +84,13 @@ class _Retraining:
         """By core hash, the collections whose updates differ, until their model comes."""
         self._opened: dict[tuple[NodeId, int], Records] = {}
         for node in () if coalition.data is None else coalition.data.secrets:
-            with suppress(StoreError):  # level L3 reports it
-                listed = read_record_list(work.run / private_file(work.run, node, RECORDS_FILE))
+            name = private_file(work.run, node, RECORDS_FILE)
+            try:
+                listed = read_record_list(work.run / name)
+            except StoreError as error:
+                if (work.run / name).exists():  # a hospital without an update has none
+                    work.tally.leave(f"{name} was not compared: {error}")
+            else:
                 self._opened[node, listed.round_number] = listed.records
 
     def check_block(self, step: ChainStep, signers: Signers) -> bool:

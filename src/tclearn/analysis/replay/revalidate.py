@@ -46,6 +46,7 @@ from .recomputation import Recomputation, read_in_lockstep
 from .report import Progress, finding_at
 from .rounding import Assessment, Gap, grade_verdict
 from .signers import Signers
+from .uncompared import Uncompared
 from .validation_cache import ValidationCache
 
 _ABSENT = Assessment(accept=False, reason=REASON_DEADLINE)
@@ -157,6 +158,8 @@ class _Replica:
             },
             states_thresholds=before.genesis.format.verdicts_state_thresholds,
         )
+        if verdict_gap is Gap.ROUNDING and recorded.accept != validate(frozenset()).accept:
+            self._work.uncompared[Uncompared.TIE].add(before.height + 1)
         return max(claim_gap, verdict_gap)
 
     def _grade_claim(self, candidate: ModelCandidate, score: int) -> Gap:

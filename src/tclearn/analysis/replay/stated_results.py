@@ -23,8 +23,6 @@ from tclearn.ledger.errors import BlobError
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
-from tclearn.ledger.storage.record_list import RECORDS_FILE
-from tclearn.ledger.storage.salt_secrets import SALTS_FILE
 from tclearn.simulation.coalition.held_out import score_held_out
 from tclearn.simulation.coalition.learning.scorable import reported_score
 from tclearn.simulation.coalition.outcome import Outcome
@@ -35,6 +33,7 @@ from tclearn.simulation.engine.resume_point import BARRIER_FOLDER
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.inputs import RunInputs
 from tclearn.simulation.runs.measuring import begin_summary, write_results
+from tclearn.simulation.runs.performance import PREDICTIONS_FILE
 from tclearn.simulation.runs.summary import (
     FAILED,
     RUNNING,
@@ -69,8 +68,6 @@ _SKIPPED: Final = frozenset(
     }
 )
 """The entries of a run that have checks of their own, or only serve to resume it."""
-_OPENINGS: Final = frozenset({RECORDS_FILE, SALTS_FILE})
-"""The files that are compared with commitments on the ledger; here they only have to exist."""
 
 
 def check_test_score(work: Recomputation) -> None:
@@ -182,9 +179,6 @@ def _list_results(scratch: Path) -> Iterator[str]:
 
 def _compare_file(ours: Path, theirs: Path) -> Iterator[Mismatch]:
     """Yield the differences of two files, or raise `OSError`."""
-    if ours.name in _OPENINGS:
-        theirs.stat()
-        return
     expected, actual = ours.read_bytes(), read_regular(theirs, BLOB_SIZE_MAX)
     if expected == actual:
         return
@@ -195,6 +189,9 @@ def _compare_file(ours: Path, theirs: Path) -> Iterator[Mismatch]:
 
 
 def _make_finding(file: str, mismatch: Mismatch) -> Finding:
+    expected, found = format_value(mismatch.ours), format_value(mismatch.theirs)
+    if file == PREDICTIONS_FILE:  # a report is passed on, and these values are a patient's
+        expected, found = "as it is computed here", "another"
     return Finding(
         code="SUMMARY_DIFFERS" if file == SUMMARY_FILE else "RESULT_DIFFERS",
         level="LA",
@@ -202,6 +199,6 @@ def _make_finding(file: str, mismatch: Mismatch) -> Finding:
         height=None,
         file=file,
         offset=None,
-        expected=f"{mismatch.place} {format_value(mismatch.ours)}",
-        found=format_value(mismatch.theirs),
+        expected=f"{mismatch.place} {expected}",
+        found=found,
     )

@@ -51,6 +51,10 @@ class Uncompared(StrEnum):
         "Rounds that were lost to a late or malformed proposal were not compared, at {}. A quorum "
         "could have dropped a sound model."
     )
+    TIE = (
+        "Outcomes of verdicts were not compared where a score is within rounding of its threshold, "
+        "at {}."
+    )
     NOTICE = (
         "Rollbacks, reviews and changes of membership were not compared with their causes, at {}."
     )

@@ -244,7 +244,8 @@ def resume_from(
     with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
         signal = rehearse(out, inputs, replace(workers, stopped=stop.signal))
         if signal is not None:
-            return RunResult(out, earlier.as_json(), earlier, stopped_by=signal)
+            stopped = replace(earlier, status=Ending.INTERRUPTED.value, reason=None)
+            return RunResult(out, stopped.as_json(), stopped, stopped_by=signal)
         barrier = directory.go_back()
         remove_tables(directory.metrics)
         resumed_at = (*(earlier.resumed_at or ()), barrier.height)
