@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import nn
 
 from .data import DEVIATIONS_MAX, FittedPreprocessing
@@ -184,10 +185,10 @@ class PreprocessingModel(nn.Module):
         scores: torch.Tensor = self.model(prepare(measured.flatten(1)))
         return scores
 
-    def predict(self, measured: torch.Tensor) -> torch.Tensor:
+    def predict(self, measured: torch.Tensor | NDArray[Any]) -> torch.Tensor:
         """Return probabilities, risks, masks, or values in their own unit, as the task has it."""
         with torch.no_grad():
-            return self._task.predict(self(measured))
+            return self._task.predict(self(torch.as_tensor(measured)))
 
     def _standardise(self, images: torch.Tensor) -> torch.Tensor:
         """Do what `ImageScaling` does, in torch, so that it can be exported."""

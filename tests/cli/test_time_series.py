@@ -60,7 +60,7 @@ def test_the_starter_trains_a_model_that_takes_the_series_as_they_were_saved(ser
         run.model().predict(torch.tensor(series).transpose(1, 2))
     assert "series.transpose(0, 2, 1).reshape(n, -1)" in run.model().preprocessing["layout"]
     flat = torch.tensor(series.transpose(0, 2, 1).reshape(160, -1))
-    assert run.model().predict(flat).equal(run.model().predict(torch.tensor(series)))
+    assert run.model().predict(flat).equal(run.model().predict(series))
     assert ((chances[:, 1] > 0.5).numpy() == (run.predictions.row - 1) % 2).mean() > 0.8
 
 
