@@ -4,7 +4,7 @@ It is computed from the parsed data, so it shows how every cell was read.
 """
 
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Literal
@@ -24,6 +24,7 @@ from .column_warnings import (
 from .dataset import Dataset, Labels, Measurements, Rows
 from .id_inference import COLUMNS_MAX, ROWS_MAX, warn_of_patient_column
 from .series import read_channels
+from .site_inference import warn_of_site_column
 from .spec import TableSpec
 
 if TYPE_CHECKING:
@@ -126,6 +127,7 @@ def build_dictionary(
     events = count_events(tables, spec) if dataset.task.name == "survival" else None
     entries = []
     columns = {}
+    texts = {dataset.feature_names[index]: each for index, each in dataset.categories.items()}
     for name in tables[0].names:
         if name in features:
             entries.append(_add_missing_markers(features[name], dataset, tables))
@@ -151,20 +153,28 @@ def build_dictionary(
             if not any(map(looks_like_date, cell_names.texts[:1])):
                 codes = cell_names.codes[:ROWS_MAX]
                 columns[name] = np.where(codes < 0, np.nan, codes)
-    remarks = (*dataset.remarks, *_warn_of_undeclared_patients(dataset, columns, roles))
+                texts[name] = cell_names.texts
+    remarks = (*dataset.remarks, *_warn_of_undeclared_groups(dataset, columns, texts, roles))
     return ColumnDictionary(tuple(entries), remarks, events)
 
 
-def _warn_of_undeclared_patients(
-    dataset: Dataset, columns: Mapping[str, Measurements], assigned: Container[str | None]
-) -> Iterator[str]:
-    """Look for the ids of patients, unless a declared column already groups the rows."""
-    if dataset.patients is not None and len(np.unique(dataset.patients)) < len(dataset):
-        return
+def _warn_of_undeclared_groups(
+    dataset: Dataset,
+    columns: Mapping[str, Measurements],
+    texts: Mapping[str, Sequence[str]],
+    assigned: Container[str | None],
+) -> list[str]:
+    """Look for patients and sites, unless declared columns already group the rows."""
     first = dict(islice(columns.items(), COLUMNS_MAX))
-    candidates = [name for name in first if name not in assigned]
-    sites = np.zeros(len(dataset), np.int64) if dataset.sites is None else dataset.sites
-    yield from warn_of_patient_column(first, candidates, sites[:ROWS_MAX])
+    candidates = {name: texts.get(name, ()) for name in first if name not in assigned}
+    patients = None if dataset.patients is None else dataset.patients[:ROWS_MAX]
+    remarks: list[str] = []
+    if dataset.patients is None or len(np.unique(dataset.patients)) == len(dataset):
+        sites = np.zeros(len(dataset), np.int64) if dataset.sites is None else dataset.sites
+        remarks += warn_of_patient_column(first, candidates, sites[:ROWS_MAX])
+    if dataset.sites is None:
+        remarks += warn_of_site_column(first, candidates, patients)
+    return remarks
 
 
 def _describe_target(name: str, column: Measurements, by_site: Mapping[str, Rows]) -> ColumnSummary:

@@ -23,7 +23,7 @@ _GROUP_ROWS_MAX: Final = 100
 """The mean number of rows of a patient; larger groups are wards or diagnoses."""
 _REPEATS_MIN: Final = 0.05
 """The share of the rows that repeat an id."""
-_TRAITS_MIN: Final = 2
+TRAITS_MIN: Final = 2
 """One constant column may just describe a code."""
 _AGREEMENT_MIN: Final = 0.95
 """Of a trait in two rows of a patient; it allows for typing errors and birthdays."""
@@ -39,7 +39,7 @@ def warn_of_patient_column(
     """Remark on the candidate that looks most like the ids of patients with several rows."""
     traits = {name: _find_traits(name, columns, sites) for name in candidates}
     name = max(traits, key=lambda each: len(traits[each]), default="")
-    if len(traits.get(name, ())) >= _TRAITS_MIN:
+    if len(traits.get(name, ())) >= TRAITS_MIN:
         yield (
             f"{name!r} may identify patients, because rows with the same value agree in "
             f"{format_names(traits[name][:3])}: if so, name it under data.patient, or one "
@@ -64,16 +64,34 @@ def _find_traits(name: str, columns: Mapping[str, Measurements], sites: Labels) 
     rows = np.flatnonzero(~np.isnan(ids))
     if (ids[rows] % 1).any() or len(np.unique(ids[rows])) < _PATIENTS_MIN:
         return []
-    rows = rows[np.lexsort((ids[rows], sites[rows]))]
-    is_repeat = (np.diff(ids[rows]) == 0) & (np.diff(sites[rows]) == 0)
+    _, is_repeat = _sort_into_groups(ids, sites)
     if not _REPEATS_MIN <= is_repeat.mean() <= 1 - 1 / _GROUP_ROWS_MAX:
         return []
+    return find_constant_columns(ids, columns, sites)
+
+
+def find_constant_columns(
+    ids: Measurements, columns: Mapping[str, Measurements], sites: Labels
+) -> list[str]:
+    """Return the columns that agree in the rows with one id at one site, and differ between ids."""
+    # One large group would decide alone, as those with 0 pack years, who all smoke 0 cigarettes.
+    distinct, counts = np.unique(ids[~np.isnan(ids)], return_counts=True)
+    ids = np.where(ids == distinct[counts.argmax()], np.nan, ids)
+    rows, is_repeat = _sort_into_groups(ids, sites)
     same, others = _pair_neighbours(rows, is_repeat)
     return [
         other
         for other, column in columns.items()
         if _is_trait(column, same, others) and not _is_derived(column[rows], ids[rows])
     ]
+
+
+def _sort_into_groups(ids: Measurements, sites: Labels) -> tuple[Rows, NDArray[np.bool_]]:
+    """The rows that have an id, by site and id, and whether each is in the group of the next."""
+    # Neighbours in the table are often of one patient, and would agree in any group.
+    rows = np.random.default_rng(0).permutation(np.flatnonzero(~np.isnan(ids)))
+    rows = rows[np.lexsort((ids[rows], sites[rows]))]
+    return rows, (np.diff(ids[rows]) == 0) & (np.diff(sites[rows]) == 0)
 
 
 def _pair_neighbours(rows: Rows, is_same: NDArray[np.bool_]) -> tuple[Rows, Rows]:

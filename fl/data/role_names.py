@@ -39,6 +39,12 @@ def find_patient_columns(names: Sequence[str]) -> list[str]:
     return [*_find_named(names, _PATIENTS), *filter(_names_stay, names)]
 
 
+def is_name_of_site(text: str) -> bool:
+    """Whether a cell reads like `Site 3` or `Mayo Clinic`; a bare `clinic` is a kind of care."""
+    words = split_words(text)
+    return not text.isalpha() and not words.isdisjoint((*_SITES, "klinikum", "ospedale"))
+
+
 def _names_stay(name: str) -> bool:
     words = split_words(name)
     is_id = words - _STAYS in ({"patient", "id"}, {"patient", "identifier"})

@@ -27,7 +27,7 @@ def visits(whose=WHO, **columns):
     traits = {
         "age": rng.integers(30, 90, 600)[whose],
         "sex": rng.choice(["f", "m"], 600)[whose],
-        "pulse": rng.normal(80, 9, 600).round(),
+        "pulse": rng.normal(80, 9, len(whose)).round(),
         "outcome": rng.integers(0, 2, 600)[whose],
     }
     return pd.DataFrame(columns | traits)
@@ -56,6 +56,37 @@ def test_sites_are_found_by_name(name):
     assert check(visits(**{name: WHO % 3})).dataset.site_names == ("0", "1", "2")
 
 
+WARD = WHO // 10
+GAPS = {"chol": np.where(WHO < 40, np.nan, WHO % 7), "thal": np.where(WHO < 80, WHO % 9, np.nan)}
+
+
+@pytest.mark.parametrize(
+    ("columns", "sign"),
+    [
+        ({"kurum": [f"Hospital {each % 3}" for each in WHO]}, "it has values such as 'Hospital 0'"),
+        ({"kurum": WHO // 40, **GAPS}, "its values come in blocks of rows, some of which lack"),
+        ({"kurum": WARD, "region": WARD % 4, "beds": WARD % 3}, "large groups of rows"),
+    ],
+)
+def test_sites_are_found_by_their_values(columns, sign):
+    assert f"'kurum' may name the sites, because {sign}" in remarks(visits(**columns))
+
+
+@pytest.mark.parametrize(
+    "columns",
+    [
+        {"care": np.array(["clinic", "hospital"])[WHO % 2]},
+        {"sent_to": np.array(["home", "other hospital", "nursing facility"])[WHO % 3]},
+        {"pid": np.arange(600) % 200, "visit": WHO // 40, **GAPS},
+        {"code": WARD, "meaning": 5 * WARD % 12, "chapter": WARD % 3},
+        {"code": WARD, **{f"is_{each}": np.equal(WARD, each) for each in range(12)}},
+        {"site": WHO % 2, "kurum": WHO // 40, **GAPS},
+    ],
+)
+def test_other_groups_are_not_taken_for_sites(columns):
+    assert "may name the sites" not in remarks(visits(**columns))
+
+
 def test_measurements_are_not_taken_for_ids():
     names = ["lipid", "opioid", "patient_age", "patient_visit_no", "hospdead", "tumour_site"]
     assert find_patient_columns(names) + find_site_columns(names) == []
@@ -79,6 +110,16 @@ def test_columns_that_follow_from_the_age_do_not_make_it_an_id():
     age = frame.age
     frame = frame.assign(born=2020 - age, square=age**2, decade=age // 10, retired=age > 65)
     assert "identify" not in remarks(frame)
+
+
+def test_measurements_that_are_mostly_zero_together_are_no_ids():
+    smoking = np.random.default_rng(0).integers(1, 200, (3, 600)) * (WHO < 15)
+    frame = visits(np.arange(600), packs=smoking[0], years=smoking[1], daily=smoking[2])
+    assert "identify" not in remarks(frame)
+
+
+def test_a_trait_of_patients_with_many_rows_is_no_site():
+    assert "may name the sites" not in remarks(visits(np.arange(6000) // 30))
 
 
 def test_ids_may_restart_at_each_site():

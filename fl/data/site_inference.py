@@ -1,0 +1,86 @@
+"""Tells by its values which column may name the sites, whatever the column is called.
+
+Sex and diagnosis form large groups too, so that alone is no sign. Columns are as in `id_inference`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from ..text import format_names
+from .dataset import Labels, Measurements, Rows
+from .id_inference import TRAITS_MIN, find_constant_columns
+from .role_names import is_name_of_site
+
+_SITE_ROWS_MIN: Final = 20
+"""The mean number of patients of a site, and the rows that show that it lacks a column."""
+_BLOCKS_MIN: Final = 3
+"""Two blocks of rows are more often cases and controls, or women and men."""
+_RECORDED_MIN: Final = 0.9
+"""The share of the rows with a value, in a column that a site records."""
+_UNRECORDED_MAX: Final = 0.1
+
+
+def warn_of_site_column(
+    columns: Mapping[str, Measurements],
+    candidates: Mapping[str, Sequence[str]],
+    patients: Labels | None,
+) -> Iterator[str]:
+    """Remark on the first candidate that looks like the sites; each comes with its texts."""
+    for name, texts in candidates.items():
+        if reason := _find_sign(columns[name], texts, columns, patients):
+            yield f"{name!r} may name the sites, because {reason}: if so, name it under data.site"
+            return
+
+
+def _find_sign(
+    values: Measurements,
+    texts: Sequence[str],
+    columns: Mapping[str, Measurements],
+    patients: Labels | None,
+) -> str:
+    """Say why some values look like sites; empty if they do not."""
+    rows = np.flatnonzero(~np.isnan(values))
+    distinct, sites = np.unique(values[rows], return_inverse=True)
+    patient_count = len(rows if patients is None else np.unique(patients[rows]))
+    if not 1 < len(distinct) <= patient_count / _SITE_ROWS_MIN or (distinct % 1).any():
+        return ""
+    named = [*filter(is_name_of_site, texts)]
+    if len(named) > 0.75 * len(texts):
+        return f"it has values such as {named[0]!r}"
+    if patients is not None and _has_moves(patients[rows], sites):
+        return ""
+    if len(unrecorded := _find_unrecorded(rows, sites, columns)) >= TRAITS_MIN:
+        return (
+            f"its values come in blocks of rows, some of which lack {format_names(unrecorded[:3])}"
+        )
+    if len(traits := _find_traits(values, columns)) >= TRAITS_MIN:
+        return f"large groups of rows with the same value agree in {format_names(traits[:3])}"
+    return ""
+
+
+def _has_moves(patients: Labels, sites: Labels) -> bool:
+    """Whether a patient has several values, as of the number of a visit."""
+    return len(np.unique(patients * (sites.max() + 1) + sites)) > len(np.unique(patients))
+
+
+def _find_unrecorded(rows: Rows, sites: Labels, columns: Mapping[str, Measurements]) -> list[str]:
+    """The columns that only some sites record, if the table is their exports one after another."""
+    sizes = np.bincount(sites)
+    block_count = 1 + np.count_nonzero(np.diff(sites))
+    if block_count != len(sizes) or block_count < _BLOCKS_MIN:
+        return []
+    unrecorded = []
+    for name, column in columns.items():
+        shares = (np.bincount(sites, ~np.isnan(column[rows])) / sizes)[sizes >= _SITE_ROWS_MIN]
+        if shares.min() <= _UNRECORDED_MAX and shares.max() >= _RECORDED_MIN:
+            unrecorded.append(name)
+    return unrecorded
+
+
+def _find_traits(values: Measurements, columns: Mapping[str, Measurements]) -> list[str]:
+    """The columns such as region and size, but none that is another name for each value."""
+    count = len(np.unique(values))
+    constant = find_constant_columns(values, columns, np.zeros(len(values), np.int64))
+    return [name for name in constant if len(np.unique(columns[name])) < count]
