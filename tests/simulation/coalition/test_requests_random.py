@@ -6,8 +6,11 @@ from contextlib import suppress
 import pytest
 
 from tclearn.ledger.audit import Judgement
+from tclearn.ledger.reviewing import Reviews
 from tclearn.loading.scenario import parse, resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.governance.agenda import Agenda
+from tclearn.simulation.coalition.governance.request_queue import RequestQueue
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.measuring import summarise_outcome
@@ -48,12 +51,39 @@ def play(tree, folder):
     return Run(directory.path, coalition, outcome)
 
 
-@pytest.mark.parametrize("seed", range(tries(12, 500)))
+def judge(tree, faulty, found):
+    honest = next(each for each in tree["hospitals"] if each != faulty)
+    return list(find_failures(tree, faulty, found.blocks(honest)))
+
+
+@pytest.mark.parametrize("seed", range(tries(8, 500)))
 def test_every_request_is_decided_once_and_no_honest_hospital_is_shut_out(tmp_path, seed):
     tree, faulty = draw_scenario(seed)
     found = play(tree, tmp_path)
-    honest = next(each for each in tree["hospitals"] if each != faulty)
-    assert list(find_failures(tree, faulty, found.blocks(honest))) == [], tree["description"]
+    assert judge(tree, faulty, found) == [], tree["description"]
     assert found.outcome.unexpected == (), tree["description"]
     if not LIES & {each["kind"] for each in tree["faults"]}:
         assert found.report.judgement is not Judgement.INVALID, found.report.findings
+
+
+def answer(value):
+    return lambda *_: value
+
+
+UNDONE = {
+    "late requests": ((RequestQueue, "is_worth_waiting", answer(False)), 27, "lost"),
+    "the end": ((RequestQueue, "delays_end", answer(False)), 90, "lost"),
+    "consent": ((Agenda, "lacks_consent", answer(False)), 4, "without consent"),
+    "order": ((Agenda, "may_sign", answer(True)), 24, "reordered"),
+    "scores": ((Reviews, "is_conclusive", answer(True)), 40, "excluded"),
+}
+"""For each mechanism: how to switch it off, a seed that needs it, and the failure that follows."""
+
+
+@pytest.mark.parametrize("mechanism", UNDONE)
+def test_the_oracle_notices_a_mechanism_that_is_switched_off(tmp_path, monkeypatch, mechanism):
+    switch, seed, failure = UNDONE[mechanism]
+    monkeypatch.setattr(*switch)
+    tree, faulty = draw_scenario(seed)
+    failures = judge(tree, faulty, play(tree, tmp_path))
+    assert failure in {each.partition(":")[0] for each in failures}
