@@ -119,7 +119,7 @@ def test_a_first_model_passes_only_within_the_tolerance(tmp_path, monkeypatch):
 
 def test_an_applicant_that_never_joined_is_not_missed_by_the_simulation(tmp_path):
     notices = "notices=[{kind: join, hospital: hospital-4, from_round: 2}]"
-    down_until_the_end = "faults=[{kind: crash, hospital: hospital-4, at: 1 ms, recover: 5 s}]"
+    down_until_the_end = "faults=[{kind: crash, hospital: hospital-4, at: 1 ms, recover: 9 s}]"
     run = make_run(tmp_path, notices, down_until_the_end)
     assert not (run / "ledger" / "hospital-4").exists()
     assert audit(run)[0] == 0
