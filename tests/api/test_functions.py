@@ -33,7 +33,7 @@ def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_scenario_is_given_as_keys_text_or_a_file_and_a_cell_runs_twice() -> None:
     Path("mine.yaml").write_text(TEXT)
     found = [tclearn.run(source) for source in (SMALL, TEXT, "mine.yaml", Path("mine.yaml"))]
-    assert [str(run.path) for run in found] == [
+    assert [run.path.as_posix() for run in found] == [
         "runs/small",
         "runs/small-2",
         "runs/small-3",
@@ -63,7 +63,7 @@ def test_a_frame_is_learned_from_and_kept_beside_its_run() -> None:
     frame = pd.DataFrame({"marker": marker, "ill": marker > 0})
     for name in ("runs/small", "runs/small-2"):
         run = tclearn.run(SMALL, data=frame, label="ill")
-        assert (str(run.path), Path(f"{name}.csv").is_file()) == (name, True)
+        assert (run.path.as_posix(), Path(f"{name}.csv").is_file()) == (name, True)
     assert run.summary["repeat"] == "tclearn run scenario.yaml"
 
 

@@ -190,6 +190,7 @@ def test_a_file_is_found_by_its_name_however_that_is_stored(
 ) -> None:
     clinics()[["age", "discharged_dead"]].to_csv(tmp_path / "Lie\u0300ge.csv", index=False)
     monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("USERPROFILE", str(tmp_path))
     for name in ("Li\u00e8ge.csv", "~/Li\u00e8ge.csv"):
         text = f"scenario: x\ndata: {{source: {name}, label: 'discharged_dead\u00a0'}}"
         (tmp_path / "x.yaml").write_text(text, "utf-8")

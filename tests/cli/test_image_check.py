@@ -1,5 +1,6 @@
 """What `data check` and `data split` show of images, and what a run makes of nnU-Net's labels."""
 
+from tests.support.systems import windows_lacks
 import io
 import json
 import re
@@ -79,6 +80,7 @@ def test_the_sheet_shows_the_labelled_slice_with_anterior_at_the_top(tmp_path):
     assert np.argwhere(is_coloured(pictures[1])).tolist() == [[0, 7]]
 
 
+@windows_lacks("names of folders with < and >")
 def test_the_sheet_has_each_site_and_class_at_the_size_of_the_model(tmp_path):
     class_folders(tmp_path / "scans", ["<b>north", "south"])
     page, pictures = sheet(tmp_path, "scans", "--set", "data.image_size=[6,4]")

@@ -1,5 +1,6 @@
 """Closed forms, deadlines and their bounds, misuse, and what is not loaded."""
 
+import sys
 import random
 import subprocess
 import sys
@@ -248,7 +249,8 @@ def test_a_solver_that_is_not_installed_is_asked_for_with_advice(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(engine, "find_spec", lambda _: None)
-    advice = r"pysat is not installed; .* -m pip install ortools python-sat analyses large networks"
+    solvers = "python-sat" if sys.version_info >= (3, 15) else "ortools python-sat"
+    advice = rf"pysat is not installed; .* -m pip install {solvers} analyses large networks"
     for question in (disjoint_quorums, minimum_blocking_set, minimum_splitting_set):
         with pytest.raises(SolverMissingError, match=advice):
             question(lopsided(3), engine=Engine.SOLVER)

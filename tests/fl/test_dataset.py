@@ -224,7 +224,7 @@ def test_a_missing_file_and_a_directory_are_data_errors(tmp_path: Path) -> None:
         from_csv(tmp_path / "absent.csv", "class")
     with pytest.raises(DataError, match=r"cannot be read \(is a directory\)"):
         from_csv(tmp_path, "class")
-    with pytest.raises(DataError, match=r"cannot be read \(embedded null byte\)"):
+    with pytest.raises(DataError, match=r"cannot be read \(.*embedded null (byte|character)"):
         from_csv("a\0b", "class")
 
 

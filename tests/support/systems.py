@@ -1,5 +1,6 @@
 """Marks for tests that need something which a system may lack; each names what that is."""
 
+from tclearn.installing import explain_missing_wheel
 import os
 import shutil
 import sys
@@ -24,9 +25,14 @@ def needs_program(name):
     return pytest.mark.skipif(shutil.which(name) is None, reason=f"{name} is not installed")
 
 
-def needs_library(name):
-    """For the libraries that have no wheel for the newest Python."""
-    return pytest.mark.skipif(find_spec(name) is None, reason=f"{name} is not installed")
+class SkipWithoutWheel:
+    """The last finder of modules: skips a test that needs a library which this Python lacks."""
+
+    @staticmethod
+    def find_spec(name, path=None, target=None):
+        reason = explain_missing_wheel(name.replace("_", "-"))
+        if reason and name != "ortools":  # the program looks for that one, and does without it
+            pytest.skip(reason, allow_module_level=True)
 
 
 def _can_make(make, name="probe"):
