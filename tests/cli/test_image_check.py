@@ -1,6 +1,5 @@
 """What `data check` and `data split` show of images, and what a run makes of nnU-Net's labels."""
 
-from tests.support.systems import windows_lacks
 import io
 import json
 import re
@@ -14,6 +13,7 @@ from tclearn.loading.data import read_data
 from tclearn.loading.scenario import load, scenario_digest
 from tests.support.image_files import class_folders, describe, save_pairs, save_volume, scans
 from tests.support.program import called
+from tests.support.systems import windows_lacks
 
 
 @pytest.fixture(autouse=True)

@@ -282,6 +282,13 @@ def test_the_newest_head_is_not_replaced_by_an_older_one_without_a_word(
     assert "noted cosigning one of 5" in doubt
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_policy_is_read_as_windows_saves_it(run: Path, tmp_path: Path, encoding: str) -> None:
+    policy = tclearn("ledger", "policy", run, cwd=tmp_path).stdout
+    (tmp_path / "policy").write_text(policy, encoding, newline="\r\n")
+    assert tclearn("audit", run, "--policy", "policy", cwd=tmp_path).returncode == 0
+
+
 def test_a_record_is_proven_against_a_checkpoint_alone(
     run: Path, twins: Path, tmp_path: Path
 ) -> None:

@@ -2,6 +2,7 @@
 
 import errno
 import os
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -66,7 +67,9 @@ def test_a_folder_that_may_not_be_written_is_refused_before_anything_is_loaded(
 ) -> None:
     RunDirectory(tmp_path / "a" / "b").check_writable()
     monkeypatch.setattr("os.access", lambda *_: False)
-    with pytest.raises(StoreError, match=f"no permission to write in {tmp_path}; give another"):
+    with pytest.raises(
+        StoreError, match=re.escape(f"no permission to write in {tmp_path}; give another")
+    ):
         RunDirectory(tmp_path / "a" / "b").check_writable()
 
 
@@ -110,7 +113,7 @@ def test_a_reader_that_went_away_is_told_from_a_disk_that_is_full(
     for speak in (lambda text: show(Output([Verbatim(text)])), console().print):
         with pytest.raises(ReaderGone):
             speak("text")
-    with pytest.raises(BrokenPipeError):
+    with pytest.raises(OSError, match=r"Broken pipe|Invalid argument"):
         stream.close()
 
 

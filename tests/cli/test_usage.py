@@ -20,7 +20,7 @@ from tclearn import __version__
 from tclearn.cli.app import app
 from tclearn.config.scenario import ROUNDS_MAX, SEED_MAX
 from tests.support.program import PROGRAM, environment, in_a_process, one_object, tclearn
-from tests.support.systems import needs_modes, needs_path, needs_posix_shell
+from tests.support.systems import in_posix_words, needs_modes, needs_path, needs_posix_shell
 
 TOO_LARGE = str(SEED_MAX + 1)
 
@@ -72,15 +72,28 @@ FAULTY_WORDS = [
     (["run", "quickstart", "--sed", "5"], "No such option: --sed"),
     (["run"], "Missing argument 'SCENARIO'"),
     (["nonsense"], "No such command 'nonsense'"),
-    (["audit", "missing"], "missing is not a run: cannot read missing/ledger: No such file"),
-    (["audit", "file"], "file is not a run: cannot read file/ledger: Not a directory"),
-    (["audit", "empty"], "empty is not a run: cannot read empty/ledger: No such file"),
-    (["audit", "hollow"], "hollow is not a run: hollow/ledger contains no replica"),
+    (
+        ["audit", "missing"],
+        f"missing is not a run: cannot read missing{os.sep}ledger: "
+        + in_posix_words("No such file"),
+    ),
+    (
+        ["audit", "file"],
+        f"file is not a run: cannot read file{os.sep}ledger: " + in_posix_words("Not a directory"),
+    ),
+    (
+        ["audit", "empty"],
+        f"empty is not a run: cannot read empty{os.sep}ledger: " + in_posix_words("No such file"),
+    ),
+    (["audit", "hollow"], f"hollow is not a run: hollow{os.sep}ledger contains no replica"),
     (["run", "quickstart", "--out", "full"], "full contains other files (note.txt); give another"),
     (["run", "quickstart", "--out", "taken"], "taken contains another run; give another directory"),
     (["run", "quickstart", "--out", "file"], "file is not a directory; give another directory"),
     (["run", "quickstart", "--out", "file/x"], "file is not a directory; give another directory"),
-    (["run", "quickstart", "--out", "x" * 300], "File name too long; give another directory"),
+    (
+        ["run", "quickstart", "--out", "x" * 300],
+        in_posix_words("File name too long") + "; give another directory",
+    ),
 ]
 
 

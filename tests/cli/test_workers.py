@@ -6,6 +6,7 @@ import signal
 
 import pytest
 
+from tclearn.system import WORKERS_MAX
 from tests.support.program import in_a_process, one_object, summary, tclearn
 from tests.support.systems import needs_signals
 
@@ -118,7 +119,7 @@ def test_an_error_in_a_worker_names_the_users_line(tmp_path):
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [
-        ("run quickstart --workers 0", "--workers: expected 1 to 1024, found 0"),
+        ("run quickstart --workers 0", f"--workers: expected 1 to {WORKERS_MAX}, found 0"),
         ("run quickstart --scheduler tcp://127.0.0.1:1", "--scheduler: requires --engine dask"),
         ("audit . --workers 2", "add --level L5"),
     ],

@@ -1,6 +1,5 @@
 """Closed forms, deadlines and their bounds, misuse, and what is not loaded."""
 
-import sys
 import random
 import subprocess
 import sys

@@ -11,6 +11,7 @@ from tclearn.fl.data import Samples, breast_cancer, samples_digest
 from tclearn.fl.data.columns import ROW_COUNT_MIN
 from tclearn.fl.data.sources import from_csv
 from tclearn.fl.errors import DataError
+from tests.support.systems import in_posix_words
 
 WORDS = "correct the cell, or add it to data.missing.values if it marks a missing value"
 """What to do about a word among numbers."""
@@ -220,9 +221,11 @@ def test_a_bad_table_is_refused_in_one_sentence(
 
 
 def test_a_missing_file_and_a_directory_are_data_errors(tmp_path: Path) -> None:
-    with pytest.raises(DataError, match=r"absent\.csv: cannot be read \(no such file"):
+    with pytest.raises(
+        DataError, match=r"absent\.csv: cannot be read \(" + in_posix_words("no such file")
+    ):
         from_csv(tmp_path / "absent.csv", "class")
-    with pytest.raises(DataError, match=r"cannot be read \(is a directory\)"):
+    with pytest.raises(DataError, match=r"cannot be read \(" + in_posix_words(r"is a directory\)")):
         from_csv(tmp_path, "class")
     with pytest.raises(DataError, match=r"cannot be read \(.*embedded null (byte|character)"):
         from_csv("a\0b", "class")

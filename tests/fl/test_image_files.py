@@ -24,6 +24,7 @@ from tests.support.image_files import (
     save_volume,
     scan,
 )
+from tests.support.systems import needs_case, needs_links
 
 
 def masked_pictures(root, paint=lambda mask: mask * 255):
@@ -108,10 +109,22 @@ def cut_short(path):
     [
         (lambda root: cut_short(root / "ill/1.png"), "1.png: not a readable PNG or JPEG file"),
         (lambda root: (root / "ill/x.jpg").write_text("<html>"), "x.jpg: not a readable PNG"),
-        (lambda root: (root / "ill/x.png").symlink_to("gone"), "x.png: a broken link"),
-        (lambda root: (root / "ill/loop").symlink_to(root), "more than 4 levels of folders"),
+        pytest.param(
+            lambda root: (root / "ill/x.png").symlink_to("gone"),
+            "x.png: a broken link",
+            marks=needs_links,
+        ),
+        pytest.param(
+            lambda root: (root / "ill/loop").symlink_to(root),
+            "more than 4 levels of folders",
+            marks=needs_links,
+        ),
         (lambda root: shutil.rmtree(root / "ill"), "expected 2 to 256 folders of classes"),
-        (lambda root: shutil.copytree(root / "ill", root / "Ill"), "differ in spelling only"),
+        pytest.param(
+            lambda root: shutil.copytree(root / "ill", root / "Ill"),
+            "differ in spelling only",
+            marks=needs_case,
+        ),
         (lambda root: class_folders(root, ["site"], 1), "lie at different depths"),
         (lambda root: save_volume(root / "ill/x.nii", np.ones((2, 2, 2))), "found both"),
         (lambda root: Image.new("1", (17000, 16000)).save(root / "ill/x.png"), "x.png: "),

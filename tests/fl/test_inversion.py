@@ -36,5 +36,5 @@ def test_an_update_of_one_patient_is_that_patient() -> None:
 
 
 def test_the_more_patients_the_less_is_given_away_of_each() -> None:
-    (one, _), (few, _), (many, _) = (privacy_loss(count) for count in (1, 8, 128))
+    (one, _), (few, _), (many, _) = (privacy_loss(count) for count in (1, 16, 128))
     assert one > few > many

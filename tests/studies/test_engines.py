@@ -30,6 +30,7 @@ from tclearn.studies.identity import compute_identity
 from tclearn.studies.scheduler import execute_plan
 from tclearn.studies.store import StudyDirectory
 from tclearn.studies.task import Task
+from tclearn.system import WORKERS_MAX
 from tests.support.program import environment
 from tests.support.studies import RATES, SMALL, Nobody, files, planned, run
 from tests.support.systems import needs_signals
@@ -179,7 +180,7 @@ def test_two_processes_never_write_one_study(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("given", "sentence"),
     [
-        (("local", 0, None), "--workers: expected 1 to 1024, found 0"),
+        (("local", 0, None), f"--workers: expected 1 to {WORKERS_MAX}, found 0"),
         (("local", None, "tcp://x:1"), "--scheduler: requires --engine dask"),
         (("dask", 2, "tcp://x:1"), "--workers: a scheduler has workers of its own"),
         (("dask", None, "tcp://127.0.0.1:1"), "the scheduler tcp://127.0.0.1:1 does not answer"),

@@ -1,14 +1,14 @@
 """Marks for tests that need something which a system may lack; each names what that is."""
 
-from tclearn.installing import explain_missing_wheel
 import os
 import shutil
 import sys
-from importlib.util import find_spec
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
+
+from tclearn.installing import explain_missing_wheel
 
 WINDOWS = sys.platform == "win32"
 
@@ -50,8 +50,16 @@ needs_links = pytest.mark.skipif(
 needs_any_name = pytest.mark.skipif(
     not _can_make(Path.touch, '"\n\udcff'), reason="names of files cannot hold every byte"
 )
+needs_case = pytest.mark.skipif(
+    _can_make(lambda path: path.with_name("PROBE").touch()), reason="names of files ignore case"
+)
 needs_modes = windows_lacks("file modes")
 needs_fifos = windows_lacks("pipes in folders")
 needs_signals = windows_lacks("signals between processes")
 needs_ulimit = windows_lacks("ulimit")
 needs_posix_shell = windows_lacks("a POSIX shell")
+
+
+def in_posix_words(words):
+    """The wording of an error of the system. That of Windows is not checked: it is translated."""
+    return "" if WINDOWS else words

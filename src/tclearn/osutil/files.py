@@ -1,6 +1,7 @@
 """Files that a user names. They are written completely or not at all, and overwrite nothing."""
 
 import os
+from codecs import BOM_UTF8, BOM_UTF16_LE
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -40,16 +41,23 @@ def read_input(path: Path) -> bytes:
 
 
 def parse_input(parse: Callable[[bytes], T], path: Path) -> T:
-    """Read and parse a small file that a user names.
+    """Read and parse a small text file that a user names.
 
     Raises:
         StoreError: The file cannot be read or parsed; the message names it.
     """
-    data = read_input(path)
+    data = _as_plain_text(read_input(path))
     try:
         return parse(data)
     except LedgerError as error:
         raise StoreError(f"{path}: {error}") from None
+
+
+def _as_plain_text(data: bytes) -> bytes:
+    """Undo what Notepad and PowerShell's `>` do to a text: a mark, UTF-16, and carriage returns."""
+    if data.startswith(BOM_UTF16_LE):
+        data = data.decode("utf-16", errors="replace").encode()
+    return data.removeprefix(BOM_UTF8).replace(b"\r\n", b"\n")
 
 
 def write_new(files: dict[Path, bytes], option: str = "--out", *, parents: bool = False) -> None:
