@@ -1,6 +1,5 @@
 """``tclearn explore``: what it prints, how it ends, how a case is played again."""
 
-import shlex
 import signal
 import subprocess
 import sys
@@ -10,6 +9,7 @@ import pytest
 
 from tclearn.osutil.signals import write_stderr
 from tests.support.program import environment, one_object, tclearn
+from tests.support.systems import split_command
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +41,7 @@ def test_a_violation_nobody_expects_ends_with_1_and_its_command_repeats_it(tmp_p
     violation = found["violation"]
     assert (violation["property"], violation["case"]) == ("agreement", BROKEN)
     assert violation["culprits"] == {"hospital-1": "two statements in slot 1, each a vote"}
-    again = tclearn(*shlex.split(violation["repeat"])[1:], "--json", cwd=tmp_path)
+    again = tclearn(*split_command(violation["repeat"])[1:], "--json", cwd=tmp_path)
     repeated = one_object(again.stdout)
     assert again.returncode == 1
     assert repeated["trace"] == violation["trace"]
@@ -73,7 +73,7 @@ def test_two_liars_of_six_split_quorums_of_four(tmp_path: Path) -> None:
     (tmp_path / "six.yaml").write_text(SMALL.replace("4", "6").replace("pbft", "pbft, quorum: 4"))
     words = ("explore", "six.yaml", "--faulty", "2")
     found = one_object(tclearn(*words, "--json", cwd=tmp_path).stdout)["violation"]
-    again = tclearn(*shlex.split(found["repeat"])[1:], cwd=tmp_path)
+    again = tclearn(*split_command(found["repeat"])[1:], cwd=tmp_path)
     assert again.returncode == 1
     assert f"agreement violated: {found['reason']}" in again.stdout
     narrow = tclearn(*words, "--rounds", "0", "--values", "1", cwd=tmp_path)

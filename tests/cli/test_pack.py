@@ -2,7 +2,6 @@
 
 import gc
 import os
-import shlex
 import shutil
 import tempfile
 
@@ -11,7 +10,7 @@ import pytest
 import tclearn as api
 from tclearn.osutil.unpacked import Unpacked
 from tests.support.program import one_object, tclearn
-from tests.support.systems import needs_links
+from tests.support.systems import needs_links, split_command
 
 pytestmark = pytest.mark.slow
 
@@ -96,7 +95,7 @@ def test_the_bytes_do_not_depend_on_the_name_the_times_or_the_permissions(home, 
 )
 def test_a_command_says_the_same_of_an_archive_as_of_its_folder(line, home):
     def said(run):
-        done = tclearn(*(word.replace("RUN", run) for word in shlex.split(line)))
+        done = tclearn(*(word.replace("RUN", run) for word in split_command(line)))
         return done.returncode, (done.stdout + done.stderr).replace(str(home), "data/..")
 
     status, text = said(ARCHIVE)
@@ -106,7 +105,7 @@ def test_a_command_says_the_same_of_an_archive_as_of_its_folder(line, home):
 def test_the_commands_that_an_audit_prints_work_through_the_archive():
     (culprit,) = one_object(tclearn("audit", ARCHIVE, "--json").stdout)["culprits"]
     assert f"'{ARCHIVE}/blobs/" in culprit["check"]
-    assert tclearn(*shlex.split(culprit["check"])[1:]).returncode == 0
+    assert tclearn(*split_command(culprit["check"])[1:]).returncode == 0
 
 
 def test_outputs_are_next_to_the_archive_and_name_it(home, tmp_path):

@@ -1,7 +1,6 @@
 """``tclearn study`` as a user types it: results, interruptions, resumptions, refusals."""
 
 import json
-import shlex
 import signal
 from pathlib import Path
 from typing import Any
@@ -22,7 +21,7 @@ from tclearn.studies.errors import StudyError
 from tclearn.studies.reproducing import replication_yaml
 from tests.support.program import ended, one_object, started, tclearn
 from tests.support.studies import RATES, SMALL, files
-from tests.support.systems import needs_signals
+from tests.support.systems import needs_signals, split_command
 
 pytestmark = pytest.mark.slow
 
@@ -122,7 +121,7 @@ def test_a_replication_becomes_a_scenario_with_its_faults(
     assert shown.startswith("# Cell 0001-f002 (hospitals=4, faulty=2), replication 0.\n")
     faults = parse(shown, "shown").faults
     assert [fault.kind for fault in faults] == ["twin", "twin", "partition"]
-    words = shlex.split(shown.splitlines()[1].partition(": ")[2])
+    words = split_command(shown.splitlines()[1].partition(": ")[2])
     outcome = run_trial(from_text(words[3]))
     assert outcome.findings[Property.AGREEMENT].status is Status.VIOLATED
     with pytest.raises(StudyError, match="no such cell; they are called 0001-f002 to 0001-f002"):
@@ -252,7 +251,7 @@ def test_a_study_of_other_sources_is_another_one(
     _, _, proposed = str(refusal.value).rpartition(": ")
     assert proposed == "tclearn study x.yaml --workers 1 --set replications=1 --out s-3"
     monkeypatch.undo()  # a worker knows nothing of it
-    assert tclearn(*shlex.split(proposed)[1:], "--quiet", cwd=tmp_path).returncode == 0
+    assert tclearn(*split_command(proposed)[1:], "--quiet", cwd=tmp_path).returncode == 0
 
 
 def test_a_directory_with_other_files_is_refused(

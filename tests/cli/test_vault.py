@@ -4,7 +4,6 @@ import hashlib
 import json
 import os
 import random
-import shlex
 import shutil
 from contextlib import suppress
 from dataclasses import replace
@@ -21,6 +20,7 @@ from tclearn.fl.screening.vault import PARAMETERS, plaintexts
 from tclearn.simulation.screening.vault import files
 from tclearn.simulation.screening.vault.owner import VaultOwner
 from tests.support.program import tclearn as program
+from tests.support.systems import split_command
 
 pytestmark = pytest.mark.slow
 
@@ -36,7 +36,7 @@ ADD = "--key anna/key --category sex=F,M"
 
 
 def vault(folder, line):
-    done = program("vault", *shlex.split(line), "--json", cwd=folder)
+    done = program("vault", *split_command(line), "--json", cwd=folder)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 
@@ -129,7 +129,7 @@ def test_a_visit_does_not_show_which_value_is_missing(world):
 
 def refused(folder, line):
     before = contents(folder)
-    done = program("vault", *shlex.split(line), cwd=folder)
+    done = program("vault", *split_command(line), cwd=folder)
     assert done.returncode == 2
     assert contents(folder) == before
     return done.stderr

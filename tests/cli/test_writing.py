@@ -23,7 +23,7 @@ from tests.corpus.attacks import H1, H2, H3, H4, cosigned, head
 from tests.support.forge import Forge
 from tests.support.program import tclearn
 from tests.support.reporting import make_study, quantile_results
-from tests.support.systems import needs_posix_shell
+from tests.support.systems import needs_any_name, needs_posix_shell
 
 pytestmark = pytest.mark.slow
 
@@ -119,6 +119,7 @@ def test_the_record_beside_a_proof_is_not_written_over_the_proof(there: Path) ->
     assert not (there / "one.record").exists()
 
 
+@needs_any_name
 def test_a_page_shows_the_name_of_a_folder_that_is_no_text(tmp_path: Path) -> None:
     page = tmp_path / "lat\udcfc.html"
     write_page(page, f"{PAGE_BEGINNING}tclearn audit lat\udcfc")

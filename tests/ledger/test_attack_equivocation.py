@@ -1,7 +1,6 @@
 """Hospitals that told some one thing and others another: the replicas together convict them."""
 
 import re
-import shlex
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -27,7 +26,7 @@ from tests.corpus.faces import (
 )
 from tests.corpus.seals import convicted
 from tests.support.forge import Forge, grow, start
-from tests.support.systems import needs_links
+from tests.support.systems import needs_links, split_command
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +145,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
         assert said.count("EQUIVOCATION 2 times") == 1
         assert "No external anchor" in said
     command = next(line for line in printed.splitlines() if "tclearn evidence" in line)
-    _, _, file, _, genesis = shlex.split(command)
+    _, _, file, _, genesis = split_command(command)
     capsys.readouterr()
     assert show(evidence_command(Path(file), Path(genesis))) == 0
     assert "proven faulty by their own signatures: h4" in capsys.readouterr().out
@@ -159,9 +158,9 @@ def test_every_path_of_a_finding_can_be_given_to_a_program(
     shutil.move(scene.run, moved)
     show(audit_command(moved))
     printed = capsys.readouterr().out
-    found = re.search(r"first in ('[^']*'), height", printed)
+    found = re.search(r"""first in ('[^']*'|"[^"]*"), height""", printed)
     assert found is not None
-    assert Path(*shlex.split(found[1])).is_file()
+    assert Path(*split_command(found[1])).is_file()
 
 
 # One replica alone

@@ -31,6 +31,7 @@ from tclearn.loading.scenario import (
     scenario_digest,
 )
 from tests.support.places import ROOT
+from tests.support.systems import needs_any_name
 
 pytestmark = pytest.mark.slow
 
@@ -347,6 +348,7 @@ def test_paths_are_relative_to_the_file_and_in_overrides_to_the_working_director
     assert load(path, ["data.source=patients.csv"]).data.source == str(here / "patients.csv")
 
 
+@needs_any_name
 def test_a_folder_whose_name_cannot_be_written_down_is_named(tmp_path: Path) -> None:
     """The scenario of a run is text, and says where its data were."""
     folder = tmp_path / "lat\udcfc"  # as Python calls the byte 0xFC, which is no UTF-8

@@ -1,11 +1,10 @@
 """A study claims no more than its runs show."""
 
-import shlex
-
 from tclearn.studies.results import StudyResults
 from tclearn.studies.source import resolved_yaml
 from tests.support.program import tclearn
 from tests.support.studies import SMALL, Here, planned, run
+from tests.support.systems import split_command
 
 PORTFOLIO = """
 study: portfolio
@@ -30,8 +29,8 @@ def test_agreement_gets_no_rate_but_its_attacks_and_a_command_that_searches_on(t
     assert "these attacks do not show that safety holds" in printed
     (tmp_path / "study.yaml").write_text(resolved_yaml(study.file))
     show, _, explore = printed.partition("search on")[2].splitlines()[0].partition("> cell.yaml;")
-    (tmp_path / "cell.yaml").write_text(tclearn(*shlex.split(show)[1:]).stdout)
-    done = tclearn(*shlex.split(explore)[1:], "--limit", "2", cwd=tmp_path)
+    (tmp_path / "cell.yaml").write_text(tclearn(*split_command(show)[1:]).stdout)
+    done = tclearn(*split_command(explore)[1:], "--limit", "2", cwd=tmp_path)
     assert "2 guided runs: 4 hospitals, 1 Byzantine" in done.stdout
 
 

@@ -1,6 +1,7 @@
 """Marks for tests that need something which a system may lack; each names what that is."""
 
 import os
+import shlex
 import shutil
 import sys
 from pathlib import Path
@@ -63,3 +64,13 @@ needs_posix_shell = windows_lacks("a POSIX shell")
 def in_posix_words(words):
     """The wording of an error of the system. That of Windows is not checked: it is translated."""
     return "" if WINDOWS else words
+
+
+def split_command(line):
+    """The words of a printed command. On Windows, a backslash escapes nothing."""
+    words = shlex.shlex(line, posix=True)
+    words.whitespace_split = True
+    words.commenters = ""
+    if WINDOWS:
+        words.escape = ""
+    return list(words)

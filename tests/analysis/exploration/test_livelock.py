@@ -1,6 +1,5 @@
 """The livelock search, the timely network in which it plays, and the search for a halt."""
 
-import shlex
 import shutil
 from dataclasses import replace
 
@@ -21,6 +20,7 @@ from tests.support.own_code import EXAMPLES, allowed
 from tests.support.places import ROOT
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here, planned, run
+from tests.support.systems import split_command
 
 pytestmark = pytest.mark.slow
 
@@ -194,7 +194,7 @@ def test_explore_finds_the_livelock_of_two_phase_hotstuff(folder, seed):
     violation = one_object(done.stdout)["violation"]
     assert (done.returncode, violation["property"]) == (1, "termination")
     assert len(violation["case"]) < len(violation["first_case"])
-    assert tclearn(*shlex.split(violation["repeat"])[1:], cwd=folder).returncode == 1
+    assert tclearn(*split_command(violation["repeat"])[1:], cwd=folder).returncode == 1
 
 
 def test_a_livelock_that_the_protocol_allows_changes_no_status(folder):
