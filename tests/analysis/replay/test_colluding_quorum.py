@@ -231,3 +231,8 @@ def test_a_rule_that_another_machine_rounds_otherwise_passes_within_the_toleranc
 
     monkeypatch.setattr(TrainingPlan, "advance", advance_further)
     assert [audit(run, AUDITORS[2], each).exit_status for each in ("0.05%", "0.2%")] == [3, 0]
+
+
+def test_no_tolerance_excuses_a_row_count(tmp_path):
+    report = audit(run_with(tmp_path, understate_rows, []), AUDITORS[2], "99%")
+    assert "row counts and turns of updates of hospital-1" in " ".join(report.incomplete_because)
