@@ -68,7 +68,7 @@ def draw_update(rng, parts, lengths):
     ids=str,
 )
 def test_no_part_of_the_aggregate_is_longer_than_the_longest_honest_one(tmp_path, settings):
-    (tmp_path / "net.py").write_text(NET)
+    (tmp_path / "net.py").write_text(NET, "utf-8")
     with code_allowed(True):
         made = Round(f"model={{kind: module, file: '{tmp_path / 'net.py'}', name: Net}}", *settings)
     statistics = statistics_mask(made.plan.model)
@@ -111,7 +111,8 @@ def run_with_sizes(folder, sizes, training):
     (folder / "sizes.yaml").write_text(
         "scenario: sizes\nrounds: 1\nsignature: Ed25519\nhospitals: by-site\nselection: {}\n"
         "data: {source: {a: a.npz, b: b.npz, c: c.npz, d: d.npz}}\nmodel: {kind: logistic}\n"
-        f"training: {{scheme: fedavg, baselines: none, {training}}}\n"
+        f"training: {{scheme: fedavg, baselines: none, {training}}}\n",
+        "utf-8",
     )
     return tclearn.run(folder / "sizes.yaml", folder / "run")
 
