@@ -34,6 +34,7 @@ from tclearn.ledger.storage.segments import (
     segment_path,
 )
 from tests.support.campaign import tries
+from tests.support.systems import WINDOWS, needs_modes
 
 PAYLOADS = [encode(each) for each in (b"first", b"second" * 5, MAGIC + b"inside", "x")]
 
@@ -249,11 +250,12 @@ def test_a_blob_is_named_by_its_content_and_read_only(tmp_path: Path) -> None:
     name = store.put(b"weights")
     assert store.put(b"weights") == name == sha256(b"weights")
     assert store.get(name) == b"weights"
-    assert store.path(name).stat().st_mode & 0o777 == 0o444
+    assert store.path(name).stat().st_mode & 0o777 == (0o666 if WINDOWS else 0o444)
     assert [named_digest(path) for path in store.files()] == [name]
 
 
 @pytest.mark.parametrize(("umask", "mode"), [(0o077, 0o600), (0o002, 0o664), (0o022, 0o644)])
+@needs_modes
 def test_files_are_as_open_as_the_umask_says(tmp_path: Path, umask: int, mode: int) -> None:
     before = os.umask(umask)
     try:

@@ -16,6 +16,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.ledger.storage.segments import SIGN_STATE_FILE, WITNESS_STATE_FILE
 from tclearn.ledger.storage.sign_state import ConflictError, SignState, WitnessState
 from tclearn.ledger.storage.stores import Blobs, DiskLedger, LedgerStore, MemoryBlobs, MemoryLedger
+from tests.support.systems import WINDOWS
 
 A, B = sha256(b"a"), sha256(b"b")
 Open = Callable[[], LedgerStore]
@@ -127,7 +128,8 @@ def test_closing_flushes_the_records_and_then_the_checkpoints(tmp_path, monkeypa
     assert flushed_during(monkeypatch, write) == []
     assert (tmp_path / "checkpoint").read_bytes() == b"two"
     assert [each.read_bytes() for each in (tmp_path / "checkpoints").iterdir()] == [b"one"]
-    names = "00000000.seg", "checkpoint", "checkpoints/00000001.note", ".", "checkpoints"
+    folders = () if WINDOWS else (".", "checkpoints")
+    names = "00000000.seg", "checkpoint", "checkpoints/00000001.note", *folders
     assert flushed_during(monkeypatch, store.close) == [(tmp_path / x).stat().st_ino for x in names]
     assert flushed_during(monkeypatch, store.close) == []
 

@@ -90,7 +90,8 @@ def test_macos_does_not_hide_a_failed_flush(monkeypatch):
 
 
 @pytest.mark.parametrize("function", [flush, flush_data])
-def test_a_flush_reaches_the_system(function):
+def test_a_flush_reaches_the_system(function, monkeypatch):
+    monkeypatch.setattr(system, "flush", flush)
     with pytest.raises(OSError, match="Bad file descriptor"):
         function(2**20)
 

@@ -12,9 +12,9 @@ from tests.support.places import ROOT
 
 
 def test_the_layers_are_kept(tmp_path: Path) -> None:
-    program = Path(sys.executable).with_name("lint-imports")
+    lint = "from importlinter.cli import lint_imports_command; lint_imports_command()"
     done = subprocess.run(
-        [program, "--config", ROOT / "pyproject.toml", "--cache-dir", tmp_path],
+        [sys.executable, "-c", lint, "--config", ROOT / "pyproject.toml", "--cache-dir", tmp_path],
         cwd=ROOT,
         capture_output=True,
         text=True,
