@@ -46,15 +46,16 @@ def parse_input(parse: Callable[[bytes], T], path: Path) -> T:
     Raises:
         StoreError: The file cannot be read or parsed; the message names it.
     """
-    data = _as_plain_text(read_input(path))
+    data = read_text_input(path)
     try:
         return parse(data)
     except LedgerError as error:
         raise StoreError(f"{path}: {error}") from None
 
 
-def _as_plain_text(data: bytes) -> bytes:
-    """Undo what Notepad and PowerShell's `>` do to a text: a mark, UTF-16, and carriage returns."""
+def read_text_input(path: Path) -> bytes:
+    """Read a small text file as UTF-8 with line feeds, also if Notepad or PowerShell saved it."""
+    data = read_input(path)
     if data.startswith(BOM_UTF16_LE):
         data = data.decode("utf-16", errors="replace").encode()
     return data.removeprefix(BOM_UTF8).replace(b"\r\n", b"\n")

@@ -228,12 +228,12 @@ def verify_proof(
     from tclearn.ledger.format.note_fields import CheckpointError
     from tclearn.ledger.transparency.policy import default_policy, parse_policy
     from tclearn.ledger.transparency.proofs import parse_proof
-    from tclearn.osutil.files import parse_input, read_input
+    from tclearn.osutil.files import parse_input, read_input, read_text_input
     from tclearn.reports.console.ledger import inclusion_output
 
     trusted = read_trusted_chain(genesis)
     chosen = default_policy(trusted) if policy is None else parse_input(parse_policy, policy)
-    payload, encoded = read_input(record), read_input(proof)
+    payload, encoded = read_input(record), read_text_input(proof)
     try:
         return inclusion_output(check_record(payload, parse_proof(encoded), trusted, chosen))
     except (CheckpointError, Violation) as error:
