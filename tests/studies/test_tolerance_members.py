@@ -5,6 +5,7 @@ import pytest
 from tclearn.loading.scenario import parse
 from tclearn.studies.theory import family_theory
 from tclearn.studies.tolerance.designs import design_fork, design_ledger_study, plan_study
+from tclearn.studies.tolerance.failed_changes import describe_untried
 from tclearn.studies.tolerance.ledger_thresholds import ACTIVE_ATTACK, find_quorum_change
 from tclearn.studies.tolerance.memberships import list_memberships
 from tclearn.studies.tolerance.result import Tolerance
@@ -65,6 +66,14 @@ def test_the_ledger_is_also_studied_without_a_change_that_may_fail():
     assert [len(each.keys["hospitals"]) for each in planned] == [4, 5, 4]
     assert failed.name == "3 members after a failure of the join of e"
     assert failed.keys["hospitals"] == ["b", "c", "d"]
+
+
+@pytest.mark.parametrize(("count", "is_noted"), [(10, False), (11, True)])
+def test_untried_combinations_of_failed_changes_are_noted(count, is_noted):
+    kinds = (["leave", "join"] * count)[:count]
+    changes = ", ".join(f"{{kind: {each}, hospital: e, from_round: 1}}" for each in kinds)
+    note = describe_untried(parse(f"{FIVE}notices: [{changes}]", "five"))
+    assert ("only 1024 combinations" in note) == is_noted
 
 
 def test_declared_quorum_sets_are_also_studied_without_an_earlier_change():

@@ -4,22 +4,23 @@ from collections.abc import Iterator, Sequence
 from itertools import chain, combinations, islice
 from typing import Final
 
-from tclearn.config.notices import Join, Leave, MembershipChange, Trust, declared_after
+from tclearn.config.notices import Join, Leave, Trust, declared_after
 from tclearn.config.scenario import Scenario
-from tclearn.consensus.quorums.analysis import Fbas, disjoint_quorums
-from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum, majority_of, two_thirds_of
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.notice import Action, membership
 from tclearn.ledger.format.protection import MEMBERS_MAX, MEMBERS_MIN
-from tclearn.ledger.membership import DECLARED
+from tclearn.ledger.membership import RefusedChange, quorum_sets_after
 
 COMBINATIONS_MAX: Final = 1024
 """The sets of failed changes that are tried, the smallest first: all for up to ten changes."""
 
+_Change = Join | Leave | Trust
+
 
 def list_alternatives(scenario: Scenario, genesis: Genesis) -> Iterator[tuple[str, QuorumSets]]:
     """Yield each possible membership with its condition in words; one may come more than once."""
-    planned = (each for each in scenario.notices if isinstance(each, Join | Leave | Trust))
-    changes = sorted(planned, key=lambda each: each.from_round)
+    changes = _list_changes(scenario)
     places = range(len(changes))
     subsets = chain.from_iterable(combinations(places, size + 1) for size in places)
     for subset in islice(subsets, COMBINATIONS_MAX):
@@ -31,7 +32,23 @@ def list_alternatives(scenario: Scenario, genesis: Genesis) -> Iterator[tuple[st
             yield f"after a failure of {names}", sets
 
 
-def _apply_all(changes: Sequence[MembershipChange], genesis: Genesis) -> Iterator[QuorumSets]:
+def describe_untried(scenario: Scenario) -> str:
+    """A note that some combinations of failed changes are not tried; empty if all are."""
+    change_count = len(_list_changes(scenario))
+    if 2**change_count - 1 <= COMBINATIONS_MAX:
+        return ""
+    return (
+        f"it may tolerate fewer if many of the {change_count} changes of membership fail, "
+        f"because only {COMBINATIONS_MAX} combinations were tried"
+    )
+
+
+def _list_changes(scenario: Scenario) -> list[_Change]:
+    changes = (each for each in scenario.notices if isinstance(each, _Change))
+    return sorted(changes, key=lambda each: each.from_round)
+
+
+def _apply_all(changes: Sequence[_Change], genesis: Genesis) -> Iterator[QuorumSets]:
     sets = genesis.quorum_sets
     for change in changes:
         if (after := _apply(change, sets, genesis)) is not None:
@@ -39,8 +56,8 @@ def _apply_all(changes: Sequence[MembershipChange], genesis: Genesis) -> Iterato
             yield sets
 
 
-def _apply(change: MembershipChange, before: QuorumSets, genesis: Genesis) -> QuorumSets | None:
-    """The quorum sets after a change; None if honest members refuse it (`ledger.membership`)."""
+def _apply(change: _Change, before: QuorumSets, genesis: Genesis) -> QuorumSets | None:
+    """The quorum sets after a change; None if honest members refuse it."""
     is_possible = (change.hospital in before) != isinstance(change, Join)
     has_support = greatest_quorum(before.keys() - set(change.against), before)
     members = set(before) if isinstance(change, Trust) else before.keys() ^ {change.hospital}
@@ -48,14 +65,9 @@ def _apply(change: MembershipChange, before: QuorumSets, genesis: Genesis) -> Qu
         return None
     if genesis.masks and not MEMBERS_MIN <= len(members) <= MEMBERS_MAX:
         return None
-    if genesis.protocol == "authority":
-        return dict.fromkeys(sorted(members), next(iter(before.values())))
-    if genesis.rule != DECLARED:
-        rule = majority_of if genesis.rule == "majority" else two_thirds_of
-        return dict.fromkeys(sorted(members), rule(sorted(members)))
-    after = declared_after(change, before)
-    others = members - {change.hospital}
-    if isinstance(change, Trust) and any(after[each] != before[each] for each in others):
+    declared = declared_after(change, before) if change.quorum_sets else None
+    notice = membership(Action(change.kind), change.hospital, change.reason, None, declared)
+    try:
+        return quorum_sets_after(before, genesis, notice, sorted(members))
+    except RefusedChange:
         return None
-    is_safe = greatest_quorum(members, after) and disjoint_quorums(Fbas(after)) is None
-    return after if is_safe else None

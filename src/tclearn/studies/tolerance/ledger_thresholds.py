@@ -118,8 +118,7 @@ def _note_search(silence: Tolerance, search: HaltSearch) -> Tolerance:
     scope = search.note
     if search.runs and not scope:
         scope = f"no halt was found in {plural(search.runs, 'run')} in which attackers kept lying"
-    notes = (each for each in (silence.note, scope) if each)
-    return replace(silence, note="; ".join(notes), case=search.case)
+    return replace(silence.with_note(scope), case=search.case)
 
 
 def _search_halt(

@@ -27,6 +27,7 @@ from ..running import STUDIES_FOLDER, run_study, study_command
 from ..scheduler import Progress
 from .defences import try_defences
 from .designs import design_fork, design_honest, design_ledger_study, design_model_study, plan_study
+from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
 from .memberships import Members, list_memberships
 from .model_threshold import find_model_threshold
@@ -124,7 +125,10 @@ def measure_tolerance(
         early = _LedgerProgress(progress, ledger, result)
         facts = folder.run_study(ledger_tree, ledger, engine, early)
         progress.working("a halt by hospitals that keep lying")
-        result = replace(result, thresholds=read_ledger_thresholds(ledger, facts, stopped))
+        measured = read_ledger_thresholds(ledger, facts, stopped)
+        untried = describe_untried(scenario)
+        thresholds = {name: each.with_note(untried) for name, each in measured.items()}
+        result = replace(result, thresholds=thresholds)
         progress.measured(result)
         scorer = Scorer(control, RememberingEngine(engine, stopped))
         result = _add_model(result, folder, scorer, margin, seeds, progress)

@@ -1,9 +1,9 @@
 """The five thresholds of a scenario, their evidence, and what may raise them."""
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from tclearn.config.scenario import Scenario
 
@@ -48,6 +48,10 @@ class Tolerance:
     def is_measured(self) -> bool:
         """Whether it has a number; the model's has none without a test set."""
         return self.tolerated is not None or self.breaks is not None
+
+    def with_note(self, note: str) -> Self:
+        """The same threshold with a further limit, if `note` is not empty."""
+        return replace(self, note="; ".join(filter(None, (self.note, note))))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
