@@ -7,18 +7,22 @@ from pathlib import Path
 import pytest
 from ruamel.yaml import YAML
 
+from tclearn.consensus.quorums.sets import majority_of, two_thirds_of
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.format.notice import Action, OpinionNotice, membership
+from tclearn.ledger.membership import Membership
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.governance import request_queue
 from tclearn.simulation.coalition.governance.notices import NoticePool
 from tclearn.simulation.coalition.governance.request_queue import RequestQueue
 from tclearn.simulation.coalition.governance.reviewing import DataReview
 from tclearn.simulation.coalition.hospital import message_checks
+from tclearn.simulation.coalition.monitor import tolerance
 from tclearn.simulation.coalition.wire.messages import NoticeMessage
 from tclearn.simulation.engine.findings import Invariant
 from tclearn.simulation.engine.payload import Post
 from tclearn.simulation.runs import running
+from tclearn.simulation.runs.summary_text import measurement_rows
 from tests.support.engine import check_harmless, crash, run
 
 pytestmark = pytest.mark.slow
@@ -140,6 +144,29 @@ def test_a_run_that_recalls_its_last_model_passes_its_audit(tmp_path, monkeypatc
     assert audit_run(result.path).findings == ()
 
 
+def test_a_hospital_that_refuses_the_end_for_its_own_recall_says_so(tmp_path, monkeypatch):
+    monkeypatch.setattr(RequestQueue, "next_motion", lambda _: None)
+    found = run_case(tmp_path, "recall-before-the-end-fails-the-audit")
+    assert "recall-pending" in found.outcome.rounds[-2].reject_reasons
+
+
+@pytest.mark.parametrize(
+    ("changes", "error"),
+    [
+        ({"notices": [notice("rotate", H3, 4)]}, 1),  # a postponed end is no rejected round
+        ({"notices": [], "faults": [crash(H1, 0)]}, -1),  # the last leader's empty slot is one
+    ],
+)
+def test_the_audit_counts_the_slots_after_the_last_round_exactly(tmp_path, changes, error):
+    tree = read_case("last-leader-drops-a-withdrawal", **changes)
+    path = running.run(parse(json.dumps(tree), "case.yaml"), tmp_path / "run").path
+    assert audit_run(path).findings == ()
+    stated = json.loads((path / "run.json").read_bytes())
+    stated["rejected"] += error
+    (path / "run.json").write_text(json.dumps(stated), "utf-8")
+    assert [each.code for each in audit_run(path).findings] == ["SUMMARY_DIFFERS"]
+
+
 # Floods
 
 
@@ -191,6 +218,22 @@ def test_a_refused_withdrawal_does_not_restore_consent(tmp_path):
     found = run(tmp_path, training=FEDAVG, notices=asked)
     assert H4 not in {row.instance for row in found.outcome.updates}
     assert f"the withdrawal of {H4} was refused" in found.outcome.warnings[0]
+
+
+def test_a_withdrawal_of_all_rows_is_recorded_and_fulfils_later_ones(tmp_path):
+    asked = [notice("withdraw", H4, 1, fraction="100 %"), notice("withdraw", H4, 2)]
+    found = run(tmp_path, rounds=3, training=FEDAVG, notices=asked)
+    assert accepted(found) == [f"withdraw of {H4}"]
+    assert found.verdicts["requests"] == "held"
+    assert H4 not in {row.instance for row in found.outcome.updates}
+    assert f"{H4} has withdrawn all its rows" in found.outcome.warnings[0]
+
+
+def test_reviewers_see_no_data_whose_withdrawal_is_not_accepted(tmp_path):
+    asked = [notice("withdraw", H4, 1, against=[H1, H2])]
+    found = run(tmp_path, rounds=4, training=FEDAVG, notices=asked, review={"every": 9})
+    reviewed = {row.about for row in found.outcome.rounds if row.type == "quality"}
+    assert reviewed == {f"data of {each}" for each in (H1, H2, H3)}
 
 
 # The order of changes
@@ -310,8 +353,8 @@ def test_the_request_of_a_hospital_that_is_cut_off_is_named_and_violates_nothing
     cut = {"kind": "partition", "groups": [[H1, H2, H3], [H4]], "heal": "never"}
     found = run(tmp_path, notices=[notice("rotate", H4, 1)], faults=[cut], time_limit="40 s")
     assert found.verdicts["requests"] == "held"
-    assert found.outcome.warnings == (
-        f"open request, never decided: rotate of {H4}",
+    assert found.outcome.warnings == (f"open request, never decided: rotate of {H4}",)
+    assert found.outcome.outages == (
         f"a partition separated {{{H1}, {H2}, {H3}}} from {{{H4}}} from 0 s until the end",
     )
 
@@ -321,9 +364,22 @@ def test_a_run_that_is_cut_short_is_undecided(tmp_path):
     assert found.verdicts["requests"] == "undecided"
 
 
-def test_only_crashes_that_took_place_are_named(tmp_path):
-    found = run(tmp_path, faults=[crash(H4, 100_000, 200_000), crash(H3, 900_000_000)])
-    assert found.outcome.warnings == (f"{H4} crashed, and was down from 100 ms until 200 ms",)
+def test_crashes_that_took_place_are_named_without_a_warning(tmp_path):
+    faults = [crash(H4, 100_000, 200_000), crash(H3, 900_000_000)]
+    tree = read_case("last-leader-drops-a-withdrawal", notices=[], faults=faults)
+    facts = running.run(parse(json.dumps(tree), "case.yaml"), tmp_path / "run").facts
+    said = dict(measurement_rows(facts))["outages"]
+    assert said == f"{H4} crashed, and was down from 100 ms until 200 ms"
+    assert facts.warnings is None
+
+
+def test_a_tolerance_that_the_search_has_not_settled_is_given_as_bounds(monkeypatch):
+    nodes = tuple("abcdefg")
+    before = dict.fromkeys(nodes, two_thirds_of(nodes))
+    history = Membership(1, {}, before), Membership(3, {}, before | {"a": majority_of(nodes)})
+    monkeypatch.setattr(tolerance, "_SEARCH_STEPS_MAX", -1)
+    *_, of_forks = tolerance.describe_weakenings(history)
+    assert "may lower the tolerance against forks from 2 to between 0 and" in of_forks
 
 
 def test_a_join_that_takes_all_power_is_announced(tmp_path):

@@ -25,7 +25,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.recall import RECALL_PENDING
+from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.format.seal import VerdictSeal
 from tclearn.ledger.format.verdict_scores import format_score
 from tclearn.ledger.reputation import REFUSED
@@ -38,7 +38,6 @@ from tclearn.simulation.coalition.hospital.validation import (
 )
 from tclearn.simulation.coalition.learning.building import Flaw, are_close
 from tclearn.simulation.coalition.learning.validator import stated_scores
-from tclearn.simulation.coalition.outcome import REQUEST_PENDING
 from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
 
 from .differences import Kind
@@ -250,9 +249,10 @@ class _Replica:
             case EndCandidate():
                 if seal.candidate != candidate_digest(body):
                     return None  # a finding of level L2
-                recalls = self._work.inputs.scenario.recall is not None
-                is_pending = seal.reason in (PENDING_REASON, REQUEST_PENDING)
-                if is_pending or (recalls and seal.reason == RECALL_PENDING):
+                scenario = self._work.inputs.scenario
+                has_requests = bool(scenario.notices) or scenario.recall is not None
+                is_postponed = has_requests and seal.reason in POSTPONING_REASONS
+                if is_postponed or seal.reason == PENDING_REASON:
                     return None  # the ledger does not show the evidence or requests that it held
                 end = EndCandidate(step.after.height, before.accepted_count, before.model.tensors)
                 return Assessment(body == end, "ok" if body == end else END_REASON)

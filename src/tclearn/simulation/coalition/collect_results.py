@@ -109,7 +109,7 @@ def add_governance(
     hosts: Sequence[tuple[Host, Hospital]],
     correct: Set[str],
 ) -> Outcome:
-    """Add the invariant `requests`, and the warnings about requests, tolerance and outages."""
+    """Add the invariant `requests`, the warnings about requests and tolerance, and the outages."""
     replicas = (each.replica for host, each in hosts if host.instance in correct or not correct)
     longest = max(replicas, key=lambda each: each.state.height)
     state = longest.state
@@ -128,10 +128,14 @@ def add_governance(
             f"the withdrawal of {each} was refused, so it has sent no update since"
             for each in sorted(agenda.refused_withdrawals)
         ),
+        *(
+            f"{each} has withdrawn all its rows, but rounds wait for its update until it leaves"
+            for each in sorted(agenda.emptied & state.members.nodes.keys())
+        ),
         *describe_weakenings(state.memberships),
-        *outages.describe(state.round_count + 1, outcome.time_us),
     )
-    return replace(outcome, findings=findings, warnings=warnings)
+    occurred = tuple(outages.describe(state.round_count + 1, outcome.time_us))
+    return replace(outcome, findings=findings, warnings=warnings, outages=occurred)
 
 
 def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:

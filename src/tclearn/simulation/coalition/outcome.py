@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Final
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.poisoner_search import Search
 from tclearn.ledger.wire import Purpose
 
@@ -15,9 +15,6 @@ from ..engine.payload import Work
 from .evaluation import HeldOutScores
 from .learning.privacy import PrivacyLoss
 from .learning.update_log import UpdateRow
-
-REQUEST_PENDING: Final = "request"
-"""Reason of a verdict on an end while a request is undecided, or may still come."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +54,11 @@ class RoundRow:
     def is_empty(self) -> bool:
         """Whether the slot ended without a candidate."""
         return self.type is RecordType.REJECTED and not self.proposer
+
+    @property
+    def is_postponed_end(self) -> bool:
+        """Whether hospitals refused the end of the ledger because of a request."""
+        return not self.authors and not POSTPONING_REASONS.isdisjoint(self.reject_reasons)
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,7 +188,9 @@ class Outcome:
     defences: tuple[DefenceRow, ...] = ()
     """One row per round."""
     warnings: tuple[str, ...] = ()
-    """A sentence for each open request, loss of tolerance, crash and partition."""
+    """A sentence for each open request, refused or total withdrawal, and loss of tolerance."""
+    outages: tuple[str, ...] = ()
+    """A sentence for each crash and partition that took place."""
 
     @property
     def accepted_count(self) -> int:
@@ -197,15 +201,12 @@ class Outcome:
     def rejected_count(self) -> int:
         """Rounds whose candidate was rejected or never came."""
         rejected = (row for row in self.rounds if row.type is RecordType.REJECTED and not row.about)
-        return sum(
-            bool(row.authors) or REQUEST_PENDING not in row.reject_reasons for row in rejected
-        )
+        return sum(not row.is_postponed_end for row in rejected)
 
     @property
     def empty_count(self) -> int:
         """Those of them in which no candidate came."""
-        empty = (row for row in self.rounds if row.is_empty)
-        return sum(REQUEST_PENDING not in row.reject_reasons for row in empty)
+        return sum(row.is_empty and not row.is_postponed_end for row in self.rounds)
 
     @property
     def as_expected(self) -> bool:

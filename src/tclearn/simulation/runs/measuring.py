@@ -169,6 +169,7 @@ def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
         else PrivacySummary(
             **{each.name: getattr(privacy_loss, each.name) for each in fields(PrivacySummary)}
         ),
+        outages=outcome.outages or None,
         accused=dict(outcome.accused),
         suspected=dict(outcome.suspected) or None,
         quarantined_honest=outcome.quarantined_honest,

@@ -176,6 +176,8 @@ class Summary:
     """Whether every invariant came out as the scenario's author expects."""
     warnings: tuple[str, ...] | None = None
     """What the invariants do not show, in sentences."""
+    outages: tuple[str, ...] | None = None
+    """The crashes and partitions that took place, in sentences."""
     verdicts: Mapping[str, InvariantResult] = field(default_factory=dict)
     """The status of each invariant; empty until the run stops."""
     accepted: int | None = None

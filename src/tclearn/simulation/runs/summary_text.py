@@ -71,6 +71,8 @@ def measurement_rows(facts: Summary) -> Iterator[tuple[str, str]]:
     if facts.global_score is not None:
         score = f"{percent(facts.global_score.first)} -> {percent(facts.global_score.final)}"
         yield "models", f"{_count_models(facts)}; score on G {score}"
+    if facts.outages:
+        yield "outages", "; ".join(facts.outages)
     if facts.unscored:
         yield "votes", unscored_words(facts.unscored)
     if facts.proofs is not None:

@@ -21,11 +21,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.body import Body
-from tclearn.ledger.format.notice import (
-    SIGNED_WITH_NEW_KEY,
-    MembershipNotice,
-    Notice,
-)
+from tclearn.ledger.format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice, Notice
 from tclearn.ledger.state import ChainState
 
 from ..bootstrap import Coalition
@@ -59,6 +55,8 @@ class Agenda:
         self._heights_by_author: dict[NodeId, list[int]] = defaultdict(list)
         self.refused_withdrawals: set[NodeId] = set()
         """The hospitals whose last withdrawal was refused."""
+        self.emptied: set[NodeId] = set()
+        """The hospitals that have withdrawn all their training rows."""
         self._expired: set[NodeId] = set()
         """The hospitals whose next change has lost its place."""
         self._held_up_count = 0
@@ -95,10 +93,8 @@ class Agenda:
         if self._has_slots_at_end(author):
             self.idle_count = 0
         self._heights_by_author[author].append(core.height)
-        if kind == "withdraw" and core.type is RecordType.REJECTED:
-            self.refused_withdrawals.add(author)
-        elif kind == "withdraw":
-            self.refused_withdrawals.discard(author)
+        if isinstance(core.body, MembershipNotice) and kind == "withdraw":
+            self._settle_withdrawal(core.body, is_accepted=core.type is not RecordType.REJECTED)
         asked = next((each for each in self._undecided if topic_of(each) == topic), None)
         if asked is None or _has_answers(asked):  # an answer file has more rows
             return
@@ -106,6 +102,16 @@ class Agenda:
         if _is_change(asked):
             self._held_up_count = 0
             self._expired.discard(author)
+
+    def _settle_withdrawal(self, notice: MembershipNotice, *, is_accepted: bool) -> None:
+        if not is_accepted:
+            self.refused_withdrawals.add(notice.node)
+            return
+        self.refused_withdrawals.discard(notice.node)
+        if notice.remaining == 0:  # this fulfils its later withdrawals too
+            self.emptied.add(notice.node)
+            topic = notice_topic(notice)
+            self._undecided = [each for each in self._undecided if topic_of(each) != topic]
 
     def _age_first_change(self, round_count: int, members: Collection[NodeId]) -> None:
         blocking = self._blocking_change(round_count, members)
@@ -165,9 +171,9 @@ class Agenda:
                 yield each
 
     def lacks_consent(self, node: NodeId, round_count: int) -> bool:
-        """Whether, after some rounds, a hospital has a withdrawal that is not accepted."""
+        """Whether, after some rounds, a hospital has an unaccepted withdrawal or no rows left."""
         is_due = ("withdraw", node) in map(topic_of, self.due(round_count))
-        return is_due or node in self.refused_withdrawals
+        return is_due or node in self.refused_withdrawals or node in self.emptied
 
     def may_sign(self, asked: planned.Notice, state: ChainState) -> bool:
         """Whether a due notice is possible, and waits for no other change of membership."""

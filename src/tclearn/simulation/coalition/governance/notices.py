@@ -24,6 +24,7 @@ from tclearn.ledger.format.notice import (
     RollBackNotice,
     membership,
 )
+from tclearn.ledger.format.recall import RECALL_PENDING, REQUEST_PENDING
 from tclearn.ledger.state import ChainState
 
 from ...engine.payload import Effects, Post
@@ -89,6 +90,12 @@ class NoticePool:
             self.recalls.settle(core)
         if isinstance(core.body, OpinionNotice) and core.body.expert == self._node:
             self._experts.settle(core.body)
+
+    @property
+    def postponing_reason(self) -> str:
+        """The reason that this hospital gives if it refuses the end because of a request."""
+        has_found_harm = self.recalls is not None and self.recalls.fallback_height is not None
+        return RECALL_PENDING if has_found_harm else REQUEST_PENDING
 
     def has_lost_key(self, state: ChainState) -> bool:
         """Whether this hospital has lost its first key by now."""
@@ -176,8 +183,6 @@ class NoticePool:
                 return membership(Action.RETURN, node, reason) if quarantined else None
             case planned.Withdraw(fraction_ppm=fraction):
                 count, subject = self._mine.data.preview_withdrawal(fraction)
-                if count == 0:
-                    return None  # who has nothing to learn from leaves
                 notice = MembershipNotice(Action.WITHDRAW, node, subject, reason)
                 return replace(notice, remaining=count)
             case planned.Unlearn():

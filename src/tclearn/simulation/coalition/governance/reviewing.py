@@ -31,6 +31,7 @@ from ...engine.payload import Effect, Effects, Post
 from ..state.incarnation import Incarnation
 from ..wire.handlers import Handler, handles
 from ..wire.messages import AHEAD, Motion, NoticeMessage, ReviewRequest, ReviewSums
+from .agenda import Agenda
 
 REVIEWED_MAX: Final = 40
 """The limit on the images of a block that a reviewer examines."""
@@ -39,10 +40,11 @@ REVIEWED_MAX: Final = 40
 class DataReview:
     """One hospital's part in the review of data."""
 
-    def __init__(self, mine: Incarnation, keep: Handler) -> None:
+    def __init__(self, mine: Incarnation, agenda: Agenda, keep: Handler) -> None:
         """Take `keep`, the handler of notices, for this hospital's own reviews."""
         self._node = mine.node
         self._mine = mine
+        self._agenda = agenda
         self._keep = keep
         self._turn = 0
         self._sums: dict[NodeId, BlockSums] = {}
@@ -60,7 +62,7 @@ class DataReview:
         if reviews is None or section is None or ends or self._turn > state.height:
             return ()
         due = sorted(nodes.keys() - reviews.done)
-        if self._node not in due:
+        if self._node not in due or self._agenda.lacks_consent(self._node, state.round_count):
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
         samples, data = mine.data.under_review(state.height + 1)

@@ -181,7 +181,7 @@ class Hospital:
         self._paused = None
         self._cosigning = CosigningExchange(incarnation)
         self._notices = NoticePool(incarnation, self._agenda)
-        self._reviewing = DataReview(incarnation, self._notices.queue.keep)
+        self._reviewing = DataReview(incarnation, self._agenda, self._notices.queue.keep)
         self._catch_up = CatchUp(incarnation, self._append)
         self._reachability = Reachability(incarnation, self._served_height, self._resume)
         self._handlers = collect_handlers(

@@ -83,7 +83,7 @@ class TrainingRound:
         if self._has_no_turn(slot.node, slot.number):
             return self._aggregate_or_wait() if slot.leads else ()
         if self._agenda.lacks_consent(slot.node, slot.state.round_count):
-            return self._abstain("a withdrawal of consent is not accepted yet")
+            return self._abstain("patients have withdrawn their consent")
         ahead = self._usable_training()
         if ahead is None:
             return self._train(slot.number, slot.state.model.tensors, slot.model)

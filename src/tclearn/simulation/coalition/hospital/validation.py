@@ -28,7 +28,6 @@ from ..learning.building import Flaw, Inputs, Total, build_model, find_flaw
 from ..learning.candidates import claim_of
 from ..learning.triggers import refuse_backdoor
 from ..learning.validator import stated_scores
-from ..outcome import REQUEST_PENDING
 from ..state.evidence_pool import EvidencePool
 from ..state.slot import Slot
 from ..wire.messages import EXHIBIT_SIGNATURES, Draft
@@ -68,7 +67,7 @@ def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, 
         case EndCandidate() if _has_pending_evidence(slot.mine.evidence, slot.state):
             return _known(_verdict(slot.number, name, PENDING_REASON))
         case EndCandidate() if notices.queue.delays_end(draft.core.time_us):
-            return _known(_verdict(slot.number, name, REQUEST_PENDING))
+            return _known(_verdict(slot.number, name, notices.postponing_reason))
         case EndCandidate():
             return _known(validate_end(slot.number, name, candidate, slot.state))
         case request if notice_topic(request) is not None:

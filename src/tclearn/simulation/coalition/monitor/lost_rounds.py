@@ -9,11 +9,11 @@ if too few authors were left for a rule that compares updates.
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from ...engine.findings import Finding, Status
-from ..outcome import REQUEST_PENDING
 from .outages import Outages
 from .tolerance import count_tolerated_failures
 
@@ -38,7 +38,7 @@ class LostRounds:
         if before.round_count >= before.genesis.round_count:
             # While requests delay the end, a faulty leader's turn may come again and again.
             reasons = {each.reason for each in block.seal.verdicts}
-            self._is_end_delayed |= core.body is not None or REQUEST_PENDING in reasons
+            self._is_end_delayed |= core.body is not None or bool(reasons & POSTPONING_REASONS)
         if after.round_count == before.round_count or self._is_end_delayed:
             return
         if core.type is RecordType.ACCEPTED:

@@ -2,29 +2,42 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import count, pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
-from tclearn.formatting.humanize import plural
 from tclearn.ledger.membership import Membership
 
 _SEARCH_STEPS_MAX: Final = 10_000
 """Steps of the search for a smallest set; a time limit would not be deterministic."""
 
 
+class _Tolerated(NamedTuple):
+    """Bounds on a number of tolerated hospitals; they differ if the search gave up."""
+
+    least: int
+    most: int
+
+    def __str__(self) -> str:
+        is_exact = self.least == self.most
+        return str(self.least) if is_exact else f"between {self.least} and {self.most}"
+
+
 def describe_weakenings(memberships: Sequence[Membership]) -> Iterator[str]:
     """Yield a sentence for each change after which fewer hospitals can halt or fork the ledger."""
-    counters = {"halts": count_tolerated_failures, "forks": count_tolerated_liars}
+    searches = {"halts": _bound_failures, "forks": _bound_liars}
     for before, after in pairwise(memberships):
         if before.quorum_sets == after.quorum_sets:
             continue
-        for failure, count_tolerated in counters.items():
-            old, new = count_tolerated(before.quorum_sets), count_tolerated(after.quorum_sets)
-            if new < old:
-                yield (
-                    f"{_name_change(before, after)} in block {after.since - 1} lowers the "
-                    f"tolerance against {failure} from {old} to {plural(new, 'faulty hospital')}"
-                )
+        for failure, bound in searches.items():
+            old, new = bound(before.quorum_sets), bound(after.quorum_sets)
+            if new.least >= old.most:
+                continue
+            verb = "lowers" if new.most < old.least else "may lower"
+            noun = "hospital" if new == (1, 1) else "hospitals"
+            yield (
+                f"{_name_change(before, after)} in block {after.since - 1} {verb} the "
+                f"tolerance against {failure} from {old} to {new} faulty {noun}"
+            )
 
 
 def _name_change(before: Membership, after: Membership) -> str:
@@ -41,28 +54,36 @@ def count_tolerated_failures(sets: QuorumSets) -> int:
 
     If the search gives up, this is an upper bound, so that no violation is reported wrongly.
     """
+    return _bound_failures(sets).most
+
+
+def _bound_failures(sets: QuorumSets) -> _Tolerated:
     shared = _shared_flat_set(sets)
     if shared is not None:
-        return len(shared.validators) - shared.threshold
+        spare_count = len(shared.validators) - shared.threshold
+        return _Tolerated(spare_count, spare_count)
     from tclearn.consensus.quorums.analysis import Engine, Fbas, minimum_blocking_set
 
-    bounds = minimum_blocking_set(Fbas(sets), _limit_steps(), Engine.PYTHON)
-    return (bounds.upper or 1) - 1
+    blocking = minimum_blocking_set(Fbas(sets), _limit_steps(), Engine.PYTHON)
+    return _Tolerated(_count_below(blocking.lower, sets), _count_below(blocking.upper, sets))
 
 
-def count_tolerated_liars(sets: QuorumSets) -> int:
-    """The number of arbitrary hospitals that may equivocate without forking the ledger.
-
-    If the search gives up, this is an upper bound.
-    """
+def _bound_liars(sets: QuorumSets) -> _Tolerated:
+    """The number of arbitrary hospitals that may equivocate without forking the ledger."""
     shared = _shared_flat_set(sets)
     if shared is not None:
         overlap = 2 * shared.threshold - len(shared.validators)
-        return max(0, overlap - 1)
+        liar_count = _count_below(overlap, sets)
+        return _Tolerated(liar_count, liar_count)
     from tclearn.consensus.quorums.analysis import Engine, Fbas, minimum_splitting_set
 
-    bounds = minimum_splitting_set(Fbas(sets), _limit_steps(), Engine.PYTHON)
-    return len(sets) - 1 if bounds.upper is None else max(0, bounds.upper - 1)
+    splitting = minimum_splitting_set(Fbas(sets), _limit_steps(), Engine.PYTHON)
+    return _Tolerated(_count_below(splitting.lower, sets), _count_below(splitting.upper, sets))
+
+
+def _count_below(breaking_count: int | None, sets: QuorumSets) -> int:
+    """The hospitals that are tolerated if so many break the ledger; all but one if none do."""
+    return len(sets) - 1 if breaking_count is None else max(0, breaking_count - 1)
 
 
 def _shared_flat_set(sets: QuorumSets) -> QuorumSet | None:
