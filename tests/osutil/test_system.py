@@ -153,3 +153,9 @@ def test_a_copy_gets_a_name_that_windows_can_hold(name, portable):
 
 def test_names_that_differ_by_case_and_composition_are_the_same():
     assert fold_name("\u00c9.py") == fold_name("e\u0301.py")
+
+
+def test_the_timer_ends_an_endless_loop():
+    start = "import sys, tclearn.system as s; s.CpuTimer(lambda *_: sys.exit(7)).set(0.05)"
+    code = f"{start}\nwhile True: pass"
+    assert subprocess.run([sys.executable, "-c", code], timeout=60).returncode == 7

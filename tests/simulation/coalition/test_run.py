@@ -207,7 +207,7 @@ def test_every_changed_byte_beside_the_segments_is_found(tmp_path: Path) -> None
             path.write_bytes(changed)
             report = audit_run(tmp_path / "run")
             assert report.exit_status == 1, (path.name, offset)
-            assert report.findings[0].file == str(path.relative_to(tmp_path / "run"))
+            assert report.findings[0].file == path.relative_to(tmp_path / "run").as_posix()
         path.write_bytes(whole)
 
 
