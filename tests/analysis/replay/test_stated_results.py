@@ -251,6 +251,46 @@ def test_no_claim_of_the_summary_spares_it_the_comparison(run, excuse):
     assert any(each.expected.startswith("simulated_us") for each in findings)
 
 
+def test_a_run_that_poses_as_unfinished_is_not_valid(run):
+    edit_summary(run, status="interrupted", performance=None, simulated_us=1)
+    assert tclearn.audit(run, level="L5").exit_status == 3
+
+
+def test_a_replay_scores_the_model_of_an_unfinished_run(run):
+    edit_summary(run, status="interrupted", performance=None, test_score={"coalition": 999_000})
+    assert found_in(tclearn.replay(run)) == [("SUMMARY_DIFFERS", "run.json")]
+
+
+def test_a_score_on_t_without_its_chain_head_is_not_valid(run):
+    edit_summary(run, chain_head=None, test_score={"coalition": 999_000})
+    assert tclearn.audit(run, level="L4").exit_status == 3
+
+
+def test_a_score_on_t_of_a_replica_that_lags_is_named(tmp_path):
+    run = make_run(tmp_path, "faults=[{kind: crash, hospital: last, at: 1 ms}]")
+    end = read_summary(run).replicas["hospital-4"]
+    edit_summary(run, chain_head=end.chain_head)
+    limits = tclearn.audit(run, level="L4").limits
+    assert any(f"T refers to height {end.height}." in each for each in limits)
+
+
+def test_a_screening_is_compared_as_far_as_plaintext_determines_it(tmp_path):
+    pytest.importorskip("tenseal")
+    run = make_run(tmp_path, "screening={patients: 6}", "training.baselines=none")
+    screening = tclearn.load_run(run).summary["screening"]
+    unnoticed = set()
+    with comparing_results(run) as finds:
+        for place, edited in [("deleted", None), *edit_json(screening)]:
+            edit_summary(run, screening=edited)
+            if not finds():
+                unnoticed.add(place.partition(".")[0])
+    assert unnoticed == {"worst_error", "costs", "sees", "arithmetic"}
+    edit_summary(run, screening=screening | {"worst_error": 99.0, "same_class": 0.5})
+    report = tclearn.audit(run, level="L5")
+    assert report.exit_status == 0
+    assert any("screening.auc_encrypted, screening.same_class" in each for each in report.limits)
+
+
 def test_a_finding_quotes_no_value_of_a_patient(run):
     table = run / "test-set" / "predictions.csv"
     table.write_bytes(dict(list_edits(table))["row"])

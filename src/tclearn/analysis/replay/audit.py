@@ -116,7 +116,7 @@ def _recompute(
 
     work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
     revalidate(work, replicas, scope, progress)
-    check_test_score(work)
+    check_test_score(run, work.ends.values(), inputs, tally)
     if level == "L4":
         work.conclude()
         return

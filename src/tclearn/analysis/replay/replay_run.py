@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER, replica_directories
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.folder_names import find_folder
 from tclearn.simulation.engine.directory import TRACE_FILE
@@ -145,11 +146,12 @@ def _replay(
     from .differences import simulation_causes
     from .repetition import replay_in_scratch
     from .rerun import compare_replicas
-    from .stated_results import compare_results, is_cut_short
+    from .stated_results import check_test_score, compare_results, is_cut_short
 
     stated = read_summary_or_unknown(run)
     status = stated.status
-    recorded = {each.name: _read_end(each) for each in directories}
+    states = {each.name: _read_last_state(each) for each in directories}
+    recorded = {name: _describe_end(each) for name, each in states.items()}
     last = max((height for height, _ in recorded.values() if height is not None), default=0)
     until = None if timeline is None else timeline.until
     reached = 0
@@ -175,6 +177,8 @@ def _replay(
             _check_blobs(run, tally)
         if has_same_blocks and whole:
             compare_results(run, repetition, inputs, tally, NO_WORKERS)
+        elif has_same_blocks and is_cut_short(stated):
+            check_test_score(run, [each for each in states.values() if each], inputs, tally)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs)
     if causes and trace is not None and trace.parting is not None:
@@ -192,7 +196,8 @@ def _replay(
 
 
 def _not_replayed(run: Path, directories: Sequence[Path], tally: ReplayReportBuilder) -> Replay:
-    pairs = {each.name: ReplicaPair(*_read_end(each), *_NOTHING) for each in directories}
+    ends = {each.name: _describe_end(_read_last_state(each)) for each in directories}
+    pairs = {name: ReplicaPair(*end, *_NOTHING) for name, end in ends.items()}
     report, stated = tally.report(), read_summary_or_unknown(run)
     compared = (stated.trace_digest, None, pairs, report.findings, report.unchecked)
     return Replay(stated.status, False, False, None, *compared)
@@ -207,10 +212,14 @@ def _check_blobs(run: Path, tally: ReplayReportBuilder) -> None:
             tally.add(finding)
 
 
-def _read_end(directory: Path) -> _End:
-    """Height and core hash of the last sound block of a replica."""
-    end: _End = _NOTHING
+def _read_last_state(directory: Path) -> ChainState | None:
+    """The chain of a replica after its last sound block."""
+    state = None
     for step in walk(directory):
         if isinstance(step, ChainStep):
-            end = step.after.height, step.core_hash.hex()
-    return end
+            state = step.after
+    return state
+
+
+def _describe_end(state: ChainState | None) -> _End:
+    return _NOTHING if state is None else (state.height, state.head.hex())

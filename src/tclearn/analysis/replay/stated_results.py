@@ -5,12 +5,12 @@ of a run, so a new result is compared without being listed here, and a user's ow
 read. Source: docs/auditing.md, results beside the ledger.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import fields, replace
 from functools import partial
 from itertools import groupby
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.errors import WeightsError
@@ -20,8 +20,9 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.summary import OTHER_RESULTS, SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
 from tclearn.ledger.errors import BlobError
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.barrier import BARRIER_FILE
-from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE, BlobStore
 from tclearn.ledger.storage.durability import read_regular
 from tclearn.simulation.coalition.held_out import score_held_out
 from tclearn.simulation.coalition.learning.scorable import reported_score
@@ -41,9 +42,10 @@ from tclearn.simulation.runs.summary import (
     read_summary_json,
     read_summary_or_unknown,
 )
+from tclearn.simulation.screening.result import Screening
+from tclearn.simulation.screening.trial import predict_screening
 
 from .differences import innocent_causes, simulation_causes
-from .recomputation import Recomputation
 from .repetition import Repetition
 from .report import ReplayReportBuilder
 from .rounding import Gap, SetRounding, measure_rounding
@@ -54,8 +56,6 @@ _OF_THE_PROCESS: Final = ("started", "repeat", "environment", "sources", "signat
 _ALWAYS_STATED: Final = (
     "the start time, command, environment, sources, signature library, description and expectations"
 )
-_SCREENING: Final = "screening"
-"""The key of the one result that has real times, and encryption with fresh randomness."""
 _SKIPPED: Final = frozenset(
     {
         LEDGER_FOLDER,
@@ -70,17 +70,28 @@ _SKIPPED: Final = frozenset(
 """The entries of a run that have checks of their own, or only serve to resume it."""
 
 
-def check_test_score(work: Recomputation) -> None:
+def check_test_score(
+    run: Path, ends: Collection[ChainState], inputs: RunInputs, tally: ReplayReportBuilder
+) -> None:
     """Score the model at the stated head of the chain on T, and compare the stated score."""
-    stated = read_summary_or_unknown(work.run)
+    stated = read_summary_or_unknown(run)
     theirs = (stated.test_score or {}).get("coalition")
-    coalition, tally = work.inputs.coalition, work.tally
+    coalition = inputs.coalition
     spec, test_set = coalition.plan.model, coalition.cohort.test_set
-    end = next((each for each in work.ends.values() if each.head.hex() == stated.chain_head), None)
-    if theirs is None or end is None or not len(test_set):
+    if theirs is None or not len(test_set):
         return
+    end = next((each for each in ends if each.head.hex() == stated.chain_head), None)
+    if end is None:
+        # A false head among stated replicas is a finding of level L1.
+        if stated.chain_head is None or stated.replicas is None:
+            tally.leave(f"the score on T was not compared: {SUMMARY_FILE} names no replica's head")
+        return
+    if any(each.accepted_count > end.accepted_count for each in ends):
+        tally.limit(
+            f"The score on T refers to height {end.height}. Other replicas have later models."
+        )
     try:
-        weights = from_bytes(spec, work.blobs.get(end.model.file))
+        weights = from_bytes(spec, BlobStore(run / BLOBS_FOLDER).get(end.model.file))
     except (BlobError, WeightsError):
         return  # a finding of level L3
     ours = score_held_out(coalition, weights).score_ppm
@@ -92,7 +103,7 @@ def check_test_score(work: Recomputation) -> None:
     both = f"{ours} millionths here, and {theirs} in {SUMMARY_FILE}"
     if SetRounding(score, len(test_set), measure).grade(ours - theirs) is Gap.ROUNDING:
         tally.limit(f"The score on T is equal only up to rounding: {both}.")
-    elif causes := innocent_causes(work.inputs):
+    elif causes := innocent_causes(inputs):
         tally.not_reproduced(f"the score on T, which is {both}", causes)
     else:
         tally.add(_make_finding(SUMMARY_FILE, Mismatch("test_score.coalition", ours, theirs)))
@@ -116,7 +127,8 @@ def compare_results(
     """Write the results of a simulation that gave the recorded blocks, and compare the run's."""
     scenario, coalition, scratch = inputs.scenario, inputs.coalition, repetition.directory
     beginning = replace(begin_summary(scenario, coalition), resumed_at=repetition.resumed_at)
-    outcome = _with_expectations(repetition.outcome, read_summary_or_unknown(run))
+    stated = read_summary_or_unknown(run)
+    outcome = _with_expectations(repetition.outcome, stated)
     summary = write_results(
         scratch, scenario, coalition, beginning, outcome, workers, repetition.meter
     )
@@ -124,9 +136,12 @@ def compare_results(
     ours = dict.fromkeys(each.name for each in fields(summary)) | summary.as_json()
     unrepeatable: tuple[str, ...] = _OF_THE_PROCESS
     tally.stated = _ALWAYS_STATED
-    if scenario.screening is not None:
-        unrepeatable += (_SCREENING,)
-        tally.stated = f"the encrypted screening, {_ALWAYS_STATED}"
+    if predicted := _predict_screening(inputs, outcome, stated):
+        others = [each.name for each in fields(Screening) if each.name not in predicted]
+        ours["screening"] = predicted | dict.fromkeys(others)
+        places = tuple(f"screening.{each}" for each in others)
+        unrepeatable += places
+        tally.stated = ", ".join((*places, _ALWAYS_STATED))
     try:
         mismatches = compare_json("", ours, read_summary_json(run))
     except ReportError as error:
@@ -158,6 +173,16 @@ def report_mismatches(
         return
     if rounded is not None:
         tally.limit(f"{file} is equal only up to the seventh digit, as in {rounded.place}.")
+
+
+def _predict_screening(inputs: RunInputs, outcome: Outcome, stated: Summary) -> dict[str, Any]:
+    """The results of a screening that need no encryption, which has fresh randomness."""
+    scenario, cohort = inputs.scenario, inputs.coalition.cohort
+    if scenario.screening is None:
+        return {}
+    worst_error = 0.0 if stated.screening is None else stated.screening.worst_error
+    count = scenario.screening.patients
+    return predict_screening(cohort, outcome.model, count, scenario.seed, worst_error)
 
 
 def _with_expectations(outcome: Outcome, stated: Summary) -> Outcome:

@@ -41,7 +41,7 @@ def format_value(value: object) -> str:
 
 def compare_json(place: str, ours: object, theirs: object) -> Iterator[Mismatch]:
     """Yield the differences of two JSON values; the nesting of ours limits the recursion."""
-    if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
+    if isinstance(ours, list | tuple) and isinstance(theirs, list) and len(ours) == len(theirs):
         for number, pair in enumerate(zip(ours, theirs, strict=True)):
             yield from compare_json(f"{place}.{number}", *pair)
     elif isinstance(ours, dict) and isinstance(theirs, dict):

@@ -11,7 +11,7 @@ import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -55,6 +55,39 @@ def screen_test_set(
         ScenarioError: T is empty.
         SpecError: The model is too deep or too large.
     """
+    trial = _prepare_test_set(cohort, file, count, seed)
+    return screen_cohort(*trial, seed, advance, cohort.class_names)
+
+
+def predict_screening(
+    cohort: Cohort, file: bytes, count: int, seed: int, worst_error: float
+) -> dict[str, Any]:
+    """The results of `screen_test_set` that plaintext determines, under their keys in JSON.
+
+    A result is omitted if noise of `worst_error` in the decrypted scores can change it.
+    """
+    spec, weights, volunteers, patients = _prepare_test_set(cohort, file, count, seed)
+    clear = scores(build_scorer(spec, weights, volunteers), patients.features[:])
+    learned, labels = _score_as_learned(spec, weights, patients), patients.labels
+
+    def grade(decrypted: NDArray[Any]) -> dict[str, Any]:
+        return _grade_scores(learned, clear, decrypted, labels, cohort.class_names).as_json()
+
+    helpful_noise = np.where(labels == 1, worst_error, -worst_error)
+    best, worst = grade(clear + helpful_noise), grade(clear - helpful_noise)
+    keys = ["patients", "auc_learned"]
+    if best["auc_encrypted"] == worst["auc_encrypted"]:
+        keys += ["auc_encrypted"]
+    if best["diagnoses"] == worst["diagnoses"]:  # so no patient can change class
+        keys += ["same_class", "same_as_learned", "diagnoses"]
+    exact = grade(clear)
+    return {key: exact[key] for key in keys}
+
+
+def _prepare_test_set(
+    cohort: Cohort, file: bytes, count: int, seed: int
+) -> tuple[ModelSpec, Weights, Features, Samples]:
+    """The model, the records that it may be fitted on, and the patients to screen."""
     if not len(cohort.test_set):
         raise ScenarioError(
             "there is no test set T to screen; give data.test_fraction, such as 20%"
@@ -63,8 +96,7 @@ def screen_test_set(
     spec = read_model_spec(file)
     rows, volunteers = sample_rows(len(cohort.test_set), count, seed), cohort.global_set.features[:]
     patients = Samples(cohort.test_set.features[rows], cohort.test_set.labels[rows])
-    weights = from_bytes(spec, file)
-    return screen_cohort(spec, weights, volunteers, patients, seed, advance, cohort.class_names)
+    return spec, from_bytes(spec, file), volunteers, patients
 
 
 def screen_cohort(
@@ -100,25 +132,39 @@ def screen_cohort(
         sees = sees or _probe_roles(form, scorer, record, score, artefacts)
         decrypted.append(score)
         advance()
-    features, _ = as_tensors(spec, patients)
-    outputs = logits(weights, features).numpy()
-    both = len(set(patients.labels.tolist())) > 1
-    learned, encrypted = outputs[:, 1] - outputs[:, 0], np.array(decrypted)
-    clear = scores(scorer, patients.features[:])
-    worst_error = float(np.abs(encrypted - clear).max())
     for name, total in asdict(costs).items():
         setattr(costs, name, round(total / len(patients), 3))
+    learned = _score_as_learned(spec, weights, patients)
+    clear = scores(scorer, patients.features[:])
+    graded = _grade_scores(learned, clear, np.array(decrypted), patients.labels, class_names)
+    arithmetic = _count_arithmetic(artefacts.evaluator, artefacts.score, graded.worst_error)
+    return replace(graded, costs=costs, sees=sees, arithmetic=arithmetic)
+
+
+def _score_as_learned(spec: ModelSpec, weights: Weights, patients: Samples) -> NDArray[Any]:
+    features, _ = as_tensors(spec, patients)
+    outputs = logits(weights, features)
+    return (outputs[:, 1] - outputs[:, 0]).numpy()
+
+
+def _grade_scores(
+    learned: NDArray[Any],
+    clear: NDArray[Any],
+    decrypted: NDArray[Any],
+    labels: Labels,
+    class_names: Sequence[str],
+) -> Screening:
+    """Compare decrypted scores with the trained model's, with plaintext, and with the truth."""
+    has_both_classes = len(set(labels.tolist())) > 1
     return Screening(
-        patients=len(patients),
-        auc_learned=auc(learned, patients.labels) if both else None,
-        auc_encrypted=auc(encrypted, patients.labels) if both else None,
-        same_class=float(np.mean((clear > 0) == (encrypted > 0))),
-        same_as_learned=float(np.mean((learned > 0) == (encrypted > 0))),
-        worst_error=worst_error,
-        costs=costs,
-        sees=sees,
-        diagnoses=_diagnoses(encrypted > 0, patients.labels == 1, class_names),
-        arithmetic=_count_arithmetic(artefacts.evaluator, artefacts.score, worst_error),
+        patients=len(labels),
+        auc_learned=auc(learned, labels) if has_both_classes else None,
+        auc_encrypted=auc(decrypted, labels) if has_both_classes else None,
+        same_class=float(np.mean((clear > 0) == (decrypted > 0))),
+        same_as_learned=float(np.mean((learned > 0) == (decrypted > 0))),
+        worst_error=float(np.abs(decrypted - clear).max()),
+        costs=Costs(),
+        diagnoses=_diagnoses(decrypted > 0, labels == 1, class_names),
     )
 
 
