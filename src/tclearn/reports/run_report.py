@@ -51,8 +51,8 @@ _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
 _CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
 """The sections that show only the ledger and the committed scenario. All others are marked."""
 _SCOPE = (
-    f"The audit covers the ledger, and nothing that is marked as {STATED}; level L5 checks those "
-    "results."
+    f"The audit covers the ledger, and nothing that is marked as {STATED}. Level L5 checks the "
+    "results that it can repeat."
 )
 MARKS: dict[str, tuple[str, Role]] = {
     "held": ("✓ held", "accepted"),
