@@ -21,6 +21,7 @@ from tclearn.simulation.runs.history import entries
 from tclearn.simulation.runs.tables import COLUMNS
 from tests.support.places import ROOT
 from tests.support.recorded import END, recorded
+from tests.support.systems import in_posix_words
 
 
 @pytest.fixture(scope="module")
@@ -175,7 +176,7 @@ def empty(path: Path) -> None:
 @pytest.mark.parametrize(
     ("damage", "expected"),
     [
-        (remove, "cannot read .*rounds.csv: No such file"),
+        (remove, "cannot read .*rounds.csv: " + in_posix_words("No such file")),
         (cut, "rounds.csv is damaged: it has no column proposer"),
         (garble, "rounds.csv is damaged"),
         (spoil, "rounds.csv is damaged: column height holds a value that is not of type whole"),
