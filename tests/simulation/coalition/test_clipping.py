@@ -12,7 +12,9 @@ from tclearn.fl.model import flatten, from_bytes, statistics_mask
 from tclearn.fl.update import l2_norm, subtract_base
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import core_hash
+from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
 from tests.support.engine import MADE_BY
@@ -133,3 +135,11 @@ def test_where_free_riders_shorten_the_others_steps_are_not_recommended(tmp_path
     found = tclearn.run("selection", tmp_path / "run", settings=settings)
     assert found.facts.shortened.percents.keys() == {"hospital-3", "hospital-4"}
     assert "training.steps" not in str(found)
+
+
+def test_the_rounding_of_its_update_does_not_get_an_adaptive_attacker_outranked():
+    attack = f"faults=[{poison(4, 'just-kept')}]"
+    near_tie = "seed=7029", "data.redraw=true", "data.semantics=3", "rounds=2"
+    scenario = load("selection", [attack, *near_tie, "training.baselines=none"])
+    updates = learn(scenario, bootstrap(scenario, MADE_BY)).updates
+    assert [row.fate for row in updates if row.origin.poisoned] == ["accepted", "accepted"]

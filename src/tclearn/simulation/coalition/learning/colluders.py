@@ -11,13 +11,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.aggregation.rules import RuleInputs, apply_rules
 from tclearn.fl.attack import Attack, collude
 from tclearn.fl.clipping import clip_updates, find_radius
-from tclearn.fl.collusion import (
-    AttackerKnowledge,
-    Landscape,
-    Passes,
-    clip_rows,
-    make_admission_test,
-)
+from tclearn.fl.collusion import AttackerKnowledge, Landscape, Passes, make_admission_test
 from tclearn.fl.data import Samples
 from tclearn.fl.just_kept import measure_harm, sample_records
 from tclearn.fl.model import statistics_mask, unflatten
@@ -77,10 +71,11 @@ class ObservedRound:
         return -math.inf if model is None else measure_harm(self._landscape(), model)
 
     def as_received(self, updates: torch.Tensor) -> torch.Tensor:
-        """Updates as a filter, a ranking or a rule sees them: clipped to the norm bound."""
-        if self._bound is None or self.plan.combination is None:
+        """Updates as a filter, a ranking or a rule sees them: with proofs, clipped and rounded."""
+        if self.norm is None or self.plan.combination is None:
             return updates
-        return clip_rows(updates, self._bound)
+        # The colluders aim at the very margin of the rules, where the rounding decides.
+        return torch.stack([self.norm.as_sent(update) for update in updates])
 
     def _landscape(self) -> Landscape:
         return Landscape(
@@ -102,7 +97,9 @@ class ObservedRound:
     def _rival_authors(self) -> list[NodeId]:
         """The other authors, honest or not, except those that every filter refuses."""
         others = (each for each in self.deltas if each not in self.allies)
-        return [each for each in others if self.deltas[each].isfinite().all()]
+        return [
+            each for each in others if self.as_received(self.deltas[each][None]).isfinite().all()
+        ]
 
     @cached_property
     def _rivals(self) -> torch.Tensor:

@@ -83,6 +83,10 @@ class Norm:
             return values
         return np.append(values, int(not is_clipped(self.quantizer, delta)))
 
+    def as_sent(self, delta: torch.Tensor) -> torch.Tensor:
+        """A delta after clipping and rounding; if the rounding is random, one possible result."""
+        return self.update_of(self.integers(delta, np.random.default_rng(0), clip=True))
+
     def rounding_error(self, delta: torch.Tensor, values: NDArray[np.int64]) -> float:
         """The distance of `integers` from their clipped delta, as a share of its norm."""
         return rounding_error(self.quantizer, _finite(delta), values[: self.rule.length])
