@@ -55,7 +55,7 @@ def main() -> None:
 
     def learned(slot: int, *, drawn: bool = False) -> Deltas:
         return {
-            each: batch.begin(each, slot, base, FIRST_THRESHOLD, drawn=drawn).result()
+            each: batch.begin(each, slot, base, FIRST_THRESHOLD, drawn=drawn).result().delta
             for each in scenario.instances
         }
 

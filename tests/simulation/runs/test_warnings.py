@@ -75,12 +75,19 @@ def test_a_model_that_predicts_one_class_gets_its_auroc_and_a_remedy(file):
     assert one_class.endswith("set training.class_weights to balanced")
 
 
-@pytest.mark.parametrize(("proof", "zeroed"), [("{norm_bound: 4}", True), ("none", False)])
-def test_hospitals_whose_training_diverges_are_named(file, proof, zeroed):
+@pytest.mark.parametrize(
+    ("setting", "zeroed"),
+    [
+        ("proof.norm_bound=4", True),
+        ("privacy={level: hospital, epsilon: 50, clip: 0.3}", True),
+        ("proof=none", False),
+    ],
+)
+def test_hospitals_whose_training_diverges_are_named(file, setting, zeroed):
     settings = "task=regression", "data.source=risk.npz", "training.learning_rate=9", "rounds=2"
-    text = warnings_of(file, *settings, f"proof={proof}")
+    text = warnings_of(file, *settings, setting)
     assert "diverged at hospital-1, hospital-2, hospital-3, hospital-4: in 8 of 8" in text
-    assert ("sent as zeros" in text) is zeroed
+    assert ("replaced by zeros" in text) is zeroed
 
 
 def test_a_regression_that_learns_nothing_is_no_better_than_a_constant(file):

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from math import isfinite
 from typing import Final
 
 from tclearn.config.scenario import Scenario
@@ -34,12 +33,13 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
 def _warn_of_divergence(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
     """Yield a sentence that names the hospitals whose honest training gave NaN or infinity."""
     honest = [row for row in outcome.updates if not row.origin.poisoned]
-    diverged = [row.instance for row in honest if not isfinite(row.origin.norm)]
+    diverged = [row.instance for row in honest if row.origin.diverged]
     if not diverged:
         return
     names = abbreviate_names(sorted(set(diverged), key=natural_sort_key), _NAMES_MAX)
     share = f"{len(diverged)} of {plural(len(honest), 'honest update')}"
-    effect = "" if scenario.proof is None else ", and were sent as zeros"
+    is_noised = scenario.privacy is not None and scenario.privacy.level == "hospital"
+    effect = ", and were replaced by zeros" if is_noised or scenario.proof is not None else ""
     yield (
         f"training diverged at {names}: in {share}, values were not finite{effect}; "
         "try a lower training.learning_rate"

@@ -58,13 +58,15 @@ class TrainingJob:
 
 
 @dataclass(frozen=True, slots=True)
-class _Trained:
+class TrainingResult:
     """The result of one instance's training."""
 
     delta: torch.Tensor
     """float32[n_params]."""
     state: LoopState
     """What a user's loop keeps for the next round."""
+    diverged: bool = False
+    """Whether training gave values that are not finite, before privacy or an attack hid that."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -111,7 +113,7 @@ class BatchTraining:
         has_workers = workers.engine is not None
         self._is_one_batch = trains_as_batch(plan.model, plan.training, has_workers=has_workers)
         self._global_sets = dict.fromkeys(jobs, plan.global_set)
-        self._rounds: dict[_Round, dict[str, Pending[_Trained]]] = {}
+        self._rounds: dict[_Round, dict[str, Pending[TrainingResult]]] = {}
         """The trainings that have begun, by instance."""
         self._joint: dict[tuple[int, Digest, Attack, VoteLimits], torch.Tensor] = {}
         self.agreed_authors: dict[int, Set[NodeId]] = {}
@@ -145,8 +147,8 @@ class BatchTraining:
         norm: Norm | None = None,
         drawn: bool = False,
         turn: Turn | None = None,
-    ) -> Pending[torch.Tensor]:
-        """Begin an instance's update of a model in a slot, float32[n_params].
+    ) -> Pending[TrainingResult]:
+        """Begin an instance's update of a model in a slot.
 
         Colluders stay within their hospital's acceptance `threshold`, and know the `norm` rule and
         the `turn`. With `drawn`, every hospital trains on a random half of its records.
@@ -167,9 +169,9 @@ class BatchTraining:
         instances = tuple(self._jobs) if needs_all else (instance,)
         trainings = self._begin_missing(this_round, base_file, instances)
 
-        def finish(trained: _Trained) -> torch.Tensor:
+        def finish(trained: TrainingResult) -> TrainingResult:
             states.proposed[instance] = trained.state
-            return trained.delta
+            return trained
 
         own = trainings[instance].then(finish)
         if joint_attack is None:
@@ -183,7 +185,7 @@ class BatchTraining:
             observed = self._observe(instance, slot, base_file, joint_attack, deltas, limits, norm)
             self._joint[key] = self._collude(joint_attack, observed, turn)
         joint_delta = self._joint[key]
-        return own.then(lambda _: joint_delta)
+        return own.then(lambda trained: replace(trained, delta=joint_delta))
 
     def _collude(self, attack: Attack, observed: ObservedRound, turn: Turn | None) -> torch.Tensor:
         """The update of some colluders; adaptive ones also tell their leader what to show."""
@@ -237,7 +239,7 @@ class BatchTraining:
 
     def _begin_missing(
         self, this_round: _Round, base_file: bytes, instances: Sequence[str]
-    ) -> dict[str, Pending[_Trained]]:
+    ) -> dict[str, Pending[TrainingResult]]:
         """The trainings of some instances; those that have not begun begin now."""
         if this_round not in self._rounds:
             _make_room(self._rounds)
@@ -251,7 +253,7 @@ class BatchTraining:
 
     def _begin_training(
         self, this_round: _Round, base: torch.Tensor, instances: Sequence[str]
-    ) -> list[Pending[_Trained]]:
+    ) -> list[Pending[TrainingResult]]:
         """Begin the training of each instance, without the steps of `_finish`."""
         privacy = self._plan.privacy
         if privacy is not None and privacy.level != "hospital":
@@ -262,7 +264,7 @@ class BatchTraining:
 
     def _begin_batch(
         self, this_round: _Round, base: torch.Tensor, instances: Sequence[str]
-    ) -> list[Pending[_Trained]]:
+    ) -> list[Pending[TrainingResult]]:
         """Begin one computation that trains some instances."""
         plan = self._plan
         slot = this_round.slot
@@ -285,7 +287,7 @@ class BatchTraining:
 
     def _begin_private(
         self, this_round: _Round, base: torch.Tensor, instance: str, privacy: Privacy
-    ) -> Pending[_Trained]:
+    ) -> Pending[TrainingResult]:
         """Begin a training with DP-SGD."""
         weights = self._workers.begin(
             train_privately,
@@ -296,9 +298,11 @@ class BatchTraining:
             privacy,
             self._noise(this_round, instance),
         )
-        return weights.then(lambda trained: _Trained(trained - base, this_round.state_of(instance)))
+        return weights.then(
+            lambda trained: TrainingResult(trained - base, this_round.state_of(instance))
+        )
 
-    def _finish(self, this_round: _Round, instance: str, trained: _Trained) -> _Trained:
+    def _finish(self, this_round: _Round, instance: str, trained: TrainingResult) -> TrainingResult:
         """Add the noise of hospital-level privacy, then the attacks that need no collusion."""
         delta = trained.delta
         privacy = self._plan.privacy
@@ -307,7 +311,7 @@ class BatchTraining:
         for number, attack in enumerate(self._jobs[instance].attacks(this_round.number)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", this_round.slot, number)
             delta = poison_delta(attack, delta, seed)
-        return replace(trained, delta=delta)
+        return replace(trained, delta=delta, diverged=not trained.delta.isfinite().all())
 
     def _noise(self, this_round: _Round, instance: str) -> np.random.Generator:
         # New noise for every base: the difference of two updates would show what is under it.
@@ -349,11 +353,13 @@ def _train_batch(
     keys: NDArray[np.uint64],
     training: TrainingSpec,
     memories: Sequence[LoopMemory],
-) -> list[_Trained]:
+) -> list[TrainingResult]:
     """Call `learn`, perhaps in a worker, and return the deltas from the base."""
     trained = learn(spec, starts, sets, keys, training, memories)
     deltas = subtract_base(spec, trained, base)
-    return [_Trained(delta, memory.state) for delta, memory in zip(deltas, memories, strict=True)]
+    return [
+        TrainingResult(delta, memory.state) for delta, memory in zip(deltas, memories, strict=True)
+    ]
 
 
 def _make_room(remembered: dict[Any, Any]) -> None:

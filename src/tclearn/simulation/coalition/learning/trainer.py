@@ -7,8 +7,6 @@ from collections.abc import Sequence, Set
 from dataclasses import dataclass
 from functools import partial
 
-import torch
-
 from tclearn.config.rng import stream
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.model import statistics_mask
@@ -18,7 +16,7 @@ from tclearn.fl.validate import AcceptanceThreshold
 from tclearn.ledger.storage.budget import BudgetBook
 
 from ..workers import Pending
-from .batch_training import BatchTraining
+from .batch_training import BatchTraining, TrainingResult
 from .hiding import Turn
 from .local_data import LocalData
 from .plain_updates import PlainUpdate
@@ -71,10 +69,10 @@ class Trainer:
         # A withdrawal may change the records before the training ends, so they are counted now.
         overstatement = max((each.claims for each in attacks), default=1)
         claimed_count = self.data.train_count * overstatement
-        delta = batch.begin(
+        training = batch.begin(
             instance, slot, base_file, threshold, norm=rules.norm, drawn=drawn, turn=turn
         )
-        return delta.then(partial(self._make_update, slot, rules, attacks, claimed_count))
+        return training.then(partial(self._make_update, slot, rules, attacks, claimed_count))
 
     def _make_update(
         self,
@@ -82,10 +80,11 @@ class Trainer:
         rules: RoundRules,
         attacks: Sequence[Poisoning],
         claimed_count: int,
-        delta: torch.Tensor,
+        trained: TrainingResult,
     ) -> TrainedUpdate:
         """The update that the hospital sends for a delta: with norm proofs, its rounded form."""
         data = self.data
+        delta = trained.delta
         norm = rules.norm
         forges = any(each.forges for each in attacks)
         sent = delta
@@ -109,6 +108,7 @@ class Trainer:
             integers=integers,
             statistics_norm=l2_norm(delta[statistics_mask(spec)]) if has_statistics else None,
             rounding_error=rounding_error,
+            diverged=trained.diverged,
         )
         return TrainedUpdate(data.node, sent, claimed_count, origin, integers=integers)
 

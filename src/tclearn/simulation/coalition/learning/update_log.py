@@ -36,6 +36,8 @@ class Origin:
     """The part of `norm` that running statistics have; None for a model without them."""
     rounding_error: float = 0.0
     """The distance of the integers from the clipped update, as a share of its norm."""
+    diverged: bool = False
+    """Whether its training gave values that are not finite."""
 
 
 @unique
