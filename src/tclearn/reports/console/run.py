@@ -103,14 +103,14 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
         yield expectation(met=True)
     else:
         yield expectation(met=False), f": {', '.join(facts.unexpected)}"
-    for sentence in facts.warnings or ():
-        yield unsure("warning"), f": {sentence}"
     if facts.reason:
         yield unsure(facts.reason)
     for each in advice:
         yield f"  - {each.why}"
         if each.settings:
             yield "    try ", Span(each.options, code=True)
+    for sentence in facts.warnings or ():
+        yield unsure("warning"), f": {sentence}"
     for node, count in (facts.accused or {}).items():
         yield f"{node}: {plural(count, 'violation')}, proven by its own signatures"
     for nodes, by in (facts.suspected or {}).items():
