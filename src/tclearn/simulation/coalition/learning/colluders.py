@@ -96,10 +96,9 @@ class ObservedRound:
     @cached_property
     def _rival_authors(self) -> list[NodeId]:
         """The other authors, honest or not, except those that every filter refuses."""
-        others = (each for each in self.deltas if each not in self.allies)
-        return [
-            each for each in others if self.as_received(self.deltas[each][None]).isfinite().all()
-        ]
+        others = [each for each in self.deltas if each not in self.allies]
+        received = {each: self.as_received(self.deltas[each][None]) for each in others}
+        return [each for each in others if received[each].isfinite().all()]
 
     @cached_property
     def _rivals(self) -> torch.Tensor:
