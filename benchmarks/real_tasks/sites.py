@@ -44,7 +44,7 @@ def main() -> None:
     """Print the means over the seeds, with their standard errors."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=existing_folder)
-    parser.add_argument("--seeds", nargs="+", type=int, default=range(901, 909))
+    parser.add_argument("--seeds", nargs="+", type=int, default=range(901, 949))
     options = parser.parse_args()
     results = {rule: measure_sites(options.data, rule, options.seeds) for rule in RULES}
     sites = results["selection"].keys()
