@@ -51,6 +51,14 @@ def test_libraries_are_loaded_by_another_process_even_if_they_kill_it(
     assert found == {"broken": MISSING, "deadly": "its process ended with status 7"}
 
 
+def test_a_library_may_print_in_any_encoding(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "noisy.py").write_text("import os\nos.write(2, bytes([0x81]))")
+    monkeypatch.setenv("PYTHONPATH", f"{tmp_path}{os.pathsep}{ROOT}")
+    assert find_import_failures(["noisy"]) == {}
+
+
 @pytest.mark.parametrize(("wish", "shown"), [("", False), ("default", True)])
 def test_warnings_of_libraries_are_for_those_who_ask(
     tmp_path: Path, wish: str, shown: bool

@@ -99,7 +99,7 @@ def _try_imports(modules: Sequence[str]) -> dict[str, str]:
     while left:
         words = [sys.executable, "-m", __name__, *left]
         done = subprocess.run(  # noqa: S603 (this module)
-            words, capture_output=True, text=True, check=False
+            words, capture_output=True, encoding="utf-8", errors="replace", check=False
         )
         lines = [line.partition(_MARK)[2] for line in done.stdout.splitlines()]
         reports = [json.loads(line) for line in lines if line]
