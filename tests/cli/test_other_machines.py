@@ -12,7 +12,7 @@ from safetensors.torch import load_file
 from tclearn import system
 from tclearn.config.permission import code_allowed
 from tclearn.config.plugins import read_siblings
-from tclearn.studies.store import StudyDirectory
+from tclearn.studies.store import StudyDirectory, find_study_directories, new_directory
 from tests.support.program import environment, summary, tclearn
 from tests.support.systems import needs_ulimit, windows_lacks
 
@@ -71,6 +71,20 @@ def test_an_earlier_run_with_such_folders_is_still_valid(tmp_path, monkeypatch):
         succeed(*RUN, "r", cwd=tmp_path)
     assert names_in(tmp_path / "r/ledger") == ["aux", "con", "lyon", "nice"]
     succeed("audit", "r", "--level", "L5", cwd=tmp_path)
+
+
+def test_a_scenario_with_the_name_of_a_device_gets_another_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr(system, "is_usable_name", system.is_portable_name)  # as on Windows
+    write_scenario(tmp_path, scenario="aux")
+    succeed("run", "small.yaml", cwd=tmp_path)
+    assert (tmp_path / "runs/aux_/run.json").is_file()
+
+
+def test_a_study_with_the_name_of_a_device_is_found_again(tmp_path, monkeypatch):
+    monkeypatch.setattr(system, "is_usable_name", system.is_portable_name)
+    with new_directory(None, tmp_path, "aux"):
+        found = find_study_directories(None, tmp_path, "aux")
+    assert [each.path.name for each in found] == ["aux_"]
 
 
 def test_inputs_of_a_run_do_not_differ_by_case_alone(tmp_path):

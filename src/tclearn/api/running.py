@@ -18,6 +18,7 @@ from tclearn.loading.data import scenario_warnings
 from tclearn.loading.scenario import scenario_from
 from tclearn.osutil.directories import iter_numbered_paths
 from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
 from tclearn.simulation.runs.results import RunResult
@@ -48,7 +49,7 @@ def run_from_source(
     engine = EngineChoice(workers=workers)
     suffixes = ("",) if data is None else ("", ".csv")
     document, place = _open_source(
-        source, "scenario", lambda name: _free(out or RUNS_FOLDER / name, suffixes)
+        source, "scenario", lambda name: _free(out or default_path(RUNS_FOLDER, name), suffixes)
     )
     if out is not None and place != out:
         write_stderr(
@@ -106,7 +107,7 @@ def run_study_from_source(
     from tclearn.studies.store import STUDY_FILE
 
     document, place = _open_source(
-        source, "study", lambda name: out or _free(STUDIES_FOLDER / name, ("",))
+        source, "study", lambda name: out or _free(default_path(STUDIES_FOLDER, name), ("",))
     )
     overrides = to_cli_settings(settings, place)
     file = study_from(document, with_seed(overrides, seed))

@@ -18,6 +18,7 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.osutil.directories import iter_numbered_paths
 from tclearn.osutil.engines.engine import Engine, EngineName, WorkersLost
+from tclearn.osutil.portable_names import default_path
 
 from .cell import versions
 from .checking import check_cells
@@ -227,8 +228,8 @@ def _resumed(out: Path | None, planned: StudyPlan, record: StudyRecord) -> Study
     raise StudyError(
         refusal
         or (
-            f"{out or STUDIES_FOLDER / record.study} contains no study to resume; omit --resume "
-            "to start one"
+            f"{out or default_path(STUDIES_FOLDER, record.study)} contains no study to resume; "
+            "omit --resume to start one"
         )
     )
 

@@ -24,6 +24,7 @@ from tclearn.formatting.shell import command_line
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
+from tclearn.osutil.portable_names import default_path
 
 from ..coalition.costs import load_profile
 from ..engine.directory import SCENARIO_FILE, RunDirectory
@@ -159,7 +160,9 @@ def run(
     )
     with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
         directory = (
-            RunDirectory(out) if out else RunDirectory.next_free(RUNS_FOLDER / scenario.name)
+            RunDirectory(out)
+            if out
+            else RunDirectory.next_free(default_path(RUNS_FOLDER, scenario.name))
         )
         text, inputs = pack_scenario(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
