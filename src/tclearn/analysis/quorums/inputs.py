@@ -102,12 +102,12 @@ def parse_time_limit_us(text: str) -> int:
 
 def share_time_limit(limit_us: int) -> NewDeadline:
     """Give each question an equal share of the time that earlier questions have left."""
-    end_ns = time.monotonic_ns() + 1000 * limit_us
+    end_ns = time.perf_counter_ns() + 1000 * limit_us
     left = QUESTION_COUNT
 
     def begin() -> Deadline:
         nonlocal left
-        share_us = (end_ns - time.monotonic_ns()) // (1000 * max(1, left))
+        share_us = (end_ns - time.perf_counter_ns()) // (1000 * max(1, left))
         left -= 1
         return deadline(share_us)
 
@@ -116,8 +116,9 @@ def share_time_limit(limit_us: int) -> NewDeadline:
 
 def deadline(limit_us: int) -> Deadline:
     """Return a deadline that starts now."""
-    end_ns = time.monotonic_ns() + 1000 * limit_us
-    return lambda: time.monotonic_ns() > end_ns
+    # On Windows, `time.monotonic` advances only every 16 ms.
+    end_ns = time.perf_counter_ns() + 1000 * limit_us
+    return lambda: time.perf_counter_ns() > end_ns
 
 
 def scenario_trust(scenario: Scenario) -> TrustGraph:
