@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,9 @@ from safetensors.torch import load_file
 from tclearn import system
 from tclearn.config.permission import code_allowed
 from tclearn.config.plugins import read_siblings
+from tclearn.config.provenance import provenance
+from tclearn.crypto.digest import sha256
+from tclearn.simulation.runs import running
 from tclearn.studies.store import StudyDirectory, find_study_directories, new_directory
 from tests.support.program import environment, summary, tclearn
 from tests.support.systems import needs_ulimit, windows_lacks
@@ -66,7 +70,9 @@ def test_hospitals_with_the_names_of_devices_get_other_folders(tmp_path):
 @windows_lacks("folders with the names of devices")
 def test_an_earlier_run_with_such_folders_is_still_valid(tmp_path, monkeypatch):
     write_scenario(tmp_path, **DEVICES)
+    release = replace(provenance(), sources=sha256(b"an earlier release"))
     with monkeypatch.context() as earlier:
+        earlier.setattr(running, "provenance", lambda: release)
         earlier.setattr(system, "is_portable_name", lambda _: True)
         succeed(*RUN, "r", cwd=tmp_path)
     assert names_in(tmp_path / "r/ledger") == ["aux", "con", "lyon", "nice"]
