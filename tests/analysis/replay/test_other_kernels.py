@@ -51,8 +51,11 @@ def move_to_another_machine(monkeypatch, error=1e-3):
     """From now on every update is off by this share, and the environment is another."""
     begin = BatchTraining.begin
 
+    def add_error(trained):
+        return replace(trained, delta=trained.delta * (1 + error))
+
     def begin_with_error(*arguments, **keywords):
-        return begin(*arguments, **keywords).then(lambda delta: delta * (1 + error))
+        return begin(*arguments, **keywords).then(add_error)
 
     monkeypatch.setattr(BatchTraining, "begin", begin_with_error)
     here = replace(provenance(), environment={"processor": "other"})

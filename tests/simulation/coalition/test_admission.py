@@ -15,6 +15,10 @@ from tclearn.simulation.coalition.bootstrap import bootstrap as founded
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.candidates import make_candidate, negate_weights
+from tclearn.simulation.coalition.workers import NO_WORKERS
+from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.runs.measuring import begin_summary, write_results
+from tclearn.simulation.runs.recorded import read_run_scenario
 from tests.support.engine import MADE_BY, faults, run
 
 pytestmark = pytest.mark.slow
@@ -30,6 +34,18 @@ combination: {}
 ATTACK = "{kind: poison, hospital: hospital-5, attack: sign-flip, from_round: 2, factor: 20}"
 
 
+def audit_with_results(found):
+    """Write the results of a bare simulation, without which L5 is incomplete, and audit it."""
+    directory = RunDirectory(found.folder)
+    scenario = read_run_scenario(found.folder)
+    beginning = begin_summary(scenario, found.coalition)
+    summary = write_results(
+        directory, scenario, found.coalition, beginning, found.outcome, NO_WORKERS, None
+    )
+    directory.write_summary(summary.as_json())
+    return audit_by_replay(found.folder, "L5")
+
+
 def test_one_hospital_no_longer_stops_all_and_is_named(tmp_path: Path) -> None:
     found = run(tmp_path, ADMITTING, faults=faults(ATTACK), made_by=None)
     assert found.types == [*["accepted"] * 4, "membership", *["accepted"] * 2, "end"]
@@ -43,7 +59,7 @@ def test_one_hospital_no_longer_stops_all_and_is_named(tmp_path: Path) -> None:
         assert isinstance(block.core.body, ModelCandidate)
         assert len(block.core.body.updates) == 4
         assert all((name, 1) in verdict.scores for verdict in block.seal.verdicts)
-    report = audit_by_replay(found.folder, "L5")
+    report = audit_with_results(found)
     assert (report.findings, report.unchecked) == ((), ())
 
 
@@ -63,7 +79,7 @@ def test_whoever_points_away_from_the_root_counts_nothing(tmp_path: Path) -> Non
     assert found.types == [*["accepted"] * 6, "end"]
     assert found.outcome.on_test is not None
     assert found.outcome.on_test.coalition > 900_000
-    report = audit_by_replay(found.folder, "L5")
+    report = audit_with_results(found)
     assert (report.findings, report.unchecked) == ((), ())
 
 
