@@ -59,7 +59,9 @@ def score_held_out(coalition: Coalition, weights: Weights) -> HeldOutModel:
             patients = test_set.take(np.flatnonzero(test_set.labels == label))
             outcomes[name] = evaluate(spec, weights, patients, reported)
         tallies = tally(spec, weights, test_set, quality)
-        return HeldOutModel(evaluate(spec, weights, test_set, reported), outcomes, None, tallies)
+        # A policy's quality is its reported score, so one treatment of T gives both.
+        treated = Evaluation(spec.task, test_set, {quality: tallies}, predictions=None)
+        return HeldOutModel(treated.score_all(Metric(quality, quality)), outcomes, None, tallies)
     metrics = list_metrics(spec, reported)
     by_class = [Metric(name, "accuracy", label) for name, label in classes.items()]
     rows = evaluate_rows(spec, weights, test_set, [*metrics, *by_class, Metric(quality, quality)])
