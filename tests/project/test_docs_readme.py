@@ -10,7 +10,6 @@ is compared word by word. A line of ``…`` stands for any number of omitted lin
 
 import json
 import re
-import runpy
 import shlex
 import sys
 import tempfile
@@ -21,6 +20,8 @@ from pathlib import Path
 
 import pytest
 
+from docs.generators.figures import draw
+from docs.generators.reference import generated
 from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
@@ -215,8 +216,8 @@ def test_every_file_that_the_architecture_names_exists() -> None:
 
 
 def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
-    for file, content in runpy.run_path(str(ROOT / "docs" / "reference.py"))["generated"]().items():
-        assert file.read_text("utf-8") == content, "run python docs/reference.py"
+    for file, content in generated().items():
+        assert file.read_text("utf-8") == content, "run make docs"
 
 
 def test_the_reference_pages_name_every_key() -> None:
@@ -298,7 +299,7 @@ def test_the_default_cost_profile_names_the_command_that_measured_it() -> None:
 @pytest.mark.slow
 def test_the_figures_are_drawn_by_their_script(tmp_path: Path) -> None:
     figures = ROOT / "docs" / "figures"
-    runpy.run_path(str(figures / "draw.py"))["draw"](tmp_path)
+    draw(tmp_path)
     drawn = {path.name for path in tmp_path.glob("*.svg")}
     assert drawn == {path.name for path in figures.glob("*.svg")}
     committed = (figures / "two-thirds.svg").read_text("utf-8")

@@ -1,15 +1,14 @@
 """docs/results.md shows what is kept of the studies, and nothing else."""
 
-import importlib.util
 import json
 import re
 import subprocess
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import pytest
 
+from docs.generators import results
 from tclearn.config.provenance import digest_of_modules
 from tclearn.crypto.digest import sha256
 from tclearn.studies.plan import plan
@@ -24,19 +23,9 @@ SIZE_MAX = 100_000
 """Bytes of what is kept of a study: a page's worth."""
 
 
-@pytest.fixture(scope="module")
-def results() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("docs_results", ROOT / "docs" / "results.py")
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
-def test_the_page_is_what_the_command_makes_of_what_is_kept(results: ModuleType) -> None:
+def test_the_page_is_what_the_command_makes_of_what_is_kept() -> None:
     page = (ROOT / "docs" / "results.md").read_text("utf-8")
-    assert results.rendered(page) == page, "run: python docs/results.py"
+    assert results.rendered(page) == page, "run: make docs"
 
 
 def test_every_study_has_its_answer_and_a_short_table() -> None:
@@ -69,7 +58,7 @@ def test_what_is_kept_is_of_the_study_as_it_is(path: Path) -> None:
     assert kept["as_expected"]
 
 
-def test_a_table_shows_what_differs_from_theory_and_what_was_not_met(results):
+def test_a_table_shows_what_differs_from_theory_and_what_was_not_met():
     sound = {"interval": [1, 2], "decided": True, "theory": 1, "agrees": True}
     broken = {**sound, "interval": [0, 1], "agrees": False}
     found = {
@@ -88,11 +77,11 @@ def test_a_table_shows_what_differs_from_theory_and_what_was_not_met(results):
         ("bytes", 2_500_000, None, None, "2.5"),
     ],
 )
-def test_values_are_written_with_their_interval(results, of, value, low, high, text):
+def test_values_are_written_with_their_interval(of, value, low, high, text):
     assert results.written({"value": value, "low": low, "high": high}, of) == text
 
 
-def test_only_a_committed_study_with_committed_sources_is_kept(results, tmp_path):
+def test_only_a_committed_study_with_committed_sources_is_kept(tmp_path):
     def git(*words):
         command = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words]
         return subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, text=True)

@@ -1,11 +1,11 @@
 """The manual describes the present."""
 
 import re
-import runpy
 from pathlib import Path
 
 import pytest
 
+from docs.generators.words import word_count
 from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 
@@ -47,5 +47,4 @@ def test_the_check_finds_these_faults_and_nothing_else(text: str, is_found: bool
 
 
 def test_the_spacing_of_a_table_does_not_change_its_word_count() -> None:
-    word_count = runpy.run_path(str(ROOT / "docs" / "words.py"))["word_count"]
     assert word_count("| a b | 3 % |\n|---|---|") == word_count("|a b|3 %|\n|---|---|") == 3

@@ -8,7 +8,7 @@ INTRODUCTION = """\
 # What works with what
 
 Any two settings work together, unless this table says otherwise. A scenario that breaks one of its
-rows is refused with the reason. `python docs/reference.py` generates this page from the table that
+rows is refused with the reason. `make docs` generates this page from the table that
 the program itself checks, `config/features.py`.
 
 | these settings | need | and do not work with | because |

@@ -1,13 +1,12 @@
 """Generate the JSON Schemas, the two reference pages from them, and the other generated pages.
 
-    python docs/reference.py
+    make docs
 
 Each key is described once, in the docstring under its field. A test compares the committed files
 with what this script generates.
 """
 
 import json
-import runpy
 from collections import Counter
 from collections.abc import Iterator
 from itertools import groupby
@@ -18,9 +17,10 @@ from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.schema import json_schema as study_schema
 
+from . import ROOT, combinations, python_api
+
 Schema = dict[str, Any]
 
-ROOT = Path(__file__).parents[1]
 HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
 TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
 QUANTITIES = {"ms": "duration", "%": "fraction", "Mbit/s": "bandwidth"}
@@ -37,8 +37,8 @@ def generated() -> dict[Path, str]:
         ROOT / "scenarios/schema/study.schema.json": _json(study),
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
-        ROOT / "docs/python-reference.md": runpy.run_path(f"{ROOT}/docs/python_api.py")["page"](),
-        ROOT / "docs/combinations.md": runpy.run_path(f"{ROOT}/docs/combinations.py")["page"](),
+        ROOT / "docs/python-reference.md": python_api.page(),
+        ROOT / "docs/combinations.md": combinations.page(),
     }
 
 
@@ -55,7 +55,7 @@ def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
         f"# {kind.capitalize()} reference",
         "",
         f"Every key of a [{kind} file]({guide}). A key is optional unless marked as required.",
-        "`python docs/reference.py` generates this page from the JSON Schema.",
+        "`make docs` generates this page from the JSON Schema.",
     ]
     for path, variants in sections:
         lines += ["", f"## {path or 'Top level'}", "", *_tables(variants, links)]

@@ -1,8 +1,8 @@
 """Draw the figures of the documents.
 
-python docs/figures/draw.py                  the quorums, and the studies in docs/results
+python -m docs.generators.figures                  the quorums, and the studies in docs/results
 tclearn run quickstart --out runs/figure
-python docs/figures/draw.py runs/figure      also `report.png`, with chromium
+python -m docs.generators.figures runs/figure      also `report.png`, with chromium
 """
 
 import json
@@ -21,9 +21,9 @@ from tclearn.reports.study_thresholds import threshold_parts
 from tclearn.reports.trust_chart import trust_chart
 from tclearn.simulation.runs.results import load_run
 
-FOLDER = Path(__file__).parent
+from . import ROOT
 
-
+FOLDER = ROOT / "docs" / "figures"
 STUDIES = {"two-thirds": "two-faced", "voting-coalitions": "two-thirds"}
 """Each study that has a figure, and the value by which its chart is chosen."""
 

@@ -1,8 +1,8 @@
 """Keep what studies found, and generate the tables of docs/results.md from it.
 
     tclearn study non-iid --out studies/non-iid
-    python docs/results.py keep studies/non-iid
-    python docs/results.py
+    python -m docs.generators.results keep studies/non-iid
+    make docs
 
 `keep` copies the main measures to docs/results/NAME.json. It refuses a study whose definition and
 sources are not those of a commit. docs/results/tables.yaml selects what the page shows between
@@ -26,7 +26,8 @@ from tclearn.studies.measures import BESIDE, MEASURES
 from tclearn.studies.source import parse, resolved
 from tclearn.studies.statistics import clustered_interval
 
-ROOT = Path(__file__).parents[1]
+from . import ROOT
+
 PAGE = ROOT / "docs" / "results.md"
 KEPT = ROOT / "docs" / "results"
 BEGIN, END = "<!-- results: {} -->", "<!-- end -->"

@@ -1,6 +1,6 @@
 """Print the length of every page of the manual.
 
-    python docs/words.py
+    python -m docs.generators.words
 
 A word is a run of characters between spaces or table borders that has a letter or a digit, also
 in code blocks. Borders, bullets and operators are no words, so that the spacing of a table does
@@ -8,9 +8,8 @@ not change the count. The second column counts everything between spaces, as `wc
 """
 
 import re
-from pathlib import Path
 
-ROOT = Path(__file__).parents[1]
+from . import ROOT
 
 
 def word_count(text: str) -> int:

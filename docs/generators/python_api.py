@@ -45,7 +45,7 @@ def page() -> str:
         "# Python reference",
         "",
         "Every public name; [tclearn in Python](python.md) introduces them, and `help()` adds",
-        "types and details. `python docs/reference.py` generates this page.",
+        "types and details. `make docs` generates this page.",
         "",
         "## tclearn",
         "",
