@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 from tclearn.loading.scenario import load
-from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.writing.running import run
 
 SETTINGS = ("hospitals=4", "signature=Ed25519", "model={kind: logistic}", "training.epochs=1")
 """Cheap rounds, next to which a barrier weighs most."""

@@ -13,8 +13,8 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 from tclearn.loading.scenario import load
-from tclearn.simulation.runs.running import run
 from tclearn.simulation.runs.summary import Summary, read_summary
+from tclearn.simulation.runs.writing.running import run
 
 CASES = {
     "backdoor, logistic": [],

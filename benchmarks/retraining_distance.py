@@ -61,7 +61,7 @@ def audit(runs: Sequence[Path]) -> None:
 def measure(model: str, seeds: Sequence[int], folder: Path) -> str:
     """The row of one model."""
     from tclearn.loading.scenario import load
-    from tclearn.simulation.runs.running import run
+    from tclearn.simulation.runs.writing.running import run
 
     cases = [(cheat, seed) for cheat in CHEATS for seed in seeds]
     paths = [folder / f"{model}-{number}" for number in range(len(cases))]

@@ -29,7 +29,7 @@ import numpy as np
 from .checkout import ROOT, checked_out, python, tclearn
 
 if TYPE_CHECKING:
-    from tclearn.simulation.runs.time_left import TimeLeft
+    from tclearn.simulation.runs.writing.time_left import TimeLeft
 
 Keys = Mapping[str, Any]
 
@@ -161,7 +161,7 @@ def measure_estimate(scenario: Path) -> tuple[float, float]:
     """Run a scenario; return its first estimate, and the CPU seconds that followed it."""
     from tclearn.loading.scenario import load
     from tclearn.osutil.engines.choice import EngineChoice
-    from tclearn.simulation.runs.running import run
+    from tclearn.simulation.runs.writing.running import run
 
     estimates = []
 
@@ -170,8 +170,10 @@ def measure_estimate(scenario: Path) -> tuple[float, float]:
 
     with (
         patch("tclearn.fl.training.stopwatch.monotonic", time.process_time),
-        patch("tclearn.simulation.runs.time_left.monotonic", time.process_time),
-        patch("tclearn.simulation.runs.time_left.MEASURED_MIN_S", 0),  # after the first round
+        patch("tclearn.simulation.runs.writing.time_left.monotonic", time.process_time),
+        patch(
+            "tclearn.simulation.runs.writing.time_left.MEASURED_MIN_S", 0
+        ),  # after the first round
     ):
         one_process = EngineChoice(workers=1)  # the CPU time of workers would not be counted
         run(load(str(scenario)), scenario.with_suffix(""), foresee=foresee, engine=one_process)

@@ -30,7 +30,7 @@ from tclearn.fl.training.numerics import pin
 from tclearn.fl.unet import UNet
 from tclearn.loading.data import cohort_seed, divide_dataset, read_data, split_cohort
 from tclearn.loading.scenario import load
-from tclearn.simulation.runs.results import load_run
+from tclearn.simulation.runs.reading.results import load_run
 
 from ..checkout import ROOT, existing_folder, tclearn
 from .cases import CASES, DEFAULT_CASES, case_settings

@@ -19,7 +19,7 @@ from tclearn.reports.page_parts import Choice
 from tclearn.reports.run_report import run_page
 from tclearn.reports.study_thresholds import threshold_parts
 from tclearn.reports.trust_chart import trust_chart
-from tclearn.simulation.runs.results import load_run
+from tclearn.simulation.runs.reading.results import load_run
 
 from . import ROOT
 

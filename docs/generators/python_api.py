@@ -11,14 +11,14 @@ from pkgutil import resolve_name
 from typing import Any
 
 RESULTS = {
-    "RunResult": "tclearn.simulation.runs.results",
+    "RunResult": "tclearn.simulation.runs.reading.results",
     "PreprocessingModel": "tclearn.fl.pipeline",
     "StudyResults": "tclearn.studies.results",
     "FaultTolerance": "tclearn.studies.tolerance.result",
     "AuditReport": "tclearn.ledger.audit",
     "Replay": "tclearn.analysis.replay",
-    "SharedCopy": "tclearn.simulation.runs.sharing",
-    "PackedRun": "tclearn.simulation.runs.packing",
+    "SharedCopy": "tclearn.simulation.runs.reading.sharing",
+    "PackedRun": "tclearn.simulation.runs.reading.packing",
     "Comparison": "tclearn.analysis.replay.comparison",
     "QuorumAnalysis": "tclearn.analysis.quorums.report",
     "DataDictionary": "tclearn.reports.data_dictionary",

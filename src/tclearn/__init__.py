@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from tclearn.osutil.engines.engine import EngineError
     from tclearn.reports.data_dictionary import DataDictionary
     from tclearn.simulation.runs.errors import ReportError
-    from tclearn.simulation.runs.packing import PackedRun
-    from tclearn.simulation.runs.results import RunResult
-    from tclearn.simulation.runs.sharing import SharedCopy
+    from tclearn.simulation.runs.reading.packing import PackedRun
+    from tclearn.simulation.runs.reading.results import RunResult
+    from tclearn.simulation.runs.reading.sharing import SharedCopy
     from tclearn.studies.errors import StudyError
     from tclearn.studies.results import StudyResults
     from tclearn.studies.tolerance.result import FaultTolerance
@@ -235,7 +235,7 @@ def load_run(directory: str | Path) -> "RunResult":
         ReportError: The directory is not a run, or its summary cannot be read.
         StoreError: The archive is damaged, or exceeds a limit.
     """
-    from tclearn.simulation.runs.results import load_run as load
+    from tclearn.simulation.runs.reading.results import load_run as load
 
     return load(directory)
 

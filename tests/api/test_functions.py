@@ -12,7 +12,7 @@ import torch
 
 import tclearn
 from tclearn.loading.data import split_cohort
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 SMALL: dict[str, Any] = {
     "scenario": "small",

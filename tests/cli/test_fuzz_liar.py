@@ -13,7 +13,7 @@ import pytest
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.loading.scenario import library
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
-from tclearn.simulation.runs.results import load_run
+from tclearn.simulation.runs.reading.results import load_run
 from tests.support.campaign import CAMPAIGN, stride
 from tests.support.lying_member import WAYS, Rewritten, another_coalition
 from tests.support.program import one_object, tclearn

@@ -10,7 +10,7 @@ from tclearn.errors import OUT_OF_MEMORY
 from tclearn.fl import model
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs import estimate, time_left
+from tclearn.simulation.runs.writing import estimate, time_left
 from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow

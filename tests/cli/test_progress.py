@@ -9,7 +9,7 @@ from tclearn.cli import bar
 from tclearn.cli.run_progress import showing_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
-from tclearn.simulation.runs.time_left import TimeLeft
+from tclearn.simulation.runs.writing.time_left import TimeLeft
 
 
 def test_without_a_terminal_there_is_a_line_now_and_then(monkeypatch: pytest.MonkeyPatch) -> None:

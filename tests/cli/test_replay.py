@@ -134,7 +134,7 @@ def test_another_scenario_in_the_directory_is_named_and_nothing_is_run(
 def test_other_versions_replay_a_run_and_a_difference_is_then_not_reproduced(
     run: Path, replayed: Replayed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from tclearn.simulation.runs import inputs
+    from tclearn.simulation.runs.reading import inputs
 
     here = Provenance({"torch": "0"}, sha256(b"sources"))
     monkeypatch.setattr(inputs, "provenance", lambda: here)

@@ -17,7 +17,7 @@ from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.baselines import watching_baselines
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.stored.walk import walk
 from tests.support.own_code import EXAMPLES
 from tests.support.program import called
 

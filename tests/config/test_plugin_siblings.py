@@ -8,7 +8,7 @@ import pytest
 from tclearn.config.plugins import PluginError, load_plugin, read_siblings, read_sources
 from tclearn.loading.scenario import parse, scenario_digest
 from tclearn.simulation.engine.directory import RunDirectory
-from tclearn.simulation.runs.recorded import pack_scenario, read_run_scenario
+from tclearn.simulation.runs.stored.recorded import pack_scenario, read_run_scenario
 from tests.support.own_code import allowed
 from tests.support.systems import needs_links
 

@@ -28,7 +28,7 @@ from tclearn.ledger.storage.segments import (
 )
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor, parse_anchor
 from tclearn.ledger.transparency.policy import Log, Policy, default_policy
-from tclearn.simulation.runs.anchoring import build_anchor
+from tclearn.simulation.runs.reading.anchoring import build_anchor
 from tests.support.engine import run as simulated
 from tests.support.forge import start
 

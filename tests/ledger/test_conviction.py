@@ -14,7 +14,7 @@ from tclearn.ledger.evidence.verify import Conviction, check_evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.versions import FORMATS
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.stored.walk import walk
 from tests.support.places import ROOT
 from tests.support.program import one_object, tclearn
 from tests.support.recorded import recorded

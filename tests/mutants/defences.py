@@ -560,7 +560,7 @@ _SESSIONS = (
     ),
     Defence(
         "the key of one message opens another",
-        "src/tclearn/simulation/runs/wiretap.py",
+        "src/tclearn/simulation/runs/measurements/wiretap.py",
         'self._secret("message", self._sent_count)',
         'self._secret("message")',
         _OBSERVERS + "what_others_tell_each_other_opens_with_no_key_that_two_hospitals_have",

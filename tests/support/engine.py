@@ -27,9 +27,9 @@ from tclearn.simulation.coalition.wire.signer import Signer
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.host import Host
 from tclearn.simulation.engine.trace import TraceWriter
-from tclearn.simulation.runs.measuring import summarise_outcome
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.writing.measuring import summarise_outcome
 
 SMALL = """
 scenario: small

@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.writing.running import run
 
 
 class After:

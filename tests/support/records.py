@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 from tclearn.analysis.replay.audit import add_replay_findings
 from tclearn.ledger.audit import AuditOptions, Level, audit_run
 from tclearn.loading.scenario import parse
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.stored.walk import walk
 
 SCENARIO = """
 scenario: records

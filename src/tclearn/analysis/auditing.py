@@ -12,7 +12,7 @@ from tclearn.ledger.transparency.anchor import parse_anchor
 from tclearn.ledger.transparency.policy import parse_policy
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
 from tclearn.osutil.files import parse_input
-from tclearn.simulation.runs.audit_files import resume_points
+from tclearn.simulation.runs.reading.audit_files import resume_points
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -23,9 +23,9 @@ from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary import WireBytes
-from tclearn.simulation.runs.walk import ChainStep, walk
 
 STEPS_MAX = 200_000
 """The step limit of each question about quorum sets, so that results are deterministic."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 from tclearn.crypto.errors import CryptoError
 from tclearn.ledger.errors import LedgerError
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 from .replay.comparison import Comparison, ComparisonRow, compare
 from .run_measurements import measure

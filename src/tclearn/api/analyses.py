@@ -30,9 +30,9 @@ from tclearn.reports.console.compare import comparison_output
 from tclearn.reports.console.pack import pack_output
 from tclearn.reports.console.quorums import analysis_output
 from tclearn.reports.console.share import share_output
-from tclearn.simulation.runs.packing import PackedRun, pack_run
-from tclearn.simulation.runs.results import RunResult, load_run
-from tclearn.simulation.runs.sharing import SharedCopy, share_run
+from tclearn.simulation.runs.reading.packing import PackedRun, pack_run
+from tclearn.simulation.runs.reading.results import RunResult, load_run
+from tclearn.simulation.runs.reading.sharing import SharedCopy, share_run
 
 if TYPE_CHECKING:
     from tclearn.reports.writing import FigureFormat

@@ -21,9 +21,9 @@ from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.portable_names import default_path
 from tclearn.osutil.signals import Stop, stop_on_signal, write_stderr
 from tclearn.simulation.runs import RUNS_FOLDER
-from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary_text import repeat_command, strip_directories
+from tclearn.simulation.runs.writing.running import run
 
 if TYPE_CHECKING:
     from pandas import DataFrame
@@ -57,7 +57,7 @@ def run_from_source(
         )
     chosen = with_seed(to_cli_settings(settings, place), seed)
     if data is not None:
-        from tclearn.simulation.runs.dataframe_input import write_frame
+        from tclearn.simulation.runs.writing.dataframe_input import write_frame
 
         chosen = (*write_frame(data, Path(f"{place}.csv"), roles), *chosen)
     scenario = scenario_from(document, chosen)

@@ -15,7 +15,7 @@ from .bar import Bar, progress_bar
 
 if TYPE_CHECKING:  # these load torch
     from tclearn.simulation.coalition.outcome import RoundRow
-    from tclearn.simulation.runs.time_left import TimeLeft
+    from tclearn.simulation.runs.writing.time_left import TimeLeft
 
 LINE_COUNT_MAX: Final = 60
 """Rounds printed during a run; longer runs print the rejected ones and every n-th."""

@@ -19,7 +19,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 NAMES_MAX: Final = 6
 OUTAGE_US: Final = 10_000_000

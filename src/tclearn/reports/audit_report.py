@@ -34,7 +34,7 @@ from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.segments import segment_path
 from tclearn.osutil.files import check_new, check_page, write_new, write_page
 from tclearn.osutil.unpacked import restore_paths
-from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 _NAMES_MAX: Final = 5
 """The most foreign files that a report names; ``--json`` has all."""

@@ -15,7 +15,7 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import Action, EvidenceNotice, MembershipNotice
 from tclearn.ledger.storage.frames import TornTail
 from tclearn.ledger.storage.segments import read_records
-from tclearn.simulation.runs.walk import ChainStep, walk
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
 
 
 @dataclass(frozen=True, slots=True)

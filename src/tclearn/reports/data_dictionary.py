@@ -109,7 +109,7 @@ def check_data_source(
     """
     named_roles = {role: name for role, name in roles.items() if name is not None}
     if not isinstance(data, str | Path):
-        from tclearn.simulation.runs.dataframe_input import check_frame
+        from tclearn.simulation.runs.writing.dataframe_input import check_frame
 
         return check_frame(data, named_roles)
     name = str(data)

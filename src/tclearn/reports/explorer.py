@@ -10,7 +10,7 @@ from tclearn.formatting.parts import Span, Table, Text
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import EvidenceNotice, Notice, summary
-from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from .blocks import StoredBlock, block_anchor, block_look
 from .branches import ChainTree

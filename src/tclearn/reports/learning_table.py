@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import abbreviate_names, describe_sides, percent, plural
 from tclearn.formatting.parts import Table
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Dimensions
 
 _MODELS = {

@@ -15,10 +15,10 @@ from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.runs.norm_proofs import read_norm_bound
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.walk import ChainStep, walk
+from tclearn.simulation.runs.summary_parts.norm_proofs import read_norm_bound
 
 from .blocks import ReplicaBlocks
 

@@ -10,8 +10,8 @@ from tclearn.fl.tasks.ranking import mean_auroc
 from tclearn.formatting.humanize import percent, percent_of_one
 from tclearn.formatting.parts import Role
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.performance import PREDICTIONS_FILE
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE
 
 from .chart import ChartAxis, Line, LineChart
 from .curves import ROWS_MIN, Numbers, choose_times, group_by_rank, kaplan_meier_points, roc_points

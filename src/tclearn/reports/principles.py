@@ -12,7 +12,7 @@ from typing import Literal
 from tclearn.analysis.run_measurements import LedgerCounts, RunMeasurements
 from tclearn.formatting.humanize import duration, percent, percent_of_one, size
 from tclearn.ledger.audit import Judgement
-from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 Cover = Literal["covered", "partly", "uncovered"]
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from tclearn.config.units import PPM
 from tclearn.formatting.shell import command_line
-from tclearn.simulation.runs.records import years_table
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.records import years_table
 
 from .chart import ChartAxis, Line, LineChart
 from .page_parts import PageSection

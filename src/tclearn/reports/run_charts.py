@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from tclearn.formatting.humanize import duration, percent, plural, size
 from tclearn.formatting.parts import Role
-from tclearn.simulation.runs.recalls import restored_heights
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.stored.recalls import restored_heights
 
 from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
 from .downsampling import PLACES_MAX, POINTS_MAX, label_heights, split_into_groups

@@ -16,8 +16,8 @@ from tclearn.ledger.errors import LedgerError
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.engine.findings import Ending
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.scenario_check import (
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.reading.scenario_check import (
     check_committed,
 )
 from tclearn.simulation.runs.summary import FAILED, RUNNING

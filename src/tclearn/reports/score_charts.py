@@ -6,14 +6,14 @@ from typing import Final
 
 from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
-from tclearn.simulation.runs.performance import (
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.performance import (
     SCORES_FILE,
     SiteScore,
     describe_cut_off,
     describe_score,
     name_metric,
 )
-from tclearn.simulation.runs.results import RunResult
 
 from .chart import BarChart, Bars, ChartAxis
 from .curves import ROWS_MIN

@@ -6,7 +6,7 @@ from typing import Final
 
 from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import quote_word
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.screening.result import Screening
 
 from .page_parts import Absent, PageSection, Part

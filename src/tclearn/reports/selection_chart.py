@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 from .chart import ChartAxis, HeatMap
 from .downsampling import PLACES_MAX, label_heights, split_into_groups

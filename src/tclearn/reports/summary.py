@@ -10,7 +10,7 @@ from tclearn.formatting.humanize import join_names, percent, plural, seconds
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 from .blocks import read_rounds
 from .branches import ChainTree

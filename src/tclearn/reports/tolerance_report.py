@@ -15,7 +15,7 @@ from tclearn.ledger.errors import LedgerError
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import load_run
+from tclearn.simulation.runs.reading.results import load_run
 from tclearn.studies.store import THRESHOLD_FILE
 from tclearn.studies.tolerance.result import (
     FAILURES,

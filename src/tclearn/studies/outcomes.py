@@ -15,7 +15,7 @@ from tclearn.simulation.coalition.learning.scorable import reported_score
 from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
 from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.engine.payload import Work
-from tclearn.simulation.runs.performance_files import group_by_site
+from tclearn.simulation.runs.measurements.performance_files import group_by_site
 
 from .measures import CURVE, METRIC, Row, Value, stage_measure
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.formatting.parts import Span, Table, Text, strip_styles
-from tclearn.simulation.runs.performance import name_metric
+from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from .axes import FAULTY_AXIS, format_label, name_cell, shorten_axis
 from .measures import BESIDE, MEASURES

@@ -33,8 +33,8 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.wiretap import KIND, Wiretap, read_frames
+from tclearn.simulation.runs.measurements.wiretap import KIND, Wiretap, read_frames
+from tclearn.simulation.runs.reading.inputs import RunInputs
 from tests.support.engine import MADE_BY, SMALL
 
 pytestmark = pytest.mark.slow

@@ -53,9 +53,9 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining
 from tclearn.simulation.coalition.learning.candidates import claim_of, model_file
 from tclearn.simulation.coalition.learning.validator import Validator, stated_scores
-from tclearn.simulation.runs import inputs as replay_inputs
-from tclearn.simulation.runs import running
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.reading import inputs as replay_inputs
+from tclearn.simulation.runs.reading.inputs import RunInputs
+from tclearn.simulation.runs.writing import running
 from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow

@@ -14,7 +14,7 @@ from tclearn.simulation.coalition.aggregation import base, clear
 from tclearn.simulation.coalition.hospital import validation
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
 from tclearn.simulation.coalition.learning.trainer import Trainer
-from tclearn.simulation.runs import inputs
+from tclearn.simulation.runs.reading import inputs
 from tests.support.campaign import tries
 
 pytestmark = pytest.mark.slow

@@ -15,7 +15,7 @@ import torch
 
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
-from tclearn.simulation.runs import inputs
+from tclearn.simulation.runs.reading import inputs
 from tests.support.campaign import CAMPAIGN, stride
 from tests.support.program import in_a_process, one_object, tclearn
 

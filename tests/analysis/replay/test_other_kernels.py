@@ -16,7 +16,7 @@ from tclearn.fl.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero
 from tclearn.fl.training import numerics
 from tclearn.simulation.coalition import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining
-from tclearn.simulation.runs import inputs
+from tclearn.simulation.runs.reading import inputs
 from tests.support.program import in_a_process, one_object, tclearn
 
 pytestmark = pytest.mark.slow

@@ -20,10 +20,10 @@ from tclearn.reports.document import render
 from tclearn.reports.page_parts import STATED, collect_charts
 from tclearn.reports.run_report import run_page
 from tclearn.simulation.coalition.workers import NO_WORKERS
-from tclearn.simulation.runs import inputs
-from tclearn.simulation.runs.running import resume
+from tclearn.simulation.runs.reading import inputs
+from tclearn.simulation.runs.stored.walk import walk
 from tclearn.simulation.runs.summary import read_summary
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.writing.running import resume
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import run_with_copy
 from tests.support.program import called

@@ -17,8 +17,8 @@ from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.candidates import make_candidate, negate_weights
 from tclearn.simulation.coalition.workers import NO_WORKERS
 from tclearn.simulation.engine.directory import RunDirectory
-from tclearn.simulation.runs.measuring import begin_summary, write_results
-from tclearn.simulation.runs.recorded import read_run_scenario
+from tclearn.simulation.runs.stored.recorded import read_run_scenario
+from tclearn.simulation.runs.writing.measuring import begin_summary, write_results
 from tests.support.engine import MADE_BY, faults, run
 
 pytestmark = pytest.mark.slow

@@ -25,7 +25,7 @@ from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun, RunDirectory
 from tclearn.simulation.engine.resume_point import Barrier
-from tclearn.simulation.runs.resuming import read_resume_inputs
+from tclearn.simulation.runs.writing.resuming import read_resume_inputs
 from tests.support.engine import MADE_BY, SMALL, check_harmless, crash, run
 
 pytestmark = pytest.mark.slow

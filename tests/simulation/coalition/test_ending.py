@@ -11,9 +11,9 @@ from tclearn.reports.console.run import run_output
 from tclearn.reports.run_report import _run_facts
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Ending, Status
-from tclearn.simulation.runs.measuring import summarise_outcome
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.writing.measuring import summarise_outcome
 from tests.support.engine import PROTOCOLS, Run, crash, faults, run, status_of
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ from tclearn.fl.model import from_bytes
 from tclearn.fl.validate import evaluate
 from tclearn.loading.answers import read_answers
 from tclearn.simulation.coalition.wire.messages import ReviewSums
-from tclearn.simulation.runs.history import rated_models
+from tclearn.simulation.runs.reading.history import rated_models
 from tests.support.engine import SMALL, check_harmless, run
 from tests.support.program import tclearn
 

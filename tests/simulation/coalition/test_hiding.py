@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.ledger import selection
 from tclearn.simulation.coalition.learning import building, hiding
-from tclearn.simulation.runs.selection_quorum import check_draw
+from tclearn.simulation.runs.writing.selection_quorum import check_draw
 from tests.support.engine import faults, run
 from tests.support.fl_only import check_equal
 from tests.support.seven_hospitals import accuracy_of, hide, learn_with, poison, scenario_with

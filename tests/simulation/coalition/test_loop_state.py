@@ -15,8 +15,8 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.runs.running import resume, run
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.stored.walk import walk
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.own_code import EXAMPLES, allowed
 from tests.support.program import called
 

@@ -25,7 +25,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import batch_training
 from tclearn.simulation.coalition.learning.validator import Validator
-from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.records import JSON, LIST, audit_with_data, scenario, steps_of
 
 pytestmark = pytest.mark.slow

@@ -15,7 +15,7 @@ from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.writing.running import run
 from tests.support.records import audit_with_data, scenario, steps_of
 
 pytestmark = pytest.mark.slow

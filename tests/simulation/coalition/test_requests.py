@@ -21,8 +21,8 @@ from tclearn.simulation.coalition.monitor import tolerance
 from tclearn.simulation.coalition.wire.messages import NoticeMessage
 from tclearn.simulation.engine.findings import Invariant
 from tclearn.simulation.engine.payload import Post
-from tclearn.simulation.runs import running
 from tclearn.simulation.runs.summary_text import measurement_rows
+from tclearn.simulation.runs.writing import running
 from tests.support.engine import check_harmless, crash, run
 
 pytestmark = pytest.mark.slow

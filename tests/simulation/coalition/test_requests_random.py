@@ -13,8 +13,8 @@ from tclearn.simulation.coalition.governance.agenda import Agenda
 from tclearn.simulation.coalition.governance.request_queue import RequestQueue
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
-from tclearn.simulation.runs.measuring import summarise_outcome
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.writing.measuring import summarise_outcome
 from tests.support.campaign import tries
 from tests.support.engine import MADE_BY, Run
 from tests.support.random_requests import draw_scenario, find_failures

@@ -21,7 +21,7 @@ from tclearn.simulation.coalition.hospital.message_checks import check_proofs
 from tclearn.simulation.coalition.learning.prover import Prover
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.verifier import Verifier
-from tclearn.simulation.runs.defences import defence_rows, search_result
+from tclearn.simulation.runs.summary_parts.defences import defence_rows, search_result
 from tests.support.campaign import CAMPAIGN
 from tests.support.engine import run
 

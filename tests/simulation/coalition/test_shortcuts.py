@@ -20,7 +20,7 @@ from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.learning.validator import Validator
 from tclearn.simulation.engine.trace import json_line
-from tclearn.simulation.runs.wiretap import to_wire_value
+from tclearn.simulation.runs.measurements.wiretap import to_wire_value
 from tests.support.coalition_runs import QUICK, run
 from tests.support.forge import committed, small_rule, sum_of
 

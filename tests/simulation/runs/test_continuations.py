@@ -28,9 +28,9 @@ from tclearn.ledger.format.seal import Restart, sealed_verdict, verdict_seal
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.coalition.wire import restarts
-from tclearn.simulation.runs.results import load_run
-from tclearn.simulation.runs.running import resume, run
-from tclearn.simulation.runs.walk import walk
+from tclearn.simulation.runs.reading.results import load_run
+from tclearn.simulation.runs.stored.walk import walk
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow

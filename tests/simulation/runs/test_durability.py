@@ -13,8 +13,8 @@ from tclearn.ledger.storage import segments
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.state import replica
 from tclearn.simulation.engine import resume_point
-from tclearn.simulation.runs.anchoring import build_anchor
-from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.reading.anchoring import build_anchor
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.interruption import run_with_copy
 
 pytestmark = pytest.mark.slow

@@ -3,7 +3,7 @@
 import pytest
 
 from tclearn.config.errors import ScenarioError
-from tclearn.simulation.runs.recorded import read_run_scenario
+from tclearn.simulation.runs.stored.recorded import read_run_scenario
 from tests.support.systems import needs_links
 
 

@@ -13,13 +13,13 @@ from tclearn.fl.planning.dosing import DOSES_GY, WEEKS, DosePlanning
 from tclearn.fl.planning.patients import dose_planning
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs import wiretap
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.norm_proofs import proof_rows, rule_words
-from tclearn.simulation.runs.running import run
+from tclearn.simulation.runs.measurements import wiretap
+from tclearn.simulation.runs.measurements.threshold_he_attacks import _Round, try_cheats
+from tclearn.simulation.runs.measurements.wire_meter import make_wire_meter
+from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.summary import Cheats, read_summary
-from tclearn.simulation.runs.threshold_he_attacks import _Round, try_cheats
-from tclearn.simulation.runs.wire_meter import make_wire_meter
+from tclearn.simulation.runs.summary_parts.norm_proofs import proof_rows, rule_words
+from tclearn.simulation.runs.writing.running import run
 from tests.support.engine import SMALL
 
 pytestmark = pytest.mark.slow

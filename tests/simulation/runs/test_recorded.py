@@ -9,7 +9,7 @@ from tclearn.analysis.replay import audit_by_replay, replay
 from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import load, scenario_digest
 from tclearn.simulation.coalition.costs import PROFILES
-from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
+from tclearn.simulation.runs.stored.recorded import locate_run_data, read_run_scenario
 from tests.support.recorded import SMALL, recorded
 from tests.support.systems import needs_links
 

@@ -17,8 +17,8 @@ from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.history import entries
-from tclearn.simulation.runs.tables import COLUMNS
+from tclearn.simulation.runs.reading.history import entries
+from tclearn.simulation.runs.stored.tables import COLUMNS
 from tests.support.places import ROOT
 from tests.support.recorded import END, recorded
 from tests.support.systems import in_posix_words

@@ -14,9 +14,9 @@ from tclearn.fl import validate
 from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import library, load
-from tclearn.simulation.runs.results import RunResult
-from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import read_summary
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import After, run_with_copy, stopped_after
 

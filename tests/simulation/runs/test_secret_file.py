@@ -15,7 +15,7 @@ from tclearn.simulation.coalition.bootstrap import (
 from tclearn.simulation.coalition.learning import prover
 from tclearn.simulation.coalition.learning.plan import RoundRules
 from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
-from tclearn.simulation.runs.running import resume, run
+from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.interruption import run_with_copy
 from tests.support.program import tclearn
 

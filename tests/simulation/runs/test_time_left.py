@@ -9,9 +9,9 @@ from tclearn.fl import learning, scoring
 from tclearn.fl.training import stopwatch
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition import baselines
-from tclearn.simulation.runs import time_left
-from tclearn.simulation.runs.resuming import read_resume_inputs
-from tclearn.simulation.runs.running import resume_from, run
+from tclearn.simulation.runs.writing import time_left
+from tclearn.simulation.runs.writing.resuming import read_resume_inputs
+from tclearn.simulation.runs.writing.running import resume_from, run
 
 SMALL = {
     "scenario": "small",

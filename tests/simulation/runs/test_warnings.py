@@ -14,8 +14,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
-from tclearn.simulation.runs.model_quality import Comparison
-from tclearn.simulation.runs.warnings import list_warnings
+from tclearn.simulation.runs.measurements.model_quality import Comparison
+from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tests.support.pretrained import write_pretrained
 from tests.support.program import tclearn
 

@@ -12,8 +12,8 @@ import pytest
 from tclearn.loading.scenario import load, parse
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs import worker_choice
-from tclearn.simulation.runs.worker_choice import count_workers, open_workers
+from tclearn.simulation.runs.writing import worker_choice
+from tclearn.simulation.runs.writing.worker_choice import count_workers, open_workers
 from tests.support.own_code import allowed
 from tests.support.program import summary
 

@@ -20,7 +20,7 @@ from tclearn.ledger.secure_aggregation.key_exchange import (
     next_secret,
 )
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
-from tclearn.simulation.runs.wiretap import Content
+from tclearn.simulation.runs.measurements.wiretap import Content
 
 
 def read_card(content: Content) -> KeyCard:

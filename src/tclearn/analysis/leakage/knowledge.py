@@ -43,7 +43,7 @@ from tclearn.ledger.format.collection import decode_pledge
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.secure_aggregation.masking import read_packet
 from tclearn.simulation.coalition.wire.joint_key import packing_of
-from tclearn.simulation.runs.wiretap import Content
+from tclearn.simulation.runs.measurements.wiretap import Content
 
 from .epoch_keys import HeldEpoch, derive_epoch_keys
 from .transcript import Name, ObserverTranscript, Payload, walk_message

@@ -15,9 +15,9 @@ from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import WHOLE
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.measurements.wiretap import Content, Wiretap, read_frames
+from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.summary import read_summary_or_unknown
-from tclearn.simulation.runs.wiretap import Content, Wiretap, read_frames
 
 from ..replay.audit import main_group, rebuild_group_inputs
 from ..replay.repetition import can_simulate, replay_in_scratch

@@ -14,8 +14,8 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.wire.messages import Draft
 from tclearn.simulation.engine.directory import RunDirectory
-from tclearn.simulation.runs.walk import ChainStep, walk
-from tclearn.simulation.runs.wiretap import Content, to_wire_value
+from tclearn.simulation.runs.measurements.wiretap import Content, to_wire_value
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
 
 
 def read_drafts(directory: RunDirectory, instance: str) -> Iterator[Content]:

@@ -13,7 +13,7 @@ from tclearn.fl.inversion import (
     reconstruct_inputs,
     reconstruction_correlation,
 )
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.reading.inputs import RunInputs
 
 from .knowledge import Knowledge
 

@@ -25,7 +25,7 @@ from tclearn.ledger.secure_aggregation.key_exchange import KeyCard
 from tclearn.ledger.wire import Disclosure, WireMessage
 from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.wire.joint_key import packing_of
-from tclearn.simulation.runs.wiretap import KIND, Content, to_wire_value
+from tclearn.simulation.runs.measurements.wiretap import KIND, Content, to_wire_value
 
 from .epoch_keys import read_card
 from .on_disk import rebuild_draft

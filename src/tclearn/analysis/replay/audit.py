@@ -23,13 +23,13 @@ from tclearn.ledger.format.block import Block, model_of
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
 from tclearn.osutil.signals import write_stderr
-from tclearn.simulation.runs.scenario_check import IncomparableError
-from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
+from tclearn.simulation.runs.reading.scenario_check import IncomparableError
+from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
 from .report import Progress, ReplayLevel, ReplayReport, ReplayReportBuilder
 
 if TYPE_CHECKING:
-    from tclearn.simulation.runs.inputs import RunInputs
+    from tclearn.simulation.runs.reading.inputs import RunInputs
 
 _NOT_SIMULATED = "The simulation was not repeated, because {}. Its timing was not compared."
 
@@ -104,7 +104,7 @@ def _recompute(
     engine: EngineChoice,
 ) -> None:
     """Follow the ledger; then simulate, if that can tell more."""
-    from tclearn.simulation.runs.worker_choice import open_workers
+    from tclearn.simulation.runs.writing.worker_choice import open_workers
 
     from .differences import Comparisons
     from .recomputation import Recomputation
@@ -169,7 +169,7 @@ def rebuild_group_inputs(
     tolerance_ppm: int | None = None,
 ) -> "RunInputs | None":
     """Rebuild the inputs that a genesis names, and report those that differ; None on failure."""
-    from tclearn.simulation.runs.inputs import rebuild
+    from tclearn.simulation.runs.reading.inputs import rebuild
 
     names = "the run" if alone else ", ".join(each.name for each in group.replicas)
     replica = None if alone else group.replicas[0].name

@@ -28,7 +28,7 @@ from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger.audit.finding import Finding, ModelDistance
 from tclearn.ledger.audit.replica import FINDING_COUNT_MAX
 from tclearn.loading.scenario import iter_files
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.reading.inputs import RunInputs
 
 from .report import ReplayReportBuilder
 from .rounding import Gap

@@ -6,7 +6,7 @@ from itertools import zip_longest
 from pathlib import Path
 
 from tclearn.ledger.audit.target import AuditTarget
-from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
+from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
 from .divergence import Divergence, first_divergence
 

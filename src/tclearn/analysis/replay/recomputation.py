@@ -11,8 +11,8 @@ from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.target import BLOBS_FOLDER, ledger_size
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.walk import BrokenBlock, ChainStep, walk
+from tclearn.simulation.runs.reading.inputs import RunInputs
+from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep, walk
 
 from .differences import Comparisons, Kind
 from .report import Progress, ReplayReportBuilder

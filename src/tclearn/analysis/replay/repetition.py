@@ -15,9 +15,9 @@ from tclearn.simulation.coalition.workers import NO_WORKERS, Stopped, Workers
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.resume_point import Barrier
 from tclearn.simulation.engine.trace import TraceField
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.measurements.wire_meter import WireMeter, make_wire_meter
+from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.wire_meter import WireMeter, make_wire_meter
 
 from .report import Progress, ReplayReportBuilder
 

@@ -19,15 +19,15 @@ from tclearn.ledger.storage.blobs import KEY_FILE, BlobStore
 from tclearn.ledger.storage.folder_names import find_folder
 from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import Ending
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary import read_summary_or_unknown
-from tclearn.simulation.runs.walk import ChainStep, walk
 
 from .audit import main_group, rebuild_group_inputs
 from .report import Progress, ReplayReportBuilder
 from .traces import TraceComparison, check_trace
 
 if TYPE_CHECKING:
-    from tclearn.simulation.runs.inputs import RunInputs
+    from tclearn.simulation.runs.reading.inputs import RunInputs
 
     from .timeline import Timeline
 

@@ -31,7 +31,7 @@ from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.salts import Records
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.coalition.workers import Pending, Workers
-from tclearn.simulation.runs.walk import ChainStep
+from tclearn.simulation.runs.stored.walk import ChainStep
 
 from .differences import Kind, Place
 from .distance import measure_distance

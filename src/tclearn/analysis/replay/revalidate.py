@@ -38,7 +38,7 @@ from tclearn.simulation.coalition.hospital.validation import (
 )
 from tclearn.simulation.coalition.learning.building import Flaw, are_close
 from tclearn.simulation.coalition.learning.validator import stated_scores
-from tclearn.simulation.runs.walk import BrokenBlock, ChainStep
+from tclearn.simulation.runs.stored.walk import BrokenBlock, ChainStep
 
 from .differences import Kind
 from .recomputation import Recomputation, read_in_lockstep

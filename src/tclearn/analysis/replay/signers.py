@@ -14,7 +14,7 @@ from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.keyring import Keyring
 from tclearn.ledger.seal_verification import sealed_statements, signature_check
 from tclearn.ledger.signatures import find_signature_error
-from tclearn.simulation.runs.walk import ChainStep
+from tclearn.simulation.runs.stored.walk import ChainStep
 
 
 class Signers:

@@ -32,9 +32,7 @@ from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.engine.resume_point import BARRIER_FOLDER
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.inputs import RunInputs
-from tclearn.simulation.runs.measuring import begin_summary, write_results
-from tclearn.simulation.runs.performance import PREDICTIONS_FILE
+from tclearn.simulation.runs.reading.inputs import RunInputs
 from tclearn.simulation.runs.summary import (
     FAILED,
     RUNNING,
@@ -42,6 +40,8 @@ from tclearn.simulation.runs.summary import (
     read_summary_json,
     read_summary_or_unknown,
 )
+from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE
+from tclearn.simulation.runs.writing.measuring import begin_summary, write_results
 from tclearn.simulation.screening.result import Screening
 from tclearn.simulation.screening.trial import predict_screening
 

@@ -16,7 +16,7 @@ from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
 from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
 from tclearn.simulation.coalition.workers import Pending, Workers
-from tclearn.simulation.runs.walk import ChainStep
+from tclearn.simulation.runs.stored.walk import ChainStep
 
 
 @dataclass(frozen=True, slots=True)

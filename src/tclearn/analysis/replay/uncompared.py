@@ -18,7 +18,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import MembershipNotice, QualityNotice, RollBackNotice
 from tclearn.ledger.state import ChainState, build_roster
 from tclearn.simulation.coalition.learning.participation import sample_authors
-from tclearn.simulation.runs.walk import ChainStep
+from tclearn.simulation.runs.stored.walk import ChainStep
 
 _ON_MERIT: Final = frozenset(
     {

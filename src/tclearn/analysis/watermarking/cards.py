@@ -19,7 +19,7 @@ from tclearn.fl.weight_import import import_weights
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
-from tclearn.simulation.runs.models import RecordedModel, voting_keys
+from tclearn.simulation.runs.reading.models import RecordedModel, voting_keys
 
 from .errors import CardError, MarkError
 from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement

@@ -22,10 +22,10 @@ from tclearn.loading.data import split_cohort
 from tclearn.osutil.files import check_new, write_new
 from tclearn.osutil.unpacked import check_changeable
 from tclearn.simulation.coalition.keys import voting_key
-from tclearn.simulation.runs.models import RecordedModel, recorded_model
-from tclearn.simulation.runs.recorded import locate_run_data, read_run_scenario
-from tclearn.simulation.runs.scenario_check import check_committed
-from tclearn.simulation.runs.secret_file import read_secret
+from tclearn.simulation.runs.reading.models import RecordedModel, recorded_model
+from tclearn.simulation.runs.reading.scenario_check import check_committed
+from tclearn.simulation.runs.stored.recorded import locate_run_data, read_run_scenario
+from tclearn.simulation.runs.stored.secret_file import read_secret
 
 from .cards import card_path, load, sign_model_card, verify_card
 from .errors import MarkError

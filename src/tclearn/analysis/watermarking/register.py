@@ -18,7 +18,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.ledger.storage.durability import open_regular, replace_file
-from tclearn.simulation.runs.models import RecordedModel
+from tclearn.simulation.runs.reading.models import RecordedModel
 
 from .errors import MarkError
 from .statements import STATEMENT_SIZE_MAX, sign_statement, verify_statement

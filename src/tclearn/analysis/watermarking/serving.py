@@ -18,8 +18,8 @@ from tclearn.fl.pipeline import PreprocessingModel
 from tclearn.fl.training.numerics import pin
 from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
 from tclearn.simulation.coalition.learning.architecture import build_architecture
-from tclearn.simulation.runs.models import RecordedModel, check_frozen
-from tclearn.simulation.runs.recorded import locate_run_data
+from tclearn.simulation.runs.reading.models import RecordedModel, check_frozen
+from tclearn.simulation.runs.stored.recorded import locate_run_data
 
 from .errors import MarkError
 

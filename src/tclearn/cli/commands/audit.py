@@ -91,7 +91,7 @@ def audit(
     from tclearn.osutil.engines.choice import EngineChoice
     from tclearn.reports.audit_report import ReportPaths, check_report_file, write_report
     from tclearn.reports.console.audit import audit_output
-    from tclearn.simulation.runs.audit_files import write_evidence
+    from tclearn.simulation.runs.reading.audit_files import write_evidence
 
     planned = plan_audit(
         directory,
@@ -141,7 +141,7 @@ def share(
     Exit status: 0 valid, 1 invalid, 2 not written, 3 incomplete.
     """
     from tclearn.reports.console.share import share_output
-    from tclearn.simulation.runs.sharing import share_run
+    from tclearn.simulation.runs.reading.sharing import share_run
 
     with progress_bar() as bar:
         bar.step("copying and auditing")
@@ -165,7 +165,7 @@ def pack(
     Exit status: 0 written, 2 usage or I/O.
     """
     from tclearn.reports.console.pack import pack_output
-    from tclearn.simulation.runs.packing import pack_run
+    from tclearn.simulation.runs.reading.packing import pack_run
 
     with progress_bar() as bar:
         packed = pack_run(directory, out, partial(bar.step, "packing"))
@@ -183,8 +183,8 @@ def anchor(
     """
     from tclearn.osutil.files import sibling_path
     from tclearn.reports.console.audit import anchor_output
-    from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
-    from tclearn.simulation.runs.audit_files import write_anchor
+    from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
+    from tclearn.simulation.runs.reading.audit_files import write_anchor
 
     path = out or sibling_path(directory, ANCHOR_SUFFIX)
     return anchor_output(write_anchor(directory, path, renew=out is None), path, directory)

@@ -34,7 +34,7 @@ ReplicaOption = Annotated[
 def log(directory: RunArgument, replica: ReplicaOption = None) -> Output:
     """List the history of a replica, one block per line."""
     from tclearn.reports.console.ledger import log_output
-    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.reading.history import replica_directory
 
     return log_output(replica_directory(directory, replica))
 
@@ -47,7 +47,7 @@ def show(
 ) -> Output:
     """Show one block with its votes and validation results."""
     from tclearn.reports.console.ledger import block_output
-    from tclearn.simulation.runs.history import entry_at, replica_directory
+    from tclearn.simulation.runs.reading.history import entry_at, replica_directory
 
     return block_output(entry_at(replica_directory(directory, replica), height), directory)
 
@@ -60,7 +60,7 @@ def model_at(
 ) -> Output:
     """Show the model and the members at a height or time, and any later rollback."""
     from tclearn.reports.console.ledger import model_output
-    from tclearn.simulation.runs import history
+    from tclearn.simulation.runs.reading import history
 
     return model_output(
         history.model_at(history.replica_directory(directory, replica), when), directory
@@ -71,8 +71,8 @@ def model_at(
 def members_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
     """Show the members at a height or time, with their status and keys."""
     from tclearn.reports.console.chain_state import members_output
-    from tclearn.simulation.runs.chain_position import state_at
-    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.reading.chain_position import state_at
+    from tclearn.simulation.runs.reading.history import replica_directory
 
     return members_output(state_at(replica_directory(directory, replica), when))
 
@@ -81,8 +81,8 @@ def members_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOptio
 def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption = None) -> Output:
     """Show the blocks of data that the members and G had at a height or time."""
     from tclearn.reports.console.chain_state import data_output
-    from tclearn.simulation.runs.chain_position import state_at
-    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.reading.chain_position import state_at
+    from tclearn.simulation.runs.reading.history import replica_directory
 
     return data_output(state_at(replica_directory(directory, replica), when))
 
@@ -91,8 +91,8 @@ def data_at(directory: RunArgument, when: WhenArgument, replica: ReplicaOption =
 def recalls(directory: RunArgument, replica: ReplicaOption = None) -> Output:
     """List recalls and other rollbacks: evidence, votes, withdrawn models, members concerned."""
     from tclearn.reports.console.recalls import recalls_output
-    from tclearn.simulation.runs.history import replica_directory
-    from tclearn.simulation.runs.recalls import rollbacks
+    from tclearn.simulation.runs.reading.history import replica_directory
+    from tclearn.simulation.runs.stored.recalls import rollbacks
 
     return recalls_output(rollbacks(replica_directory(directory, replica)))
 
@@ -101,7 +101,7 @@ def recalls(directory: RunArgument, replica: ReplicaOption = None) -> Output:
 def opinions(directory: RunArgument, replica: ReplicaOption = None) -> Output:
     """List the models that experts have rated, the best first: median, mean, and score on G."""
     from tclearn.reports.console.ledger import ratings_output
-    from tclearn.simulation.runs.history import rated_models, replica_directory
+    from tclearn.simulation.runs.reading.history import rated_models, replica_directory
 
     return ratings_output(rated_models(replica_directory(directory, replica)))
 
@@ -118,7 +118,7 @@ def export(
     """Export a replica: every block as a line of JSON, or the history as CSV."""
     from tclearn.osutil.files import new_text
     from tclearn.reports.console.ledger import csv_lines, json_lines
-    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.reading.history import replica_directory
 
     lines = (csv_lines if as_csv else json_lines)(replica_directory(directory, replica))
     if out is None:
@@ -170,7 +170,11 @@ def prove(
     from tclearn.ledger.errors import StoreError
     from tclearn.ledger.transparency.proofs import format_proof, proof_file, prove_inclusion
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.runs.history import covering_checkpoint, entry_at, replica_directory
+    from tclearn.simulation.runs.reading.history import (
+        covering_checkpoint,
+        entry_at,
+        replica_directory,
+    )
 
     folder = replica_directory(directory, replica)
     note = covering_checkpoint(folder, height)
@@ -205,7 +209,7 @@ def policy(directory: RunArgument, replica: ReplicaOption = None) -> Output:
     from tclearn.ledger.evidence.reading import read_trusted_chain
     from tclearn.ledger.storage.segments import segment_path
     from tclearn.ledger.transparency.policy import default_policy, format_policy
-    from tclearn.simulation.runs.history import replica_directory
+    from tclearn.simulation.runs.reading.history import replica_directory
 
     trusted = read_trusted_chain(segment_path(replica_directory(directory, replica), 0))
     return Output([Verbatim(format_policy(default_policy(trusted)).decode())])

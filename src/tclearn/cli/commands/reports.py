@@ -85,8 +85,8 @@ def principles(directory: NewestRunArgument) -> Output:
     from tclearn.analysis.run_measurements import measure
     from tclearn.reports.console.principles import principles_output
     from tclearn.reports.principles import principles as assess
-    from tclearn.simulation.runs.results import load_run
-    from tclearn.simulation.runs.scenario_check import check_committed
+    from tclearn.simulation.runs.reading.results import load_run
+    from tclearn.simulation.runs.reading.scenario_check import check_committed
 
     run = load_run(directory)
     check_committed(run.path, run.scenario)
@@ -117,8 +117,8 @@ def compare(
     from tclearn.reports.comparison_report import comparison_page
     from tclearn.reports.console.compare import comparison_output
     from tclearn.reports.document import render
-    from tclearn.simulation.runs.anchoring import ANCHOR_SUFFIX
-    from tclearn.simulation.runs.results import load_run
+    from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
+    from tclearn.simulation.runs.reading.results import load_run
 
     if html is not None:
         check_page(html, "--html")
@@ -157,7 +157,7 @@ def replay(
 
     Exit status: 0 the same, 1 it differs, 2 usage or I/O, 3 incomplete.
     """
-    from tclearn.simulation.runs.results import load_run
+    from tclearn.simulation.runs.reading.results import load_run
 
     instances = _instances(load_run(directory).scenario, directory, node)
     with progress_bar() as bar:
@@ -224,7 +224,7 @@ def sees(
     Exit status: 0 shown, 1 the replay differs, 2 usage or I/O, 3 it cannot be repeated.
     """
     from tclearn.analysis.leakage.quantum_horizon import read_years
-    from tclearn.simulation.runs.results import load_run
+    from tclearn.simulation.runs.reading.results import load_run
     from tclearn.simulation.runs.summary_text import secrecy_limit
 
     limit = secrecy_limit(load_run(directory).scenario)  # refuses a non-run before torch loads

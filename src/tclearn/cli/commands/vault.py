@@ -116,7 +116,7 @@ def model(
 ) -> Output:
     """Researcher: encrypt the model of a run for one vault."""
     from tclearn.osutil.files import write_new
-    from tclearn.simulation.runs.vault_model import encrypt_run_model
+    from tclearn.simulation.runs.reading.vault_model import encrypt_run_model
     from tclearn.simulation.screening.vault.files import PublicKeyFile, fingerprint, read, to_bytes
 
     with progress_bar() as bar:
@@ -154,7 +154,7 @@ def screen(
     with progress_bar() as bar:
         advance = partial(bar.advance, bar.add_task("screening", total=store.visit_count()))
         if model.is_dir():
-            from tclearn.simulation.runs.vault_model import encrypt_run_model
+            from tclearn.simulation.runs.reading.vault_model import encrypt_run_model
 
             encrypted, readers = encrypt_run_model(model, store.public_key), "anybody with the run"
         else:

@@ -10,7 +10,7 @@ from tclearn.formatting.humanize import seconds, short_digest
 from tclearn.formatting.parts import Output, Table
 from tclearn.ledger.data_commitments import RecordedBlock
 from tclearn.ledger.state import ChainState
-from tclearn.simulation.runs.chain_position import year_of
+from tclearn.simulation.runs.reading.chain_position import year_of
 
 _ROUNDED = (
     "Counts are those on arrival, rounded up to tens for each block. Height, quality and root are "

@@ -28,8 +28,8 @@ from tclearn.ledger.format.notice import (
 )
 from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.runs.history import Entry, ModelAt, RatedModel, block_row, entries
-from tclearn.simulation.runs.norm_proofs import rule_words
+from tclearn.simulation.runs.reading.history import Entry, ModelAt, RatedModel, block_row, entries
+from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from ..submitted import describe_submitted
 from .recalls import describe_evidence

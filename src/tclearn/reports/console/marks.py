@@ -7,7 +7,7 @@ from typing import Any
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.fl.watermarking.signs import Match, significant_matches
 from tclearn.formatting.parts import Output, Table
-from tclearn.simulation.runs.performance import describe_cut_off
+from tclearn.simulation.runs.summary_parts.performance import describe_cut_off
 
 
 def data_trace_output(matches: tuple[Match, ...]) -> Output:

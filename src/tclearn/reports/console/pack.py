@@ -3,7 +3,7 @@
 from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Facts, Output, unsure
 from tclearn.formatting.shell import command_line, quote_word
-from tclearn.simulation.runs.packing import PackedRun
+from tclearn.simulation.runs.reading.packing import PackedRun
 
 _WHOLE = (
     "The archive is not encrypted, and is as sensitive as the run and its data. For outsiders, "

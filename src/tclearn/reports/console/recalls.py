@@ -7,7 +7,7 @@ from typing import Any, Final
 from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds
 from tclearn.formatting.parts import Facts, Output, Part, bold
 from tclearn.ledger.format.recall import CHECKED, TRUSTED, RecallEvidence, RecallGround
-from tclearn.simulation.runs.recalls import Rollback
+from tclearn.simulation.runs.stored.recalls import Rollback
 
 _MEASURES: Final = {
     RecallGround.BACKDOOR: "effect of the trigger on G",

@@ -69,7 +69,7 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
             from ..shared_report import shared_page
 
             return shared_page(directory, facts.scenario or directory.name, progress)
-        from tclearn.simulation.runs.results import load_run
+        from tclearn.simulation.runs.reading.results import load_run
 
         from ..run_report import run_page
 

@@ -24,10 +24,10 @@ from tclearn.formatting.parts import (
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
-from tclearn.simulation.runs.norm_proofs import proven_words
-from tclearn.simulation.runs.records import years_table
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
+from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..advice import Advice, advise

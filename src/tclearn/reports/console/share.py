@@ -6,7 +6,7 @@ from tclearn.formatting.humanize import plural, size
 from tclearn.formatting.parts import Facts, Output, Part, unsure
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import Level
-from tclearn.simulation.runs.sharing import SharedCopy
+from tclearn.simulation.runs.reading.sharing import SharedCopy
 
 
 def share_output(copy: SharedCopy) -> Output:

@@ -14,7 +14,7 @@ from tclearn.config.faults import Crash, Firewall, Silence
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.simulation.runs.results import RunResult
+from tclearn.simulation.runs.reading.results import RunResult
 
 from ..blocks import StoredBlock, block_anchor, block_look, read_rounds
 from ..branches import ChainTree

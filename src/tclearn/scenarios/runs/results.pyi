@@ -1,1 +1,1 @@
-from tclearn.simulation.runs.results import load_run as load_run
+from tclearn.simulation.runs.reading.results import load_run as load_run

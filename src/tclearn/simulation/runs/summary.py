@@ -18,14 +18,14 @@ from tclearn.ledger.storage.durability import read_regular
 
 from ..engine.findings import Status
 from ..screening.result import Screening
-from .defences import SearchResult
-from .dosing import DosingBaselines
 from .errors import ReportError
-from .norm_proofs import NormProofs
-from .performance import Performance
-from .recall_metrics import Drill, ReadOnlyPeriod
-from .records import RecordsResult
-from .selection import SelectionResult, Shortening
+from .summary_parts.defences import SearchResult
+from .summary_parts.dosing import DosingBaselines
+from .summary_parts.norm_proofs import NormProofs
+from .summary_parts.performance import Performance
+from .summary_parts.recall_metrics import Drill, ReadOnlyPeriod
+from .summary_parts.records import RecordsResult
+from .summary_parts.selection import SelectionResult, Shortening
 
 RUNNING: Final = "running"
 """The status of a run that is in progress, or was killed."""

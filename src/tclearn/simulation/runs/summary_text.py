@@ -11,14 +11,14 @@ from tclearn.formatting.parts import Facts, Part, bold
 from tclearn.loading.scenario import has_plugins
 
 from ..engine.findings import Ending
-from .defences import defence_rows
-from .dosing import dosing_rows
-from .norm_proofs import proof_rows
-from .performance import performance_rows
-from .recall_metrics import drill_rows, read_only_words
-from .records import record_rows
-from .selection import describe_shortening, selection_rows
 from .summary import FAILED, RUNNING, Cheats, InvariantResult, PrivacySummary, Summary
+from .summary_parts.defences import defence_rows
+from .summary_parts.dosing import dosing_rows
+from .summary_parts.norm_proofs import proof_rows
+from .summary_parts.performance import performance_rows
+from .summary_parts.recall_metrics import drill_rows, read_only_words
+from .summary_parts.records import record_rows
+from .summary_parts.selection import describe_shortening, selection_rows
 
 SENSITIVE = "as sensitive as the data; tclearn share copies its public files"
 """What a summary says of the folder of a run."""

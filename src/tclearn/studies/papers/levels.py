@@ -11,7 +11,7 @@ from tclearn.analysis.leakage.matrix import (
 )
 from tclearn.analysis.replay.repetition import replay_in_scratch
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.inputs import RunInputs
+from tclearn.simulation.runs.reading.inputs import RunInputs
 
 from ..cell import build_scenario
 from ..family import Cell

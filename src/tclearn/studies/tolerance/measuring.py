@@ -176,7 +176,7 @@ def _parse_margin(margin: str | float) -> str:
 
 
 def _run_fork(scenario: Scenario, members: Members, path: Path) -> ForkRun:
-    from tclearn.simulation.runs.running import run  # loads torch
+    from tclearn.simulation.runs.writing.running import run  # loads torch
 
     run(design_fork(scenario, members), path)
     findings = audit_run(path).findings

@@ -1,0 +1,117 @@
+"""Measures recalls and read-only periods from the files of a run, which survive a resumption."""
+
+import json
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path
+from typing import Any
+
+from tclearn.fl.model import Weights, from_bytes
+from tclearn.ledger.format.recall import RecallEvidence, RecallGround
+
+from ...coalition.bootstrap import Coalition
+from ...coalition.evaluation import score_on_test, trigger_success
+from ...coalition.outcome import Outcome
+from ...engine.directory import RunDirectory
+from ..stored.recalls import Ancestor, Rollback, rollbacks
+from ..summary_parts.recall_metrics import Drill, DrilledRecall, ReadOnlyPeriod
+
+
+def _read_events(trace: Path, *events: str) -> Iterator[dict[str, Any]]:
+    """Yield the trace lines of some events; the others, up to millions, are not parsed."""
+    wanted = {event.encode() for event in events}
+    with trace.open("rb") as file:
+        for line in file:
+            if line.partition(b'"event": "')[2].partition(b'"')[0] in wanted:
+                yield json.loads(line)
+
+
+def read_only_periods(trace: Path) -> tuple[ReadOnlyPeriod, ...]:
+    """The read-only periods of all hospitals, in the order of their start."""
+    periods: list[ReadOnlyPeriod] = []
+    running: dict[str, int] = {}
+    for line in _read_events(trace, "read-only", "read-write", "recover"):
+        if line["event"] == "read-only":
+            running[line["at"]] = len(periods)
+            periods.append(ReadOnlyPeriod(line["at"], line["serves"], line["time_us"]))
+        elif (index := running.pop(line["at"], None)) is not None:
+            periods[index] = replace(periods[index], until_us=line["time_us"])
+    return tuple(periods)
+
+
+def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcome) -> Drill:
+    """Measure the recalls on the replica of the first correct hospital."""
+    instance = next(
+        row.instance for row in outcome.instances if row.chain_head == outcome.chain_head
+    )
+    alarms: list[dict[str, Any]] = []
+    recorded_us: dict[int, int] = {}
+    for line in _read_events(directory.trace, "alarm", "append"):
+        if line["event"] == "alarm":
+            alarms.append(line)
+        else:
+            recorded_us.setdefault(line["height"], line["time_us"])
+    recalls, rejected = [], 0
+    for each in rollbacks(directory.ledger(instance)):
+        evidence, author = each.notice.recall, each.notice.author
+        earlier = [line for line in alarms if line["height"] < each.height]
+        answered = [line for line in earlier if each.accepted or line["at"] == author]
+        alarms = [line for line in alarms if line not in answered]
+        if evidence is not None and each.accepted:
+            since = (line["time_us"] for line in answered if line["height"] > each.notice.height)
+            times = min(since, default=each.time_us), recorded_us[each.height]
+            recalls.append(_measure_recall(each, evidence, directory, coalition, *times))
+        rejected += evidence is not None and not each.accepted
+    waiting = {line["at"] for line in alarms if not _is_rekeyed(line, outcome)}
+    return Drill(tuple(recalls), rejected, tuple(sorted(waiting)))
+
+
+def _is_rekeyed(alarm: dict[str, Any], outcome: Outcome) -> bool:
+    """Whether an alarm was answered by a new key; without a forged model, no recall follows."""
+    later = (row.about for row in outcome.rounds if row.height > alarm["height"])
+    return alarm["ground"] == RecallGround.LEAKED_KEY and f"replace of {alarm['at']}" in later
+
+
+def _measure_recall(
+    rollback: Rollback,
+    evidence: RecallEvidence,
+    directory: RunDirectory,
+    coalition: Coalition,
+    alarm_us: int,
+    recorded_us: int,
+) -> DrilledRecall:
+    def is_poisoned(model: Ancestor) -> bool:
+        return any(
+            each.active(model.round) and not (each.stolen_key and node in model.rekeyed)
+            for node in model.records
+            for each in coalition.poisonings.get(node, ())
+        )
+
+    def change(measure: Callable[[Coalition, Weights], int | None]) -> tuple[int, int] | None:
+        if not len(coalition.cohort.test_set):
+            return None
+        files = (directory.models.get(each.file) for each in rollback.models)
+        before, after = (measure(coalition, from_bytes(coalition.plan.model, f)) for f in files)
+        return None if before is None or after is None else (before, after)
+
+    # The clock starts with the attack, also if the recall does not reach back to its beginning.
+    missed = list(takewhile(is_poisoned, reversed(rollback.kept)))
+    poisoned = list(filter(is_poisoned, rollback.withdrawn))
+    starts = [each.time_us for each in (*missed, *poisoned) if each.time_us <= alarm_us]
+    return DrilledRecall(
+        height=rollback.height,
+        author=rollback.notice.author,
+        ground=evidence.ground.value,
+        reason=rollback.notice.reason,
+        checkable=evidence.ground.is_checkable,
+        back_to=rollback.notice.height,
+        withdrawn=len(rollback.withdrawn),
+        rounds_lost=rollback.rounds_lost,
+        detect_us=alarm_us - min(starts, default=rollback.withdrawn[0].time_us),
+        contain_us=recorded_us - alarm_us,
+        poisoned_withdrawn=len(poisoned),
+        poisoned_kept=sum(map(is_poisoned, rollback.kept)),
+        test_score=change(score_on_test),
+        trigger_success=change(trigger_success),
+    )

@@ -1,0 +1,111 @@
+"""Warns of a final model that is not worth having, which no invariant would show."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from tclearn.fl.data import Samples
+from tclearn.fl.model import from_bytes
+from tclearn.fl.performance import Evaluation, Metric
+from tclearn.fl.sampling_error import jackknife, standard_error
+from tclearn.fl.scoring import Score, tally
+from tclearn.fl.tasks import CLASSIFICATION, Tallies, Task
+from tclearn.fl.text import quote_cell
+from tclearn.formatting.humanize import percent
+
+from ...coalition.bootstrap import Coalition
+from ...coalition.evaluation import HeldOutScores
+from ...coalition.held_out import quality_score
+from ...coalition.learning.first_model import score_constant
+
+CLEAR_ERRORS: Final = 2
+"""The standard errors of a difference that a clear loss exceeds."""
+CLEAR_LOSS_PPM: Final = 20_000
+"""A smaller loss is never clear, however many patients show it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """Compares models by one score on the same patients."""
+
+    task: Task
+    score: Score
+    samples: Samples
+
+    def mean_score(self, models: Sequence[Tallies]) -> int | None:
+        """The mean score of some models, in millionths; None if none has a score."""
+        scores = [self.task.score(self.score, each) for each in models]
+        defined = [each for each in scores if each is not None]
+        return sum(defined) // len(defined) if defined else None
+
+    def is_clearly_worse(self, model: Tallies, rivals: Sequence[Tallies]) -> bool:
+        """Whether a model is below the mean of its rivals by more than chance, and by enough."""
+        own_ppm = self.mean_score([model])
+        rival_ppm = self.mean_score(rivals)
+        if own_ppm is None or rival_ppm is None or rival_ppm - own_ppm <= CLEAR_LOSS_PPM:
+            return False
+        models = model, *rivals
+        replicates = [jackknife(self.task, self.score, each, self.samples) for each in models]
+        if None in replicates:
+            return False  # too few patients for a standard error
+        scores = np.array(replicates)
+        losses = scores[1:].sum(axis=0) // len(rivals) - scores[0]
+        return rival_ppm - own_ppm > CLEAR_ERRORS * standard_error(losses.tolist())
+
+
+def warn_of_bad_model(coalition: Coalition, on_test: HeldOutScores) -> Iterator[str]:
+    """Yield a sentence if the final model loses on T to a simple alternative, and any remedy."""
+    plan = coalition.plan
+    task = plan.model.task
+    test_set = coalition.cohort.test_set
+    if task is CLASSIFICATION and len(np.unique(test_set.labels)) == 1:
+        return  # such a T favours a constant over any useful model
+    comparison = Comparison(task, quality_score(plan), test_set)
+    final_ppm = comparison.mean_score([on_test.tallies])
+    if final_ppm is None:
+        return
+    findings = list(_list_better_models(coalition, on_test, comparison))
+    constant_ppm = score_constant(plan, test_set, comparison.score)
+    if constant_ppm is not None and final_ppm <= constant_ppm:
+        findings.insert(0, f"no better than a constant prediction ({percent(constant_ppm)})")
+    if findings:
+        name = "balanced accuracy" if task is CLASSIFICATION else comparison.score
+        measured = f"the final model's {name} on T is {percent(final_ppm)}"
+        yield f"{measured}, which is {', and '.join(findings)}"
+    if task is CLASSIFICATION and on_test.rows is not None:
+        yield from _warn_of_one_class(coalition, on_test.rows)
+
+
+def _list_better_models(
+    coalition: Coalition, on_test: HeldOutScores, comparison: Comparison
+) -> Iterator[str]:
+    """Yield a phrase for each alternative to the coalition that clearly beats its model."""
+    spec = coalition.plan.model
+    first = from_bytes(spec, coalition.first_model.file)
+    alone = (on_test.baselines or {}).get("local", ())
+    alternatives = {
+        "the first model": [tally(spec, first, comparison.samples, comparison.score)],
+        "the mean of the hospitals training alone": [each.tallies for each in alone],
+    }
+    for name, models in alternatives.items():
+        score_ppm = comparison.mean_score(models)
+        if score_ppm is not None and comparison.is_clearly_worse(on_test.tallies, models):
+            yield f"clearly worse than {name} ({percent(score_ppm)})"
+
+
+def _warn_of_one_class(coalition: Coalition, rows: Evaluation) -> Iterator[str]:
+    """Yield a sentence if a classifier gives every patient the same class; it may still rank."""
+    if rows.predictions is None or not np.isfinite(rows.predictions).all():
+        return
+    label, *others = np.unique(rows.predictions.argmax(axis=1))
+    if others:
+        return
+    name = coalition.cohort.class_names[label]
+    auroc = percent(rows.score_all(Metric("auroc", "auroc")))
+    remedy = "check training.class_weights"
+    if coalition.plan.training.class_weights is None:
+        remedy = "if another class is rare, set training.class_weights to balanced"
+    finding = f"the final model predicts the class {quote_cell(name)} for all of T"
+    yield f"{finding}, with an AUROC of {auroc}: {remedy}"

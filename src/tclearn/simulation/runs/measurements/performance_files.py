@@ -1,0 +1,137 @@
+"""Measures the final model and the baselines on T, and writes the folder ``test-set`` of a run.
+
+Studies do none of this. The predictions are patients' data, so only the owner may read the folder.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Cohort
+from tclearn.fl.model import parameter_count
+from tclearn.fl.performance import (
+    Evaluation,
+    Metric,
+    list_metrics,
+    prediction_columns,
+)
+from tclearn.fl.resampling import count_resamples
+from tclearn.fl.text import csv_text
+from tclearn.ledger.storage.record_list import write_private
+
+from ...coalition.bootstrap import Coalition
+from ...coalition.learning.scorable import reported_score
+from ...coalition.outcome import Outcome
+from ...engine.directory import RunDirectory
+from ..summary import Dimensions
+from ..summary_parts.performance import (
+    PREDICTIONS_FILE,
+    SCORE_COLUMNS,
+    SCORES_FILE,
+    Performance,
+    SiteScore,
+)
+
+SITES_MAX: Final = 100
+"""With more sites in T, only all of T is scored."""
+
+
+def measure_dimensions(scenario: Scenario, coalition: Coalition) -> Dimensions:
+    """Return the sizes of a run's data and model."""
+    spec, cohort = coalition.plan.model, coalition.cohort
+    row_counts = {
+        "training": sum(len(each.train) for each in cohort.shares),
+        "L": sum(len(each.local) for each in cohort.shares),
+        "G": len(cohort.global_set),
+        "T": len(cohort.test_set),
+    }
+    return Dimensions(
+        input_shape=cohort.image_shape or (spec.input_count,),
+        output_count=spec.class_count,
+        parameter_count=parameter_count(spec),
+        row_counts=None if scenario.keeps_blocks else row_counts,
+    )
+
+
+def write_performance(
+    directory: RunDirectory, scenario: Scenario, coalition: Coalition, outcome: Outcome
+) -> Performance | None:
+    """Write the scores and the predictions; nothing without T, or for a dosing policy."""
+    spec, cohort = coalition.plan.model, coalition.cohort
+    reported = reported_score(spec.task, coalition.plan.thresholds.score)
+    if outcome.on_test is None or outcome.on_test.rows is None:
+        return None
+    metrics, test_set = list_metrics(spec, reported, cohort.target_names), cohort.test_set
+    own = outcome.on_test.rows
+    models = outcome.on_test.baselines or {}
+    baselines = {name: [each.rows for each in group if each.rows] for name, group in models.items()}
+    resamples, scores = count_resamples(len(test_set)), list[SiteScore]()
+    for number, (site, rows) in enumerate(group_by_site(cohort)):
+        rng = stream(scenario.seed, f"bootstrap/{number}")
+        intervals = own.intervals(metrics, rows, resamples, rng)
+        for metric, interval in zip(metrics, intervals, strict=True):
+            score = own.score(metric, rows)
+            scores.append(
+                SiteScore(
+                    site=site,
+                    metric=metric.name,
+                    row_count=int(metric.select(test_set, rows).sum()),
+                    score=score,
+                    interval=None if score is None else interval,
+                    baselines=dict(_score_baselines(baselines, metric, rows)),
+                )
+            )
+    if scenario.keeps_blocks:
+        scores = [replace(each, row_count=None) for each in scores]
+    columns = {**_identify_rows(cohort), **dict(prediction_columns(own, cohort, metrics[0]))}
+    tables = {
+        SCORES_FILE: csv_text((SCORE_COLUMNS, *(each.cells for each in scores))),
+        PREDICTIONS_FILE: csv_text((columns, *zip(*columns.values(), strict=True))),
+    }
+    with directory.writing():
+        for name, text in tables.items():
+            write_private(directory.path / name, text.encode())
+    is_binary = any(metric.label is not None for metric in metrics)
+    positive = cohort.class_names[1] if is_binary else None
+    return Performance(
+        positive=positive,
+        resamples=resamples,
+        scores=tuple(scores),
+        cut_off=None if own.cut_off is None else own.cut_off.probability,
+    )
+
+
+def group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:
+    """Yield all rows of T, and then those of each site."""
+    yield None, np.arange(len(cohort.test_set))
+    if cohort.sites is not None:
+        sites = cohort.sites[cohort.test_set.source_rows]
+        if 1 < len(present := np.unique(sites)) <= SITES_MAX:
+            yield from (
+                (cohort.site_names[each], np.flatnonzero(sites == each)) for each in present
+            )
+
+
+def _score_baselines(
+    baselines: Mapping[str, Sequence[Evaluation]], metric: Metric, rows: NDArray[np.intp]
+) -> Iterator[tuple[str, int]]:
+    """Yield the mean score of each baseline's models."""
+    for name, evaluations in baselines.items():
+        scores = [score for each in evaluations if (score := each.score(metric, rows)) is not None]
+        if scores:
+            yield name, sum(scores) // len(scores)
+
+
+def _identify_rows(cohort: Cohort) -> dict[str, Sequence[object]]:
+    rows = cohort.test_set.source_rows
+    if rows is None:
+        return {}
+    columns: dict[str, Sequence[object]] = {"row": (rows + 1).tolist()}
+    if cohort.sites is not None:
+        columns["site"] = [cohort.site_names[each] for each in cohort.sites[rows]]
+    return columns

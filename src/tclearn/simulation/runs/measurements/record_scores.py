@@ -1,0 +1,166 @@
+"""Measures on T what arrivals gained and what unlearning cost, from the ledger of a run."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection
+from tclearn.fl.data.timeline import NEVER, Timeline
+from tclearn.fl.dp import number_patients
+from tclearn.fl.model import from_bytes
+from tclearn.fl.row_counts import RowCounts
+from tclearn.fl.scoring import try_evaluate
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.data_commitments import UNLEARNING
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.notice import RollBackNotice
+from tclearn.ledger.models import AcceptedModel
+from tclearn.ledger.storage.blobs import BlobStore
+
+from ...coalition.bootstrap import Coalition, bootstrap
+from ...coalition.fl_only import models_by_round
+from ...coalition.learning.scorable import reported_score
+from ..stored.walk import ChainStep, walk
+from ..summary_parts.records import RecordsResult, UnlearningCost, YearScore
+
+_POINT_PPM: Final = 10_000
+
+_Scorer = Callable[[bytes | AcceptedModel, int], int | None]
+"""The score of a model on the T of a round; None if that is empty."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Moment:
+    """The chain after one record."""
+
+    round: int
+    time_us: int
+    model: AcceptedModel
+    rows: int
+    unlearned_by: str | None
+
+
+def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> RecordsResult | None:
+    """The result of a run; None if it does not keep its data in blocks."""
+    data, plan, blobs = coalition.data, coalition.plan, BlobStore(run / BLOBS_FOLDER)
+    if data is None:
+        return None
+
+    def score(model: bytes | AcceptedModel, round_number: int) -> int | None:
+        samples = data.timeline.test_set_at(round_number)
+        if not len(samples):
+            return None
+        file = model if isinstance(model, bytes) else blobs.get(model.model.file)
+        kind = reported_score(plan.model.task, plan.thresholds.score)
+        return try_evaluate(plan.model, from_bytes(plan.model, file), samples, kind)
+
+    moments = []
+    for step in walk(choose_reference(run).directory):
+        if isinstance(step, ChainStep):
+            moments.append(_moment(step))
+            last = step.after
+    return RecordsResult(
+        years=tuple(_years(scenario, plan.random_secret, moments, score)),
+        withdrawn=rounded_count(_withdrawn_count(data.timeline)),
+        not_unlearned=tuple(
+            node
+            for node in scenario.hospitals
+            if data.before_withdrawn(node, last, scenario.rounds)
+        ),
+        unlearning=tuple(_costs(moments, score)),
+    )
+
+
+def published_row_counts(scenario: Scenario, coalition: Coalition) -> RowCounts | None:
+    """The row counts for a run's summary, which must not show that one more patient withdrew."""
+    rows = coalition.cohort.row_counts
+    if rows is None or not (scenario.data.files or rows.never_arrived):
+        return None
+    arrived = rows.withdrawn + rows.used
+    withdrawn = min(rounded_count(rows.withdrawn), arrived)
+    return replace(rows, withdrawn=withdrawn, used=arrived - withdrawn)
+
+
+def _moment(step: ChainStep) -> _Moment:
+    state, author = step.after, None
+    match step.block.core.type, step.block.core.body:
+        case RecordType.ROLL_BACK, RollBackNotice() as notice if notice.reason == UNLEARNING:
+            author = notice.author
+        case _:
+            pass
+    return _Moment(
+        round=state.round_count,
+        time_us=state.time_us,
+        model=state.models[-1],
+        rows=sum(state.consented[node] for node in state.members.nodes),
+        unlearned_by=author,
+    )
+
+
+def _withdrawn_count(timeline: Timeline) -> int:
+    own = (*timeline.train, *timeline.local, *timeline.experts)
+    sets = (*own, timeline.global_set, timeline.test_set)
+    return sum(
+        len(np.unique(number_patients(each.samples)[each.withdrawn_from < NEVER])) for each in sets
+    )
+
+
+def _years(
+    scenario: Scenario, secret: bytes | None, moments: Sequence[_Moment], score: _Scorer
+) -> Iterator[YearScore]:
+    section, last = scenario.data.arrivals, min(moments[-1].round, scenario.rounds)
+    if section is None or not last or score(moments[0].model, last) is None:
+        return
+    length = section.rounds_per_year
+    ends = {each.round: each for each in moments if 0 < each.round <= last}
+    ends = {number: each for number, each in ends.items() if number % length == 0 or number == last}
+    unused = scenario.data.model_copy(
+        update={"arrivals": section.model_copy(update={"used": False})}
+    )
+    without_arrivals = scenario.model_copy(update={"data": unused})
+    baseline = _undisturbed_models(without_arrivals, secret, ends.keys())
+    for number, moment in ends.items():
+        ours, theirs = score(moment.model, number), score(baseline[number], number)
+        if ours is not None and theirs is not None:
+            year = -(-number // length)
+            yield YearScore(
+                year=year, round=number, rows=moment.rows, coalition=ours, first_data=theirs
+            )
+
+
+def _undisturbed_models(
+    scenario: Scenario, secret: bytes | None, rounds: Set[int]
+) -> Mapping[int, bytes]:
+    """The models after some rounds if all hospitals only train, validate and vote."""
+    without = {"faults": (), "notices": (), "proof": None, "protection": None}
+    plain = scenario.model_copy(update={**without, "protocol": ProtocolSection(quarantine_after=0)})
+    # With the secret of the run, an audit draws the same privacy noise.
+    coalition = bootstrap(plain, random_secret=secret)
+    return {number: file for number, file in models_by_round(plain, coalition) if number in rounds}
+
+
+def _costs(moments: Sequence[_Moment], score: _Scorer) -> Iterator[UnlearningCost]:
+    for height, moment in enumerate(moments):
+        if moment.unlearned_by is None:
+            continue
+        before = score(moments[height - 1].model, moment.round)
+        cost = UnlearningCost(
+            hospital=moment.unlearned_by,
+            round=moment.round,
+            back_to=moments[moment.model.height].round,
+            score_before=before,
+            score_after=score(moment.model, moment.round),
+        )
+        for later in moments[height:]:
+            reached = score(later.model, moment.round)
+            if before is not None and reached is not None and reached >= before - _POINT_PPM:
+                took = later.round - moment.round, later.time_us - moment.time_us
+                cost = replace(cost, recovery_rounds=took[0], recovery_us=took[1])
+                break
+        yield cost

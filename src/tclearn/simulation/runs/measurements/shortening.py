@@ -1,0 +1,63 @@
+"""The honest hospitals whose updates selection has shortened a lot, and whether size is why."""
+
+import math
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from statistics import median, median_low
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.config.scenario import Scenario
+from tclearn.fl.clipping import find_factors
+
+from ...coalition.bootstrap import Coalition
+from ...coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
+from ..summary_parts.selection import Shortening
+
+_SHARE_MIN: Final = 0.6
+"""An update that keeps less of its length counts as shortened a lot."""
+
+
+def find_shortening(
+    scenario: Scenario, coalition: Coalition, updates: Sequence[UpdateRow]
+) -> Shortening | None:
+    """The hospitals that lost much of their honest updates in a typical round; None if none did."""
+    plan = coalition.plan
+    rule = plan.selection
+    if rule is None or not rule.clips:
+        return None
+    shares = _find_typical_shares(updates, rule.distrusted_count(len(scenario.hospitals)))
+    percents = {each: round(100 * share) for each, share in shares.items() if share < _SHARE_MIN}
+    if not percents:
+        return None
+    pairs = zip(scenario.hospitals, coalition.cohort.shares, strict=True)
+    steps = {str(hospital): plan.steps_of(len(share.train)) for hospital, share in pairs}
+    usual_steps = median_low(steps.values())
+    is_from_sizes = any(usual_steps < _SHARE_MIN * steps[each] for each in percents)
+    return Shortening(percents=percents, is_from_sizes=is_from_sizes)
+
+
+def _find_typical_shares(updates: Sequence[UpdateRow], faulty_count: int) -> Mapping[str, float]:
+    """By hospital, the median share of their length that its honest updates kept.
+
+    It is an estimate from the ranked updates; those that `admission` refused also move the radius.
+    """
+    rounds = defaultdict(list)
+    for row in updates:
+        if row.fate != UpdateOutcome.LEFT_OUT:
+            rounds[row.slot].append(row)
+    shares = defaultdict(list)
+    for rows in rounds.values():
+        factors = find_factors([_norm_of_weights(row.origin) for row in rows], faulty_count)
+        for row, factor in zip(rows, factors, strict=True):
+            if not row.origin.poisoned:
+                shares[hospital_of(row.instance)].append(factor)
+    return {hospital: median(each) for hospital, each in shares.items()}
+
+
+def _norm_of_weights(origin: Origin) -> float:
+    """The norm of an update as it was sent, without its running statistics."""
+    if not origin.statistics_norm or not math.isfinite(origin.norm):
+        return origin.sent_norm
+    statistics_share = min(1.0, origin.statistics_norm / origin.norm)
+    return origin.sent_norm * math.sqrt(1 - statistics_share**2)

@@ -1,0 +1,54 @@
+"""What a user should know about a run even though its invariants came out as expected."""
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names, plural
+
+from ...coalition.bootstrap import Coalition
+from ...coalition.outcome import Outcome
+from ...engine.findings import Ending
+from .loose_bound import warn_of_loose_bound
+from .model_quality import warn_of_bad_model
+
+_NAMES_MAX: Final = 12
+
+
+def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) -> Iterator[str]:
+    """Yield a sentence for each sign that the run's model or settings are poor."""
+    is_finished = outcome.ending is Ending.FINISHED
+    has_result = is_finished or outcome.accepted_count > 0
+    if is_finished and not outcome.accepted_count and not scenario.faults:
+        yield f"no model was accepted, although the scenario has no faults{_cause(outcome)}"
+    elif has_result and outcome.stopped_by is None and outcome.on_test is not None:
+        yield from warn_of_bad_model(coalition, outcome.on_test)
+    yield from outcome.warnings
+    yield from _warn_of_divergence(scenario, outcome)
+    yield from warn_of_loose_bound(scenario, coalition.plan, outcome.updates)
+
+
+def _warn_of_divergence(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
+    """Yield a sentence that names the hospitals whose honest training gave NaN or infinity."""
+    honest = [row for row in outcome.updates if not row.origin.poisoned]
+    diverged = [row.instance for row in honest if row.origin.diverged]
+    if not diverged:
+        return
+    names = abbreviate_names(sorted(set(diverged), key=natural_sort_key), _NAMES_MAX)
+    share = f"{len(diverged)} of {plural(len(honest), 'honest update')}"
+    is_noised = scenario.privacy is not None and scenario.privacy.level == "hospital"
+    effect = ", and were replaced by zeros" if is_noised or scenario.proof is not None else ""
+    yield (
+        f"training diverged at {names}: in {share}, values were not finite{effect}; "
+        "try a lower training.learning_rate"
+    )
+
+
+def _cause(outcome: Outcome) -> str:
+    reasons = Counter(each.reason for each in outcome.verdicts if not each.accept)
+    if not reasons:
+        return "; no candidate came to a vote"
+    reason, count = reasons.most_common(1)[0]
+    return f"; {count} of {reasons.total()} rejecting verdicts have the reason '{reason}'"

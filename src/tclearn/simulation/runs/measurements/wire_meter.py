@@ -1,0 +1,74 @@
+"""Encrypts every message of a run in real sessions, and measures what an outsider reads of them."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+from tclearn.config.errors import SimulationError
+from tclearn.config.rng import Secret
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.channel import ChannelError, SessionKeys, Suite
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.encoding import decode
+from tclearn.crypto.errors import EncodingError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.pair import PrivateKey
+
+from ...coalition.bootstrap import Coalition
+from ..summary import WireBytes
+from .wiretap import WireFrame, Wiretap, read_frames
+
+
+class WireMeter(Wiretap):
+    """A wiretap that tries to read each frame at once and keeps only the counts."""
+
+    def __init__(
+        self, seed: Secret, chain: Digest, keys: Mapping[NodeId, PrivateKey], suite: Suite | None
+    ) -> None:
+        super().__init__(seed, chain, keys, suite)
+        self.counted: WireBytes | None = WireBytes(0, 0, 0)
+        """The bytes so far; None once a message could not be measured."""
+        self._broken: dict[tuple[str, str], SessionKeys | None] = {}
+
+    def sent(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
+        """Measure a message. One without an encoding ends the measurement, and not the run."""
+        try:
+            if receivers and self.counted is not None:
+                super().sent(sender, receivers, message)
+        except (EncodingError, SimulationError):  # above 64 MiB, or of a user's protocol
+            self.counted = None
+
+    def record(self, frame: WireFrame) -> None:
+        """Count a frame."""
+        if self.counted is None:
+            return
+        now = _is_plaintext(frame.body)
+        later = now or any(read_frames([frame], self._without_x25519))
+        self.counted = WireBytes(
+            self.counted.sent + frame.size,
+            self.counted.readable + now * frame.size,
+            self.counted.readable_later + later * frame.size,
+        )
+
+    def _without_x25519(self, one: str, other: str) -> SessionKeys | None:
+        """The keys of a session, if breaking X25519 yields them from its handshake."""
+        pair = min(one, other), max(one, other)
+        if pair not in self._broken:
+            self._broken[pair] = None
+            with suppress(ChannelError):
+                self._broken[pair] = self.broken_session(self.exchanges[pair], x25519_only=True)
+        return self._broken[pair]
+
+
+def make_wire_meter(scenario: Scenario, coalition: Coalition) -> WireMeter | None:
+    """The meter of a run; None if its messages are not encrypted."""
+    if scenario.protection is None or not scenario.seals_messages:
+        return None
+    suite = Suite(scenario.protection.transport)
+    return WireMeter(coalition.plan.secret, coalition.chain_id, coalition.keys, suite)
+
+
+def _is_plaintext(body: bytes) -> bool:
+    try:
+        return isinstance(decode(body), dict)
+    except EncodingError:
+        return False

@@ -1,0 +1,114 @@
+"""Anchors of runs: the checkpoints of all replicas, to be kept in a safe place.
+
+A run writes one when it ends. It is useful only outside the run, because an attacker who can
+rewrite the ledger can also rewrite a file next to it.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.digest import Digest
+from tclearn.ledger.audit.cosigned import read_notes
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.errors import LedgerError, StoreError, Violation
+from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
+from tclearn.ledger.keyring import follow
+from tclearn.ledger.storage.durability import create_file, read_regular
+from tclearn.ledger.storage.segments import CHECKPOINT_FILE, read_records
+from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor
+
+from .. import RUNS_FOLDER
+from ..summary import Summary
+
+ANCHOR_SUFFIX: Final = ".anchor.json"
+"""The suffix after the name of a run."""
+ANCHORS_FOLDER: Final = "anchors"
+"""Holds the anchors of the runs in `RUNS_FOLDER`, where everything is a run."""
+ANCHORS_MAX: Final = 1000
+"""The most anchors of one name, each of an earlier run in the same place."""
+
+
+def write_run_anchor(run: Path, facts: Summary) -> Path | None:
+    """Write the anchor of a run that has just ended; None where there cannot be one.
+
+    It is next to the run; for runs in ``runs``, it is in the sibling folder ``anchors``.
+    """
+    ends = facts.replicas or {}
+
+    def head_of(directory: Path, height: int) -> Digest:
+        end = ends.get(directory.name)
+        if end is None or end.height != height:
+            return _head_at(directory, height)
+        return Digest(bytes.fromhex(end.chain_head))
+
+    with suppress(LedgerError, OSError):
+        chain_id = Digest(bytes.fromhex(facts.chain_id or ""))
+        content = format_anchor(
+            Anchor(chain_id, tuple(_anchor_replicas(run, head_of, _last_written)))
+        )
+        for path in _candidate_paths(run):
+            with suppress(FileExistsError):
+                create_file(path, content)
+                return path
+    return None
+
+
+def _candidate_paths(run: Path) -> Iterator[Path]:
+    place = run if run.name not in ("", "..") else run.resolve()
+    folder = place.parent
+    if folder.name == RUNS_FOLDER.name:
+        folder = folder.with_name(ANCHORS_FOLDER)
+        folder.mkdir(exist_ok=True)
+    yield folder / f"{place.name}{ANCHOR_SUFFIX}"
+    for number in range(2, ANCHORS_MAX + 1):
+        yield folder / f"{place.name}.{number}{ANCHOR_SUFFIX}"
+
+
+def build_anchor(run: Path) -> Anchor:
+    """The anchor of a run: the newest checkpoints of its replicas.
+
+    Raises:
+        StoreError: When there is none, or it cannot be read.
+    """
+    replicas = tuple(_anchor_replicas(run, _head_at, _newest))
+    if not replicas:
+        raise StoreError(f"{run} has no checkpoint yet, so there is nothing to anchor")
+    return Anchor(_head_at(choose_reference(run).directory, 0), replicas)
+
+
+def _head_at(directory: Path, height: int) -> Digest:
+    for state, _ in follow(read_records(directory)):
+        if state.height == height:
+            return state.head
+    raise StoreError(f"{directory} has no block at height {height}")
+
+
+def _anchor_replicas(
+    run: Path, head_of: Callable[[Path, int], Digest], newest: Callable[[Path], Note | None]
+) -> Iterator[AnchoredReplica]:
+    """The newest checkpoint of each replica that has one."""
+    for directory in replica_directories(run):
+        note = newest(directory)
+        if note is not None:
+            head = note.checkpoint
+            chain_head = head_of(directory, head.size - 1)
+            yield AnchoredReplica(directory.name, head.size, head.root, chain_head, note)
+
+
+def _last_written(directory: Path) -> Note | None:
+    """The newest checkpoint of a replica that this process has just written."""
+    try:
+        return parse_note(read_regular(directory / CHECKPOINT_FILE, NOTE_SIZE_MAX))
+    except FileNotFoundError:
+        return None
+
+
+def _newest(directory: Path) -> Note | None:
+    def refuse(path: Path, violation: Violation) -> None:
+        raise StoreError(f"{path}: {violation}")
+
+    notes = [stored.note for stored in read_notes(directory, refuse)]
+    return max(notes, key=lambda note: note.checkpoint.size, default=None)

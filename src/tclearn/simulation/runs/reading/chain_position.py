@@ -1,0 +1,81 @@
+"""A point in the history of a chain, as a user names it: a height, a time, a round or a year."""
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.units import parse_duration
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.state import ChainState
+
+from ..stored.walk import BrokenBlock, walk
+
+_COUNTED: Final = re.compile(r"(?:(height|round|year)[ =-]*)?(\d{1,18})", re.IGNORECASE)
+
+
+@dataclass(frozen=True, slots=True)
+class ChainPosition:
+    """The last record at which a measure of the chain is at most some number."""
+
+    unit: str
+    """`height`, `time` (in microseconds), `round` or `year`."""
+    number: int
+
+    @classmethod
+    def parse(cls, text: str) -> "ChainPosition":
+        """Read `7`, `2.5 s`, `round 30` or `year 3`; raise a `StoreError` for anything else."""
+        if match := _COUNTED.fullmatch(text.strip()):
+            return cls((match[1] or "height").lower(), int(match[2]))
+        try:
+            return cls("time", parse_duration(text))
+        except ScenarioError:
+            expected = "a height or a time such as '2.5 s', 'round 30' or 'year 3'"
+            raise StoreError(f"expected {expected}, found {text!r}") from None
+
+    def includes(self, state: ChainState) -> bool:
+        """Whether a chain ends at this point or before it."""
+        return self._measure(state) <= self.number
+
+    def check_reached(self, last: ChainState, replica: Path) -> None:
+        """Raise a `StoreError` if a replica ends earlier. A later time means its end."""
+        if self.unit != "time" and (end := self._measure(last)) < self.number:
+            raise StoreError(f"{replica} ends at {self.unit} {end}, and {self.number} is after it")
+
+    def _measure(self, state: ChainState) -> int:
+        if self.unit != "year":
+            return {"height": state.height, "time": state.time_us, "round": state.round_count}[
+                self.unit
+            ]
+        year = year_of(state)
+        if year is None:
+            raise StoreError("this ledger has no years (data.arrivals); give a height or 'round 3'")
+        return year
+
+
+def year_of(state: ChainState) -> int | None:
+    """The year of the last round, from 1; None without a calendar."""
+    blocks = state.genesis.data.blocks
+    if blocks is None or blocks.rounds_per_year is None:
+        return None
+    return -(-state.round_count // blocks.rounds_per_year)
+
+
+def state_at(replica: Path, text: str) -> ChainState:
+    """The chain of a replica up to a point.
+
+    Raises:
+        StoreError: The point cannot be read, or the replica is damaged or ends before it.
+    """
+    when, state = ChainPosition.parse(text), None
+    for step in walk(replica):
+        if isinstance(step, BrokenBlock):
+            raise StoreError(f"{replica}: {step.violation}; see tclearn audit")
+        if state is not None and not when.includes(step.after):
+            return state
+        state = step.after
+    if state is None:
+        raise StoreError(f"{replica} contains no block")
+    when.check_reached(state, replica)
+    return state

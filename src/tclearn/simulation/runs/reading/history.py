@@ -1,0 +1,215 @@
+"""Queries on one replica: its blocks, the model at a given time, ratings, checkpoints."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import mean, median
+from typing import Any
+
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.audit.cosigned import read_notes
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.format.block import Block, RecordType, decode_block
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.checkpoint import Note
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.norm import NormRule
+from tclearn.ledger.format.notice import (
+    Notice,
+    OpinionNotice,
+    RollBackNotice,
+    summary,
+)
+from tclearn.ledger.models import AcceptedModel
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.folder_names import replica_name
+from tclearn.ledger.storage.frames import StoredRecord
+from tclearn.ledger.storage.segments import read_records
+from tclearn.osutil.signals import write_stderr
+
+from ..stored.walk import BrokenBlock, walk
+from .chain_position import ChainPosition
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A block of a replica."""
+
+    block: Block
+    core_hash: Digest
+    record: StoredRecord
+    """Its place."""
+    norm: NormRule | None
+    """The norm rule in the genesis of its replica."""
+
+
+def replica_directory(run: Path, replica: str | None) -> Path:
+    """The directory of a replica; by default, of the reference replica.
+
+    Raises:
+        StoreError: When there is none of that name.
+    """
+    if replica is None:
+        reference = choose_reference(run)
+        if reference.others:
+            advice = f"showing {reference.directory.name}; see tclearn audit"
+            write_stderr(f"{', '.join(reference.others)} begin with another genesis; {advice}")
+        return reference.directory
+    directories = {each.name: each for each in replica_directories(run)}
+    name = replica if replica in directories else replica_name(replica)
+    if name not in directories:
+        raise StoreError(f"{run} has no replica {replica!r}; it has {', '.join(directories)}")
+    return directories[name]
+
+
+def entries(directory: Path) -> Iterator[Entry]:
+    """Yield the blocks of a replica; nothing but their form is checked.
+
+    Raises:
+        StoreError: At the first malformed record.
+    """
+    norm = None
+    try:
+        for record in read_records(directory):
+            if isinstance(record, StoredRecord):
+                block, value = decode_block(record.payload)
+                if isinstance(block.core.body, Genesis):
+                    norm = block.core.body.norm
+                yield Entry(block, value, record, norm)
+    except Violation as violation:
+        raise StoreError(f"{directory}: {violation}; see tclearn audit") from None
+
+
+def block_row(entry: Entry) -> dict[str, Any]:
+    """The row of a block in the history."""
+    core, seal = entry.block.core, entry.block.seal
+    body = core.body
+    model = body if isinstance(body, ModelCandidate) else None
+    summed = body if isinstance(body, ModelCandidate | CollectionCandidate) else None
+    return {
+        "height": core.height,
+        "type": core.type.value,
+        "proposer": core.proposer or "",
+        "authors": "" if summed is None else " ".join(each.author for each in summed.updates),
+        "global_score": None if model is None else model.global_score,
+        "accepting": sum(verdict.accept for verdict in seal.verdicts),
+        "rejecting": sum(not verdict.accept for verdict in seal.verdicts),
+        "votes": len(seal.votes),
+        "time_us": core.time_us,
+        "core_hash": entry.core_hash.hex(),
+        "about": summary(body) if isinstance(body, Notice) else "",
+    }
+
+
+def entry_at(directory: Path, height: int) -> Entry:
+    """The block at a height of a replica.
+
+    Raises:
+        StoreError: When there is none.
+    """
+    for number, entry in enumerate(entries(directory)):
+        if number == height:
+            return entry
+    raise StoreError(f"{directory} has no block at height {height}")
+
+
+def covering_checkpoint(directory: Path, height: int) -> Note:
+    """The newest checkpoint of a replica that covers a height."""
+
+    def refuse(path: Path, violation: Violation) -> None:
+        raise StoreError(f"{path}: {violation}")
+
+    notes = [stored.note for stored in read_notes(directory, refuse)]
+    covering = [note for note in notes if note.checkpoint.size > height]
+    if not covering:
+        raise StoreError(f"{directory} has no checkpoint that covers height {height}")
+    return max(covering, key=lambda note: note.checkpoint.size)
+
+
+@dataclass(frozen=True, slots=True)
+class ModelAt:
+    """A model that was current at some time."""
+
+    model: AcceptedModel
+    state: ChainState
+    """The chain at that time."""
+    withdrawn_at: int | None
+    """Height of the record by which it was withdrawn later, if it was."""
+    affected: tuple[NodeId, ...]
+    """The authors of the updates that were withdrawn with it, sorted."""
+
+
+def model_at(directory: Path, when: str) -> ModelAt:
+    """Follow a replica to a height or a time, and on to where its model is withdrawn.
+
+    Raises:
+        StoreError: The replica cannot be read, or ends earlier.
+    """
+    position = ChainPosition.parse(when)
+    then, last = None, None
+    authors: dict[int, tuple[NodeId, ...]] = {}
+    for step in walk(directory):
+        if isinstance(step, BrokenBlock):
+            raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
+        core, last = step.block.core, step.after
+        if position.includes(last):
+            then = last
+        if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate):
+            authors[core.height] = tuple(each.author for each in core.body.updates)
+        if core.type is RecordType.ROLL_BACK and isinstance(core.body, RollBackNotice):
+            back_to = core.body.height
+            lost = {node for at, by in authors.items() if at > back_to for node in by}
+            if then is not None and last is not then and then.models[-1].height > back_to:
+                affected = tuple(sorted(lost, key=natural_sort_key))
+                return ModelAt(then.models[-1], then, core.height, affected)
+            authors = {at: by for at, by in authors.items() if at <= back_to}
+    if last is None or then is None:
+        raise StoreError(f"{directory} contains no block")
+    position.check_reached(last, directory)
+    return ModelAt(then.models[-1], then, None, ())
+
+
+@dataclass(frozen=True, slots=True)
+class RatedModel:
+    """A model with the opinions of it."""
+
+    height: int
+    """Where it was accepted; 0 for the first model."""
+    global_score: int | None
+    """Its recorded score on G, in millionths."""
+    ratings: Mapping[str, int]
+    """By expert, the last opinion, in millionths."""
+
+    @property
+    def mean(self) -> int:
+        """The mean of the opinions, which every dishonest expert can move."""
+        return round(mean(self.ratings.values()))
+
+    @property
+    def median(self) -> int:
+        """The median of the opinions: fewer than half of the experts cannot move it far."""
+        return round(median(self.ratings.values()))
+
+
+def rated_models(directory: Path) -> Iterator[RatedModel]:
+    """Yield each model of a replica of which there are opinions."""
+    models: dict[Digest, tuple[int, int | None]] = {}
+    ratings: dict[Digest, dict[str, int]] = {}
+    for step in walk(directory):
+        if isinstance(step, BrokenBlock):
+            raise StoreError(f"{directory}: {step.violation}; see tclearn audit")
+        core = step.block.core
+        if step.before is None:
+            models[step.after.model.tensors] = 0, None
+        match core.type, core.body:
+            case RecordType.ACCEPTED, ModelCandidate(model=model, global_score=score):
+                models[model.tensors] = core.height, score
+            case RecordType.OPINION, OpinionNotice(expert=expert, model=named, rating=rating):
+                ratings.setdefault(named, {})[expert] = rating
+            case _:
+                pass
+    return (RatedModel(*models[name], by_expert) for name, by_expert in ratings.items())

@@ -1,0 +1,150 @@
+"""The inputs of a run, rebuilt from its directory and compared with what its genesis commits to.
+
+Any version rebuilds them. A changed file of the run's folder is a fault of that file. Whatever else
+does not open its commitment is only noted, because the cause may lie with this installation.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import MisfitError, ScenarioError
+from tclearn.config.network_files import check_files
+from tclearn.config.provenance import provenance
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.errors import CryptoError
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.errors import FlError
+from tclearn.fl.training.numerics import adopt_kernels
+from tclearn.ledger import chain
+from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.format.block import Block, core_hash, written_by
+from tclearn.ledger.format.genesis import Genesis
+
+from ...coalition.bootstrap import Coalition, bootstrap
+from ...coalition.learning.planning import for_one_hospital
+from ...coalition.learning.validator import Validator
+from ...engine.directory import SCENARIO_FILE
+from ..stored.recorded import locate_run_data, read_run_scenario
+from ..stored.secret_file import read_secret
+from .commitments import find_changed_lists, find_differences
+from .private_inputs import PrivateInputs
+from .scenario_check import FIRST_FORMAT, IncomparableError, check_scenario
+
+_UNCOMMITTED: Final = "before format 6, random salts bind neither withdrawals nor later blocks of L"
+
+
+@dataclass(frozen=True, slots=True)
+class RunInputs:
+    """The inputs of a run."""
+
+    scenario: Scenario
+    coalition: Coalition
+    """The coalition, rebuilt from the scenario."""
+    changed: Mapping[str, Violation] = field(default_factory=dict)
+    """The files of the run's folder that are not those which the genesis commits to."""
+    unopened: tuple[str, ...] = ()
+    """The inputs that are missing or do not open their commitments, in words."""
+    uncommitted: tuple[str, ...] = ()
+    """The inputs to which a ledger of this format has no commitment, in words."""
+    other_environment: tuple[str, ...] = ()
+    """The libraries and kernels that are not those of the run, in words."""
+    other_sources: bool = False
+    """Whether other sources of tclearn made the run."""
+    other_first_model: str | None = None
+    """The entry of `unopened` about the first model, which other kernels may round otherwise."""
+
+    @property
+    def validators(self) -> dict[NodeId, Validator]:
+        """Each hospital's first validator; poisoners and twins validate like all others."""
+        shares = zip(self.scenario.hospitals, self.coalition.cohort.shares, strict=True)
+        validators = {}
+        for node, share in shares:
+            validator = Validator(for_one_hospital(self.scenario, self.coalition.plan), share.local)
+            validators[node] = validator.with_model(self.coalition.first_model.file, None)
+        return validators
+
+
+def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
+    """Read the scenario of a run and rebuild its coalition; `data` is a moved data file.
+
+    Raises:
+        IncomparableError: The scenario or the data are missing, unusable or changed.
+        ScenarioError: `data` is not the data set of the run.
+    """
+    state = chain.start(block, core_hash(block.core))
+    adopt_kernels(state.environment)
+    genesis, here = state.genesis, provenance()
+    if genesis.format.number < FIRST_FORMAT:
+        raise IncomparableError(f"only its own release recomputes format {genesis.format.number}")
+    scenario = _read_scenario(run)
+    check_scenario(scenario, genesis)
+    private = PrivateInputs(run, _with_files(run, scenario, data))
+    coalition = _bootstrap(run, private, genesis)
+    changed = private.blame_lists(find_changed_lists(coalition.founded, genesis))
+    unopened = [*private.problems, *(f"{file} has changed" for file in changed)]
+    differences: dict[str, str] = {}
+    for each in find_differences(coalition.founded, genesis):
+        if each.code != "DATA_DIFFERS":
+            differences[each.code] = str(each)
+        elif not unopened:  # the roots of the data depend on the private files
+            differences.setdefault(each.code, f"{each}{private.suspects}")
+    unopened += differences.values()
+    is_bound = private.secrets is None or genesis.format.keys_records
+    return RunInputs(
+        scenario=private.scenario,
+        coalition=coalition,
+        changed=changed,
+        unopened=tuple(unopened),
+        uncommitted=() if is_bound else (f"{_UNCOMMITTED}{private.suspects}",),
+        other_environment=_compare_environments(state.environment, here.environment),
+        other_sources=not written_by(block, here.sources),
+        other_first_model=differences.get("MODEL_DIFFERS"),
+    )
+
+
+def _bootstrap(run: Path, private: PrivateInputs, genesis: Genesis) -> Coalition:
+    """Found the coalition, without the withdrawal lists that do not fit its data."""
+    while True:
+        try:
+            secret = read_secret(run, private.scenario, genesis)
+            return bootstrap(
+                private.scenario, secrets=private.secrets, recorded=genesis, random_secret=secret
+            )
+        except (ScenarioError, FlError, CryptoError, StoreError) as error:
+            path = error.args[0] if isinstance(error, MisfitError) else ()
+            if not (path[:1] == ("withdraw",) and private.drop_lists(path, str(error))):
+                raise IncomparableError(f"the genesis cannot be rebuilt: {error}") from None
+
+
+def _read_scenario(run: Path) -> Scenario:
+    if not (run / SCENARIO_FILE).is_file():
+        raise IncomparableError(f"the run has no {SCENARIO_FILE}")
+    try:
+        return read_run_scenario(run)
+    except ScenarioError as error:
+        first = str(error).partition("\n")[0]
+        raise IncomparableError(f"the scenario cannot be read: {first}") from None
+
+
+def _compare_environments(theirs: Mapping[str, str], ours: Mapping[str, str]) -> tuple[str, ...]:
+    """The version of tclearn does not count: every later one keeps the released semantics."""
+    return tuple(
+        f"{name} {theirs.get(name, 'missing')} there and {ours.get(name, 'missing')} here"
+        for name in sorted((theirs.keys() | ours.keys()) - {"tclearn"})
+        if theirs.get(name) != ours.get(name)
+    )
+
+
+def _with_files(run: Path, scenario: Scenario, data: Path | None) -> Scenario:
+    """Check the files that the run brought along, and find the data."""
+    fault = check_files(scenario.network, scenario.hospitals)
+    if fault is not None:
+        raise IncomparableError(f"a file of the scenario cannot be used: {fault[1]}")
+    with_files = locate_run_data(scenario, run, data)
+    if with_files is None:
+        digests, files = scenario.data.digests, scenario.data.files
+        wanted = ", ".join(f"{files[site].name}, SHA-256 {each}" for site, each in digests.items())
+        raise IncomparableError(f"the data were not found ({wanted}); give their path with --data")
+    return with_files

@@ -1,0 +1,126 @@
+"""The models that a run's ledger records, and the trained one as a module of torch."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tclearn.config.models import LogisticModel, MlpModel
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
+
+from ..errors import ReportError
+from ..stored.recorded import locate_run_data
+from ..stored.walk import BrokenBlock, walk
+from .scenario_check import check_committed
+
+if TYPE_CHECKING:
+    from tclearn.fl.model import ModelSpec
+    from tclearn.fl.pipeline import PreprocessingModel
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedModel:
+    """The model that a run's ledger records, and the chain that says so."""
+
+    file: bytes
+    """The weights, without the moments of FedAdam."""
+    height: int
+    """Where it was accepted; 0 for the first model."""
+    chain: ChainState
+    """The chain at that height."""
+
+    @property
+    def keys(self) -> Mapping[NodeId, PublicKey]:
+        """The voting keys of the members."""
+        return voting_keys(self.chain)
+
+
+def voting_keys(chain: ChainState) -> Mapping[NodeId, PublicKey]:
+    """Return the voting keys of the members that a genesis names."""
+    return {each.node: each.voting_key for each in chain.genesis.members}
+
+
+def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
+    """Return the model that was last accepted, up to a height if one is given.
+
+    Raises:
+        BlobError: The file of the model is missing or damaged.
+        ReportError: The ledger does not reach the height, or is broken.
+        StoreError: There is no ledger.
+    """
+    from tclearn.fl.model import without_moments
+
+    replica = undisputed_replica(run)
+    state: ChainState | None = None
+    accepted = 0
+    for step in walk(replica):
+        if isinstance(step, BrokenBlock):
+            raise ReportError(f"{replica}: {step.violation}; see tclearn audit {run}")
+        if height is not None and step.after.height > height:
+            break
+        if state is not None and step.after.model != state.model:
+            accepted = step.after.height
+        state = step.after
+    if state is None or (height is not None and state.height < height):
+        reached = "is empty" if state is None else f"ends at height {state.height}"
+        raise ReportError(f"{replica} {reached}; give a height that it has")
+    file = BlobStore(run / BLOBS_FOLDER).get(state.model.file)
+    return RecordedModel(without_moments(file), accepted, state)
+
+
+def check_frozen(spec: "ModelSpec", chain: ChainState) -> None:
+    """Check that a module has the frozen tensors with which the coalition trained.
+
+    Raises:
+        ReportError: It has others, so the recorded weights would give other results.
+    """
+    from tclearn.fl.frozen import frozen_digest
+
+    committed = chain.genesis.frozen
+    if committed is not None and frozen_digest(spec) != committed:
+        raise ReportError(
+            "the model's code now builds other frozen weights than those that the genesis commits "
+            "to; restore the file or package that it loads them from"
+        )
+
+
+def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "PreprocessingModel":
+    """Return the model that was last accepted, with the preparation of its features.
+
+    Raises:
+        DataError: The data cannot be read.
+        MisfitError: The model is code that the user has not allowed.
+        ReportError: The scenario was edited, the data of the run are not here, or the ledger does
+            not reach the height.
+    """
+    from tclearn.fl.model import as_module, from_bytes, read_model_spec
+    from tclearn.fl.pipeline import PreprocessingModel
+    from tclearn.fl.training.numerics import choose_kernels
+
+    from ...coalition.learning.architecture import build_architecture
+
+    check_committed(run, scenario)  # it decides how the features are prepared
+    choose_kernels()  # torch would otherwise choose for a later run of this process
+    with_files = locate_run_data(scenario, run, None)
+    if with_files is None:
+        files = ", ".join(str(file) for file in scenario.data.files.values())
+        raise ReportError(
+            f"{run}: the data define the model's inputs, and they were not found: {files}"
+        )
+    recorded = recorded_model(run, height)
+    file = recorded.file
+    if isinstance(scenario.model, LogisticModel | MlpModel):
+        spec = read_model_spec(file)
+    else:
+        spec = build_architecture(scenario, split_cohort(with_files))
+        check_frozen(spec, recorded.chain)
+    return PreprocessingModel(
+        fit_scenario_preprocessing(with_files), as_module(spec, from_bytes(spec, file))
+    ).eval()

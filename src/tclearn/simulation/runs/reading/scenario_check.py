@@ -1,0 +1,73 @@
+"""Compares the scenario in a run's folder with the one that its genesis commits to."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.scenario import Scenario
+from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.format.genesis import Genesis
+from tclearn.loading.scenario import committed_scenario_digest
+
+from ...engine.directory import SCENARIO_FILE
+from ..errors import ReportError
+from ..stored.walk import ChainStep, walk
+
+FIRST_FORMAT: Final = 4
+"""The first ledger format whose results later versions reproduce."""
+
+
+class IncomparableError(Exception):
+    """Nothing of the run can be recomputed here; the message says why."""
+
+    def __init__(self, reason: str, changed: Mapping[str, Violation] | None = None) -> None:
+        super().__init__(reason)
+        self.changed = changed or {}
+        """The files of the run's folder that are not the committed ones."""
+
+
+def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
+    """Check that a stored scenario, with the files that it names, is the one of a genesis.
+
+    Raises:
+        IncomparableError: It is another, or one of its files cannot be read.
+    """
+    if genesis.format.number < FIRST_FORMAT:
+        return
+    try:
+        stated = committed_scenario_digest(scenario, genesis.format.number)
+    except ScenarioError as error:
+        raise IncomparableError(f"a file of the scenario cannot be read: {error}") from None
+    if stated != genesis.scenario:
+        expected = f"the scenario of digest {genesis.scenario.hex()} that the genesis names"
+        actual = f"one of {stated.hex()}, with the files that it names"
+    elif scenario.data.semantics != genesis.semantics:
+        expected = f"data.semantics {genesis.semantics}, as in the genesis"
+        actual = str(scenario.data.semantics)
+    else:
+        return
+    raise IncomparableError(
+        f"{SCENARIO_FILE}, or a file that it names, is not the one that the genesis commits to",
+        {SCENARIO_FILE: Violation("SCENARIO_DIFFERS", expected, actual)},
+    )
+
+
+def check_committed(run: Path, scenario: Scenario) -> None:
+    """Check that the scenario in a run's folder is the committed one, before it is relied on.
+
+    A run without a readable genesis passes: it has no model to use, and is never valid.
+
+    Raises:
+        ReportError: It is another, or one of its files cannot be read.
+    """
+    try:
+        first = next(walk(choose_reference(run).directory), None)
+    except StoreError:
+        return
+    try:
+        if isinstance(first, ChainStep):
+            check_scenario(scenario, first.after.genesis)
+    except IncomparableError as error:
+        raise ReportError(f"{run}: {error}; restore it, or see tclearn audit --level L4") from None

@@ -1,0 +1,79 @@
+"""Encrypted screening with the model of a run, or with one trained on a cohort's volunteers."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import asdict
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final, Literal
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.rng import stream
+from tclearn.fl.data import Samples
+from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.training.kernel import train
+from tclearn.fl.training.numerics import pin
+from tclearn.loading.data import split_cohort
+from tclearn.osutil.files import write_new
+
+from ...screening.people import joined_table, read_cohort, split_screening_cohort
+from ...screening.result import Screening
+from ...screening.trial import sample_rows, screen_cohort, screen_test_set
+from ...screening.years import TRAINING, run_vault_trial
+from ..stored.recorded import locate_run_data, read_run_scenario
+from .models import recorded_model
+from .scenario_check import check_committed
+
+KINDS: Final[Mapping[str, tuple[int, ...]]] = {"logistic": (), "mlp": (16,)}
+"""The models that are trained here, by their hidden units."""
+
+
+AGREE: Final = 0.5
+"""The share of those who did not volunteer at first and agree to join a study now."""
+
+
+def screen_run(run: Path, count: int, advance: Callable[[], None]) -> tuple[str, Screening]:
+    """Screen the test set of a run with its accepted model."""
+    pin()
+    scenario, source = read_run_scenario(run), recorded_model(run)
+    check_committed(run, scenario)
+    with_files = locate_run_data(scenario, run, None)
+    if with_files is None:
+        raise ScenarioError(
+            f"the data of {run} were not found; restore them to their original path"
+        )
+    cohort = split_cohort(with_files)
+    return scenario.name, screen_test_set(cohort, source.file, count, scenario.seed, advance)
+
+
+def train_and_screen(
+    *,
+    cohort: str,
+    model: str,
+    count: int,
+    seed: int,
+    joined: Path | None,
+    advance: Callable[[], None],
+) -> tuple[str, Screening, dict[str, Any]]:
+    """Train with volunteers, screen others, keep vaults, and let some of them join a study."""
+    pin()
+    dataset = read_cohort(cohort)
+    people = split_screening_cohort(dataset, seed)
+    volunteers, hidden = people.volunteers, KINDS[model]
+    kind: Literal["logistic", "mlp"] = "mlp" if hidden else "logistic"
+    spec = ModelSpec(kind, volunteers.features.shape[1], 2, hidden)
+    weights = train(spec, initial_weights(spec, seed), volunteers, TRAINING, seed)
+    rows = sample_rows(len(people.screened), count, seed)
+    patients = Samples(people.screened.features[rows], people.screened.labels[rows])
+    more: dict[str, Any] = {}
+    if joined is not None:
+        agreed = people.rows[stream(seed, "joined").random(len(people.rows)) < AGREE]
+        write_new({joined: joined_table(dataset, agreed)}, "--join")
+        more["joined"] = len(agreed)
+    screening = screen_cohort(
+        spec, weights, volunteers.features[:], patients, seed, advance, dataset.class_names
+    )
+    with TemporaryDirectory() as folder:
+        years = run_vault_trial(people, Path(folder), seed)
+    if years is not None:
+        more["vaults"] = asdict(years)
+    return f"{people.name}, {model}", screening, more

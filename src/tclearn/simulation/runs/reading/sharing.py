@@ -1,0 +1,236 @@
+"""A copy of a run for outsiders: the public files alone, chosen by a list of what is allowed.
+
+    run.json  ledger/<replica>/{*.seg, checkpoint, checkpoints/}  blobs/  evidence/
+
+A file that a later version adds to runs is therefore private until it is listed here.
+"""
+
+import json
+import shutil
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import Digest
+from tclearn.ledger.audit import AuditOptions, AuditReport, Level, audit_run
+from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.summary import SUMMARY_FILE
+from tclearn.ledger.audit.target import BLOBS_FOLDER, replica_directories
+from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.evidence.files import EVIDENCE_SIZE_MAX, decode_evidence
+from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.format.block import decode_block, list_block_files
+from tclearn.ledger.format.genesis import KEYS_FROM_SEED, Genesis
+from tclearn.ledger.storage.blobs import ENCRYPTED_MARKER, KEY_FILE, BlobStore
+from tclearn.ledger.storage.durability import flush_tree, open_regular, read_regular
+from tclearn.ledger.storage.frames import StoredRecord
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER, RECORDS_FILE
+from tclearn.ledger.storage.segments import (
+    CHECKPOINT_FILE,
+    is_segment,
+    list_checkpoint_files,
+    list_own_files,
+    read_records,
+    segment_path,
+)
+from tclearn.osutil.directories import ResultDirectory
+
+from ...engine.findings import Invariant
+from .results import RunResult, load_run
+from .scenario_check import check_committed
+
+_PUBLIC_KEYS: Final = (
+    *("status", "scenario", "signatures", "chain_id", "chain_head", "replicas"),
+    *("accepted", "rejected", "accused"),
+)
+"""The keys of ``run.json`` that are copied: the name, and what the ledgers show anyway."""
+_NOT_PRIVATE: Final = (
+    "Differential privacy does not cover the row counts and data digests in the ledger, nor the "
+    "scores on G and L."
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SharedCopy:
+    """A copy of a run's public files."""
+
+    path: Path
+    """Its directory."""
+    file_count: int
+    size_bytes: int
+    report: AuditReport
+    """Its audit, at the highest level that it supports."""
+    warnings: tuple[str, ...]
+    """What its receivers can learn or do, in sentences."""
+
+
+class _CopyDirectory(ResultDirectory):
+    kind = "copy"
+
+
+def share_run(
+    run: Path, out: Path, *, consent: bool = False, files_key: bool = False, force: bool = False
+) -> SharedCopy:
+    """Copy the public files of a run to a new directory, and audit them there.
+
+    `tclearn.share` describes the arguments.
+
+    Raises:
+        ReportError: There is no such run.
+        StoreError: The copy would give away secrets, or cannot be written; none is left then.
+    """
+    result, genesis = load_run(run), _read_genesis(run)
+    check_committed(run, result.scenario)  # it says which secrets a copy would give away
+    directory = _CopyDirectory(out)
+    if out.resolve().is_relative_to(run.resolve()):
+        raise StoreError(f"{out} is inside the run; give another directory with --out")
+    directory.check_writable()
+    directory.check_free()
+    exposed = _name_secrets(result.scenario) if genesis.keys == KEYS_FROM_SEED else ""
+    if exposed and not force:
+        raise StoreError(
+            f"{run} is not shared: its {exposed} derive from the seed, which a receiver can guess; "
+            "run it again with --set secrets=random, or give --force if the data are public"
+        )
+    files = [*_list_public_files(run)]
+    if consent:
+        files += _list_record_lists(run, genesis)
+    if files_key:
+        if not BlobStore(run / BLOBS_FOLDER).encrypted or not (run / KEY_FILE).exists():
+            raise StoreError(f"--files-key: {run} has no encrypted files, or no {KEY_FILE}")
+        files.append(run / KEY_FILE)
+    size_bytes = _write_copy(result, files, directory)
+    locked = BlobStore(out / BLOBS_FOLDER).locked
+    warnings = list(_list_warnings(genesis, exposed, consent=consent, locked=locked))
+    if result.scenario.privacy is not None:
+        warnings.append(_NOT_PRIVATE)
+    return SharedCopy(
+        path=out,
+        file_count=len(files) + 1,
+        size_bytes=size_bytes,
+        report=audit_run(out, AuditOptions(level=Level.L2 if locked else Level.L3)),
+        warnings=tuple(warnings),
+    )
+
+
+def _read_genesis(run: Path) -> Genesis:
+    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0)).core.body
+    if not isinstance(genesis, Genesis):
+        raise StoreError(f"{run} contains no genesis")
+    return genesis
+
+
+def _name_secrets(scenario: Scenario) -> str:
+    """What protects the patients of a run from the readers of its ledger; empty if nothing."""
+    secrets = {
+        "masks or keys of updates": scenario.hides_updates,
+        "keys of files": scenario.seals_files,
+        "privacy noise": scenario.privacy is not None,
+    }
+    return " and ".join(name for name, is_used in secrets.items() if is_used)
+
+
+def _list_public_files(run: Path) -> Iterator[Path]:
+    """The files that are present; the audit of the copy reports those that are missing."""
+    names: set[Digest] = set()
+    for replica in replica_directories(run):
+        own = list_own_files(replica)
+        yield from (path for path in own if is_segment(path) or path.name == CHECKPOINT_FILE)
+        yield from list_checkpoint_files(replica)
+        names.update(_list_named_blobs(replica))
+    store = BlobStore(run / BLOBS_FOLDER)
+    blobs = (run / BLOBS_FOLDER / ENCRYPTED_MARKER, *map(store.path, sorted(names)))
+    yield from filter(Path.exists, blobs)
+    yield from filter(_is_evidence, sorted((run / EVIDENCE_FOLDER).glob("*.cbor")))
+
+
+def _list_named_blobs(replica: Path) -> Iterator[Digest]:
+    with suppress(StoreError, Violation):  # the audit of the copy reports the damage
+        for record in read_records(replica):
+            if isinstance(record, StoredRecord):
+                yield from list_block_files(decode_block(record.payload)[0])
+
+
+def _is_evidence(path: Path) -> bool:
+    try:
+        decode_evidence(read_regular(path, EVIDENCE_SIZE_MAX))
+    except (OSError, Violation):
+        return False
+    return True
+
+
+def _list_record_lists(run: Path, genesis: Genesis) -> list[Path]:
+    if not genesis.format.keys_records:
+        raise StoreError(
+            f"--consent: in ledger format {genesis.format.number}, {RECORDS_FILE} gives away the "
+            "patients' records; run the scenario again"
+        )
+    lists = sorted((run / HOSPITALS_FOLDER).glob(f"*/{RECORDS_FILE}"))
+    if not lists:
+        raise StoreError(
+            f"--consent: {run} has no {RECORDS_FILE}; only runs with arrivals or withdrawals do"
+        )
+    return lists
+
+
+def _write_copy(result: RunResult, files: list[Path], directory: ResultDirectory) -> int:
+    """Write all files or none, and return their bytes."""
+    run, out = result.path, directory.path
+    for path in files:
+        if path.resolve() != run.resolve() / path.relative_to(run):
+            raise StoreError(f"{path} is behind a link, and may be private; replace it by a copy")
+    is_new = not out.exists()
+    try:
+        with directory.writing():
+            out.mkdir(parents=True, exist_ok=True)
+        for path in files:
+            _copy_file(path, out / path.relative_to(run))
+        summary = json.dumps(_public_summary(result), indent=2) + "\n"
+        directory.write(SUMMARY_FILE, summary.encode())
+        with directory.writing():
+            flush_tree(out)
+            return sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
+    except BaseException:
+        with suppress(OSError):
+            for path in out.iterdir():  # it was empty
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+            if is_new:
+                out.rmdir()
+        raise
+
+
+def _copy_file(source: Path, target: Path) -> None:
+    try:
+        target.parent.mkdir(parents=True, exist_ok=True)
+        with open_regular(source) as content, target.open("xb") as copy:
+            target.chmod(source.stat().st_mode & 0o666)  # keys and ids stay their owner's
+            shutil.copyfileobj(content, copy)
+    except OSError as error:
+        raise StoreError(f"cannot copy {source} to {target}: {error.strerror}") from None
+
+
+def _public_summary(result: RunResult) -> dict[str, Any]:
+    stated = result.facts.as_json()
+    summary: dict[str, Any] = {key: stated[key] for key in _PUBLIC_KEYS if key in stated}
+    if (agreement := stated.get("verdicts", {}).get(Invariant.AGREEMENT)) is not None:
+        summary["verdicts"] = {Invariant.AGREEMENT: agreement}  # the audit compares it
+    return {**summary, "shared": True}
+
+
+def _list_warnings(genesis: Genesis, exposed: str, *, consent: bool, locked: bool) -> Iterator[str]:
+    if genesis.keys == KEYS_FROM_SEED:
+        proofs = "" if genesis.norm is None else ", and read the updates behind the proofs"
+        yield (
+            f"A receiver can guess the seed, then forge every signature{proofs}. secrets: random "
+            "prevents that."
+        )
+    if exposed:
+        yield f"The {exposed} protect nobody from such a receiver."
+    if consent:
+        yield f"{HOSPITALS_FOLDER}/ has the ids of patients, and says who withdrew."
+    if not locked:
+        yield "The copy has every model that was proposed. Models can leak their training data."

@@ -1,0 +1,30 @@
+"""The researcher's side of a vault: encrypt the model of a run for one owner."""
+
+from pathlib import Path
+
+from tclearn.config.models import LogisticModel
+from tclearn.fl.errors import VaultError
+from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns
+
+from ...screening.vault.files import ModelFile, PublicKeyFile
+from .results import load_run
+
+
+def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
+    """Return the last accepted model of a run, with its preprocessing in the weights."""
+    run = load_run(directory)
+    if not isinstance(run.scenario.model, LogisticModel):
+        raise VaultError(f"{directory}: a vault needs a run with model: {{kind: logistic}}")
+    prepared = run.model()
+    if len(prepared.classes) != 2:
+        raise VaultError(f"{directory}: expected 2 classes, found {len(prepared.classes)}")
+    if "normalise" in prepared.preprocessing:
+        raise VaultError(f"{directory}: a vault holds measurements, and this run learned images")
+    weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
+    folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
+    return ModelFile(
+        public.owner,
+        prepared.classes[1],
+        encrypt_weights(folded, public.encryption),
+        model_columns(prepared.preprocessing),
+    )

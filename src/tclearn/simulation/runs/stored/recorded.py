@@ -1,0 +1,240 @@
+"""The scenario as stored in a run's directory, so that the run can be moved and shared.
+
+Referenced files (graphs, delays, costs, code and its checkpoints) are copied to `inputs/`. Data are
+not, because they may be patients' records. They are identified by a relative path and their
+SHA-256, and no other file is accepted.
+"""
+
+import json
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from tclearn import system
+from tclearn.config.data_section import DataSection
+from tclearn.config.document import at, is_folder, read_file
+from tclearn.config.errors import ScenarioError
+from tclearn.config.models import ModuleModel
+from tclearn.config.plugin_checkpoints import find_checkpoints
+from tclearn.config.plugin_refs import file_part
+from tclearn.config.plugins import read_content, read_siblings, read_sought
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import as_yaml, dotted
+from tclearn.fl.errors import DataError
+from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
+from tclearn.fl.semantics import FIRST_SEMANTICS
+from tclearn.ledger.storage.folder_names import private_file
+from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
+from tclearn.loading.data_digest import FILE_SIZE_MAX, source_digest
+from tclearn.loading.scenario import (
+    is_data,
+    iter_files,
+    parse_document,
+    resolve_scenario,
+    site_of,
+    validate_document,
+)
+from tclearn.osutil.portable_names import fold_name, make_portable
+from tclearn.osutil.unpacked import packed_path
+
+from ...engine.directory import INPUTS_FOLDER, SCENARIO_FILE
+
+
+def pack_scenario(scenario: Scenario, run: Path) -> tuple[str, Mapping[str, bytes]]:
+    """Return a scenario as it is stored in a run's directory, and the files that go with it.
+
+    Raises:
+        DataError: The images of the data are not all there.
+        ScenarioError: A file cannot be read.
+    """
+    tree = resolve_scenario(scenario)
+    files: dict[str, bytes | None] = {}
+    for path, file in iter_files(scenario):
+        section = at(tree, path[:-1])
+        if is_data(path):
+            site, sha256 = site_of(path), source_digest(scenario.data, file).hex()
+            names_folder = site in scenario.data.folders
+            section[path[-1]] = _relative_path(run, file) + FOLDER_SUFFIX * names_folder
+            digests = tree["data"].setdefault("sha256", {}) if site else tree["data"]
+            digests[site or "sha256"] = sha256
+        else:
+            name = _add_copy(file, _read_checkpoints(file, scenario), files)
+            _, meant = file_part(section[path[-1]])
+            section[path[-1]] = f"{INPUTS_FOLDER}/{name}{meant}"
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            place = private_file(run, str(each.hospital), _list_name(index))
+            tree["withdraw"][index]["patients"] = place
+    return as_yaml(tree), {name: each for name, each in files.items() if each is not None}
+
+
+def private_lists(scenario: Scenario) -> Iterator[tuple[str, str, bytes]]:
+    """Yield hospital, file name and content of each list of patients in a packed scenario."""
+    from tclearn.loading.consent import listed_ids  # loads numpy
+
+    for index, each in enumerate(scenario.withdraw):
+        if each.fraction_ppm is None:
+            lines = (f"{patient}\n" for _, patient in listed_ids(each, scenario.data.patient))
+            yield str(each.hospital), _list_name(index), "".join(lines).encode()
+
+
+def _list_name(index: int) -> str:
+    return f"withdraw-{index + 1}.txt"
+
+
+def read_run_scenario(run: Path) -> Scenario:
+    """Read the scenario of a run; no file outside its directory is looked at.
+
+    Raises:
+        ScenarioError: It is missing or faulty, names other files outside than its data, or does
+            not say their SHA-256.
+    """
+    name = str(run / SCENARIO_FILE)
+    text = read_file(run / SCENARIO_FILE, name)
+    document = parse_document(text, name, run)
+    scenario = validate_document(document)
+    inputs = run.resolve() / INPUTS_FOLDER  # if it is a link, its files lie outside
+    # A run spells out every default, and format 1 had no test set.
+    is_format_1 = "test_fraction_ppm" not in scenario.data.model_fields_set
+    settings = _format_1_settings(scenario, inputs) if is_format_1 else []
+    if "semantics" not in scenario.data.model_fields_set:
+        settings.append(f"data.semantics={FIRST_SEMANTICS.number}")
+    if settings:
+        scenario = validate_document(parse_document(text, name, run, settings))
+    for path, file in iter_files(scenario):
+        where = f"{document.place(path)}: {dotted(path)}"
+        if is_data(path) and not is_format_1:
+            if site_of(path) not in scenario.data.digests:
+                raise ScenarioError(f"{where}: expected the SHA-256 of the file, found none")
+        elif not file.resolve().is_relative_to(inputs):
+            raise ScenarioError(f"{where}: expected a file in {INPUTS_FOLDER}/, found '{file}'")
+    private = run.resolve() / HOSPITALS_FOLDER
+    for file in filter(None, (each.file for each in scenario.withdraw)):
+        if not file.resolve().is_relative_to(private):
+            raise ScenarioError(f"{name}: expected a file in {HOSPITALS_FOLDER}/, found '{file}'")
+    return scenario
+
+
+def _format_1_settings(scenario: Scenario, inputs: Path) -> list[str]:
+    """Settings that give the scenario of a run of ledger format 1 the meaning that it had.
+
+    Such a run held out no test set, and named its files by absolute paths without digests. These
+    paths are not followed: a command that needs one of the files looks for a copy in `inputs/`.
+    """
+    moved = {dotted(path): str(inputs / file.name) for path, file in iter_files(scenario)}
+    settings = [f"{key}={json.dumps(file, ensure_ascii=False)}" for key, file in moved.items()]
+    return ["data.test_fraction=0 %", *settings]
+
+
+def locate_run_data(scenario: Scenario, run: Path, data_path: Path | None) -> Scenario | None:
+    """Find a run's data by digest, also at `data_path`, next to the run, or in the working folder.
+
+    Returns:
+        The scenario with the place of the file, or None if it was not found.
+
+    Raises:
+        ScenarioError: The user gave another file.
+    """
+    data = scenario.data
+    if not data.digests:
+        if data_path is not None:
+            raise ScenarioError(f"--data: the run trained on {data.source}, not on a file")
+        return scenario
+    locations = {}
+    for site, wanted in data.digests.items():
+        location = _locate_file(data, data.files[site], wanted, run, data_path)
+        if location is None:
+            return None
+        locations[site] = location.absolute()
+    return scenario.model_copy(update={"data": data.moved(locations)})
+
+
+def _locate_file(
+    data: DataSection, file: Path, wanted: str, run: Path, data_path: Path | None
+) -> Path | None:
+    """Find one file by its digest; where the user names a folder, in there.
+
+    Raises:
+        ScenarioError: The user gave another file.
+    """
+    if data_path is None:
+        return next(
+            (each for each in _candidate_paths(file, run) if _hash_source(data, each) == wanted),
+            None,
+        )
+    inside = data_path / file.name
+    is_inside = is_folder(inside) if data.folders else data_path.is_dir()
+    location = inside if is_inside else data_path
+    digest = _hash_source(data, location)
+    if digest == wanted:
+        return location
+    raise ScenarioError(
+        f"--data: {location} is not the training data of the run: expected a file of SHA-256 "
+        f"{wanted}, found {digest or 'nothing that can be read'}"
+    )
+
+
+def _candidate_paths(file: Path, run: Path) -> Iterator[Path]:
+    yield file
+    if (packed := packed_path(file)) != file:  # from the archive, as it was from the folder
+        yield packed.parent.resolve() / file.name
+    yield packed_path(run).absolute().parent / file.name
+    yield Path(file.name)
+
+
+def _hash_source(data: DataSection, path: Path) -> str | None:
+    """The digest of a source; None where it cannot be read or is larger than data can be."""
+    with suppress(DataError, ScenarioError):
+        return source_digest(data, path).hex()
+    return None
+
+
+def _relative_path(run: Path, file: Path) -> str:
+    """The way from a run to a file; links are followed, as the system does on the way up."""
+    folder = system.relative_path(os.path.realpath(file.parent), os.path.realpath(run))
+    return (Path(folder) / file.name).as_posix()
+
+
+def _read_checkpoints(file: Path, scenario: Scenario) -> dict[str, bytes]:
+    """The checkpoints of a user's file by their paths from its folder; none if too large."""
+    arguments = scenario.model.arguments if isinstance(scenario.model, ModuleModel) else {}
+    files = {path: file.parent / path for path in find_checkpoints(file, arguments.values())}
+    if sum(each.stat().st_size for each in files.values()) > FILE_SIZE_MAX:
+        return {}
+    return {path: read_content(each, FILE_SIZE_MAX) for path, each in files.items()}
+
+
+def _add_copy(file: Path, checkpoints: Mapping[str, bytes], files: dict[str, bytes | None]) -> str:
+    """Add a file, its siblings and its checkpoints to `inputs/`, and return its name there.
+
+    None reserves a path where an import must find nothing, as in the file's own folder.
+    """
+    content = read_content(file, FILE_SIZE_MAX)
+    # Imports need the original names, so files that would collide go to a folder of their own.
+    name = file.name if read_siblings(file) else _free_name(file.name, content, files)
+    copies = {name: content, **read_sought(file), **checkpoints}
+    folder = ""
+    number = 1
+    while any(_collides(folder + path, each, files) for path, each in copies.items()):
+        number += 1
+        folder = f"{number}/"
+    files |= {folder + path: each for path, each in copies.items()}
+    return folder + name
+
+
+def _free_name(name: str, content: bytes, taken: Mapping[str, bytes | None]) -> str:
+    """A name that every system can hold, and that no other content has."""
+    name = make_portable(name)
+    free, number = name, 1
+    while _collides(free, content, taken):
+        number += 1
+        free = f"{number}-{name}"
+    return free
+
+
+def _collides(path: str, content: bytes | None, taken: Mapping[str, bytes | None]) -> bool:
+    """Whether a path has other content already, or some system would confuse it with another."""
+    if path in taken:
+        return taken[path] != content
+    return fold_name(path) in map(fold_name, taken)

@@ -1,0 +1,60 @@
+"""The results of a run's adaptive bound and of its search for a poisoner."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from tclearn.formatting.humanize import plural
+
+if TYPE_CHECKING:
+    from ...coalition.outcome import DefenceRow
+
+
+@dataclass(frozen=True, slots=True)
+class SearchResult:
+    """The rounds of a search, numbered from 1."""
+
+    direction: tuple[int, ...]
+    """Those that required direction proofs."""
+    groups: tuple[int, ...]
+    """Those that tested a group."""
+    suspended: Mapping[str, tuple[int, ...]]
+    """By suspect, those for which it was suspended."""
+    too_small: bool
+    """Whether groups were needed, and no safe ones exist for so few hospitals."""
+
+
+def search_result(rows: Sequence["DefenceRow"]) -> SearchResult:
+    """Summarise the rounds of a run."""
+    rounds = [(number, row.search) for number, row in enumerate(rows, 1)]
+    suspects = sorted({node for row in rows for node in row.search.suspects})
+    return SearchResult(
+        tuple(number for number, search in rounds if search.needs_direction),
+        tuple(number for number, search in rounds if search.groups),
+        {node: tuple(at for at, search in rounds if node in search.suspects) for node in suspects},
+        any(row.lacks_groups for row in rows),
+    )
+
+
+def defence_rows(
+    bounds: Sequence[float] | None, search: SearchResult | None
+) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    if bounds:
+        yield "bound", f"{bounds[0]:.3g} -> {bounds[-1]:.3g}, lowest {min(bounds):.3g}"
+    if search is None or not search.direction:
+        return
+    parts = [f"direction proofs in {_rounds(search.direction)}"]
+    if search.groups:
+        parts.append(f"group sums in {_rounds(search.groups)}")
+    if search.too_small:
+        parts.append("too few hospitals for group sums that keep updates secret")
+    yield "search", "; ".join(parts)
+    named = [f"{node} suspended for {_rounds(at)}" for node, at in search.suspended.items()]
+    yield "suspects", "; ".join([*named, "suspicion is not proof"]) if named else "none suspended"
+
+
+def _rounds(numbers: Sequence[int]) -> str:
+    if len(numbers) == 1:
+        return f"round {numbers[0]}"
+    return f"{plural(len(numbers), 'round')} from round {numbers[0]}"

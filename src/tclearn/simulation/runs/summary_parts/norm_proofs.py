@@ -1,0 +1,132 @@
+"""The results of norm proofs, from a run and its ledger.
+
+A proof bounds the length of an update and says nothing of its direction: poisoned updates are
+proven, too. Output therefore names the bound and never says "proven" alone.
+"""
+
+import math
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import plural
+
+if TYPE_CHECKING:
+    from tclearn.fl.quantize import Quantizer
+    from tclearn.ledger.format.norm import NormRule
+
+    from ...coalition.learning.update_log import Origin
+    from ...coalition.outcome import Outcome
+
+_CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
+"""The bound in `fl.quantize.Quantizer.name`; that module loads torch, which an audit avoids."""
+
+_ROUNDINGS = {
+    "truncate": (
+        "truncation",
+        0.2,
+        "shrinks honest updates: set proof.rounding to unbiased, or lower proof.norm_bound",
+    ),
+    "unbiased": (
+        "unbiased rounding",
+        1.0,
+        "adds more noise than an honest update is long: lower proof.norm_bound",
+    ),
+}
+"""By rounding: its name, the error above which it may harm learning, and the harm with a remedy."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NormProofs:
+    """The norm proofs of a run, counted."""
+
+    norm_bound: float
+    """The largest Euclidean norm of an update."""
+    updates: int
+    """Updates submitted."""
+    proven: int
+    """Those in a recorded candidate, whose proof was verified."""
+    poisoned: int
+    """Poisoned updates among the proven ones."""
+    honest: int
+    """Honest updates submitted."""
+    honest_clipped: int
+    """Those that exceeded the bound and were scaled down to it."""
+    verified_by: tuple[str, ...]
+    """Hospitals that judged such a candidate; a hospital verifies the proofs before it judges."""
+    statistics_share: float | None = None
+    """With batch normalisation: the share of running statistics in honest squared norms."""
+    rounding: str | None = None
+    """The rounding that was used; None in runs of 0.2.0, as is its error."""
+    rounding_error: float | None = None
+    """The mean distance of an honest update from its integers, as a share of its norm."""
+
+
+def count_proofs(outcome: "Outcome", quantizer: "Quantizer") -> NormProofs:
+    """Count the proofs of a run whose updates are bounded."""
+    proven = [row for row in outcome.updates if row.fate != "left-out"]
+    honest = [row for row in outcome.updates if not row.origin.poisoned]
+    slots = {row.slot for row in proven}
+    judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
+    return NormProofs(
+        norm_bound=quantizer.clip,
+        updates=len(outcome.updates),
+        proven=len(proven),
+        poisoned=sum(row.origin.poisoned for row in proven),
+        honest=len(honest),
+        honest_clipped=sum(row.origin.over_bound for row in honest),
+        verified_by=tuple(sorted(judges, key=natural_sort_key)),
+        statistics_share=_statistics_share([row.origin for row in honest]),
+        rounding=quantizer.rounding.value,
+        rounding_error=fmean(row.origin.rounding_error for row in honest) if honest else None,
+    )
+
+
+def _statistics_share(origins: Sequence["Origin"]) -> float | None:
+    shares = [
+        (each.statistics_norm / each.norm) ** 2
+        for each in origins
+        if each.statistics_norm is not None and 0 < each.norm < math.inf
+    ]
+    return sum(shares) / len(shares) if shares else None
+
+
+def proven_words(norm_bound: float) -> str:
+    """The guarantee of a valid proof."""
+    return f"norm at most {norm_bound:g}, proven"
+
+
+def rule_words(rule: "NormRule") -> str:
+    """The guarantee of the rule in a genesis; in integer units if its quantiser is unknown."""
+    bound = read_norm_bound(rule)
+    return f"integer {proven_words(rule.bound)}" if bound is None else proven_words(bound)
+
+
+def read_norm_bound(rule: "NormRule") -> float | None:
+    """The bound of the rule in a genesis; None if its quantiser is unknown."""
+    clip = _CLIP.search(rule.quantiser)
+    return float.fromhex(clip[1]) if clip else None
+
+
+def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:
+    """The lines of a run's summary, each under its name."""
+    poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
+    counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
+    verifiers = plural(len(proofs.verified_by), "hospital")
+    yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    honest = plural(proofs.honest, "honest update")
+    clipped = f"{proofs.honest_clipped} of {honest} exceeded the bound"
+    remedy = None
+    if proofs.rounding in _ROUNDINGS and proofs.rounding_error is not None:
+        name, error_max, harm = _ROUNDINGS[proofs.rounding]
+        clipped += f"; {name} changed them by {100 * proofs.rounding_error:.1f} %"
+        remedy = f"{name} {harm}" if proofs.rounding_error > error_max else None
+    if proofs.statistics_share is not None:
+        share = f"{100 * proofs.statistics_share:.0f} % of the squared norm"
+        clipped += f"; BatchNorm statistics took {share}"
+    yield "clipped", clipped
+    if remedy is not None:
+        yield "rounding", remedy

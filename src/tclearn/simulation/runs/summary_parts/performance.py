@@ -1,0 +1,114 @@
+"""The scores on T by site with their intervals, as a run's summary and its terminal show them."""
+
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from tclearn.formatting.humanize import percent
+
+from ..stored.tables import Kind
+
+SCORES_FILE: Final = "test-set/scores.csv"
+PREDICTIONS_FILE: Final = "test-set/predictions.csv"
+
+BASELINES: Final = ("global", "local", "local_with_global", "pooled")
+SCORE_COLUMNS: Final[Mapping[str, Kind]] = {
+    "site": "text",
+    "metric": "text",
+    "row_count": "whole",
+    "coalition_score": "whole",
+    "low_score": "whole",
+    "high_score": "whole",
+    **{f"baseline_{name}_score": "whole" for name in BASELINES},
+}
+PREDICTION_COLUMNS: Final[Mapping[str, Kind]] = {
+    "row": "whole",
+    **dict.fromkeys(("site", "label", "predicted"), "text"),
+}
+"""The columns of the predictions that are no real numbers."""
+
+_SHOWN_SITES_MAX: Final = 8
+_AT_CUT_OFF: Final = " at cut-off"
+"""The end of the name of a metric that does not cut at one half."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SiteScore:
+    """One metric on the rows of T from one site, in millionths."""
+
+    site: str | None
+    """None for all of T."""
+    metric: str
+    row_count: int | None
+    """The rows that it counts; None with arrivals or withdrawals, which it would reveal."""
+    score: int | None
+    """Of the coalition's model; None if these rows do not define it."""
+    interval: tuple[int, int] | None
+    """Its 95 % interval; None if the rows are too few or too alike."""
+    baselines: Mapping[str, int]
+    """Of the baselines, on the same rows."""
+
+    @property
+    def cells(self) -> tuple[object, ...]:
+        """Its values in the order of `SCORE_COLUMNS`."""
+        own = self.site, self.metric, self.row_count, self.score, *(self.interval or (None, None))
+        return (*own, *map(self.baselines.get, BASELINES))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Performance:
+    """The final model on T."""
+
+    positive: str | None
+    """The class that the sensitivity counts, if there are two."""
+    resamples: int
+    scores: tuple[SiteScore, ...]
+    """All of T first, then each site; the run's reported score leads each group."""
+    cut_off: float | None = None
+    """The probability of the positive class that separates two classes best on G."""
+
+
+def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
+    """The metrics on all of T, and the first one by site."""
+    pooled = [each for each in performance.scores if each.site is None]
+    names = {each.metric: name_metric(each.metric) for each in pooled}
+    names["sensitivity"] = f"sensitivity for {performance.positive}"
+    usual = [each for each in pooled if not each.metric.endswith(_AT_CUT_OFF)]
+    if usual:
+        yield "95 % CI", ", ".join(f"{names[each.metric]} {describe_score(each)}" for each in usual)
+    if performance.cut_off is not None:
+        scores = ", ".join(
+            f"{each.metric.removesuffix(_AT_CUT_OFF)} {describe_score(each)}"
+            for each in pooled
+            if each.metric.endswith(_AT_CUT_OFF)
+        )
+        yield "cut-off", f"{describe_cut_off(performance.cut_off)}: {scores}"
+    first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
+    if sites := [f"{each.site} {describe_score(each)}" for each in first if each.site is not None]:
+        hidden = len(sites) - _SHOWN_SITES_MAX
+        more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
+        yield "by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more
+
+
+def describe_cut_off(probability: float) -> str:
+    """A cut-off with its origin; one near certainty keeps the digits that tell it from 1."""
+    is_near_one = 0.99 < probability < 1
+    digits = 2 - math.floor(math.log10(1 - probability)) if is_near_one else 3
+    return f"probability {probability:.{digits}g}, chosen on G"
+
+
+def name_metric(metric: str) -> str:
+    """The name of a metric as papers spell it."""
+    kind, space, label = metric.partition(" ")
+    return {"auroc": "AUROC", "dice": "Dice", "r2": "R2"}.get(kind, kind) + space + label
+
+
+def describe_score(score: SiteScore) -> str:
+    """A score with its interval."""
+    if score.score is None:
+        return "undefined"
+    if score.interval is None:
+        return f"{percent(score.score)} (no interval)"
+    low, high = (percent(each).removesuffix(" %") for each in score.interval)
+    return f"{percent(score.score)} ({low} to {high})"

@@ -1,0 +1,1 @@
+"""Runs or resumes a scenario, and writes the files of its run."""

@@ -1,0 +1,96 @@
+"""The rounds and the disk space that a run will take, before its first round.
+
+Nothing here enters a trace or a chain. `time_left` measures the time that the run will take.
+"""
+
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.masking.masks import payload_count
+from tclearn.crypto.norm_proof.parameters import size_estimate
+from tclearn.formatting.humanize import plural, size
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.norm import derive_proof_params
+
+from ...coalition.baselines import count_authors
+from ...coalition.bootstrap import Coalition
+from ...coalition.timeouts import extend_timeouts
+from ...coalition.wire.joint_key import count_ciphertexts
+
+LARGE_BYTES: Final = 10**9
+"""A run says what it will take if it writes this much."""
+_PAIR_BYTES: Final = 2400
+"""Trace and cosignatures of one round, for each pair of hospitals."""
+_CIPHERTEXT_BYTES: Final = 229_376
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Estimate:
+    """The needs of the rounds that are left."""
+
+    done_count: int
+    """The rounds that are recorded already."""
+    round_count: int
+    size_bytes: int
+    least_bytes: int
+    """The part that no protocol or setting saves: files and a quorum's signatures."""
+
+
+def estimate_run(scenario: Scenario, coalition: Coalition, done_count: int = 0) -> Estimate:
+    """Estimate a run of which `done_count` rounds are recorded already."""
+    count, plan = len(scenario.hospitals), coalition.plan
+    shares = coalition.cohort.shares
+    trained = sum(plan.training.sample_count(len(each.train)) for each in shares) // count
+    validated = len(plan.global_set) + sum(len(each.local) for each in shares) // count
+    simulated_us = coalition.costs.train_us(trained) + coalition.costs.validate_us(validated)
+    in_time = extend_timeouts(scenario, coalition).time_limit_us // simulated_us + 1
+    rounds = max(0, min(scenario.rounds, in_time) - done_count)
+
+    files_bytes = _files_bytes(coalition, count_authors(scenario))
+    signatures_bytes = count**2 * Algorithm(scenario.signature).signature_size
+    return Estimate(
+        done_count=done_count,
+        round_count=rounds,
+        size_bytes=rounds * (files_bytes + 2 * signatures_bytes + count**2 * _PAIR_BYTES),
+        least_bytes=rounds * (files_bytes + signatures_bytes // 2),
+    )
+
+
+def _files_bytes(coalition: Coalition, author_count: int) -> int:
+    """The model of a round, with its proofs, its sum and the updates that are stored."""
+    model_bytes, norm = len(coalition.first_model.file), coalition.plan.norm
+    stored_count = 0 if coalition.plan.combination is None else author_count
+    if norm is None:
+        return (1 + stored_count) * model_bytes
+    params = derive_proof_params(norm.rule)
+    ciphertexts = count_ciphertexts(norm.rule) if coalition.sum_keys else 0
+    update_bytes = size_estimate(params) + ciphertexts * _CIPHERTEXT_BYTES
+    opening_bytes = 8 * payload_count(params)
+    return model_bytes + author_count * update_bytes + (1 + stored_count) * opening_bytes
+
+
+def check_room(estimate: Estimate, folder: Path) -> str | None:
+    """Return a sentence on the disk space that a run in this folder needs; None if that is little.
+
+    Raises:
+        StoreError: It cannot fit the disk.
+    """
+    existing = next(each for each in (folder, *folder.absolute().parents) if each.exists())
+    usage = shutil.disk_usage(existing)
+    free_bytes = usage.free if usage.total else estimate.size_bytes  # some mounts state no size
+    rounds = plural(estimate.round_count, "round")
+    disk, free = size(estimate.size_bytes), size(free_bytes)
+    if estimate.least_bytes > free_bytes:
+        raise StoreError(
+            f"a run of {rounds} needs about {disk}, and the disk of {folder} has {free} free; "
+            "use fewer rounds or hospitals, a smaller model, or another disk"
+        )
+    is_tight = estimate.size_bytes > free_bytes
+    if estimate.size_bytes < LARGE_BYTES and not is_tight:
+        return None
+    sentence = f"estimate for {rounds}: {disk} on disk"
+    return f"{sentence}; only {free} are free" if is_tight else sentence

@@ -1,0 +1,117 @@
+"""Writes the tables of a run as CSV: one file for each kind, one row for each thing."""
+
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import partial
+from math import isnan
+from pathlib import Path
+from typing import Any
+
+from tclearn.fl.text import csv_text
+from tclearn.ledger.errors import StoreError
+
+from ...coalition.learning.update_log import UpdateRow
+from ...coalition.outcome import Outcome
+from ...engine.payload import Work
+from ..stored.tables import COLUMNS, Kind
+
+
+def _of_origin(name: str, row: UpdateRow) -> object:
+    return getattr(row.origin, name)
+
+
+_VALUES: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
+    "rounds": {
+        "type": lambda row: row.type.value,
+        "authors": lambda row: " ".join(row.authors),
+        "reject_count": lambda row: sum(row.reject_reasons.values()),
+        "reject_reasons": lambda row: " ".join(
+            f"{reason}:{count}" for reason, count in row.reject_reasons.items()
+        ),
+    },
+    "verdicts": {"hospital": lambda row: row.instance},
+    "updates": {
+        "hospital": lambda row: row.instance,
+        **{
+            name: partial(_of_origin, name)
+            for name in ("norm", "sent_norm", "over_bound", "poisoned", "forged")
+        },
+        "refused_count": lambda row: len(row.refused_by),
+        "refused_by": lambda row: " ".join(row.refused_by),
+        "fate": lambda row: row.fate.value,
+    },
+    "messages": {
+        "sender": lambda row: row[0][0],
+        "receiver": lambda row: row[0][1],
+        "message_count": lambda row: row[1].message_count,
+        "size_bytes": lambda row: row[1].size_bytes,
+        "held_count": lambda row: row[1].held_count,
+        "dropped_count": lambda row: row[1].dropped_count,
+    },
+    "costs": {
+        "hospital": lambda row: row.instance,
+        "message_count": lambda row: row.sent.message_count,
+        "size_bytes": lambda row: row.sent.size_bytes,
+    },
+    "stages": {
+        "hospital": lambda row: row.instance,
+        "kind": lambda row: "computing" if isinstance(row.stage, Work) else "sending",
+        "stage": lambda row: row.stage.value,
+        "message_count": lambda row: row.sent.message_count,
+        "size_bytes": lambda row: row.sent.size_bytes,
+    },
+}
+"""How a column comes from a row, where it is not the row's field of its name."""
+
+
+def tables(outcome: Outcome) -> dict[str, list[list[object]]]:
+    """The rows of the tables by name, in the columns that `COLUMNS` says.
+
+    Scores are in millionths, times in simulated microseconds, sizes in bytes.
+    """
+    rows: Mapping[str, Iterable[object]] = {
+        "rounds": outcome.rounds,
+        "verdicts": outcome.verdicts,
+        "updates": outcome.updates,
+        "messages": outcome.traffic.items(),
+        "costs": outcome.instances,
+        "stages": outcome.stages,
+    }
+    return {name: [_cells(name, row) for row in rows[name]] for name in COLUMNS}
+
+
+def write_tables(outcome: Outcome, folder: Path) -> None:
+    """Write every table.
+
+    Raises:
+        StoreError: When a file cannot be written.
+    """
+    try:
+        folder.mkdir(exist_ok=True)
+        for name, table in tables(outcome).items():
+            (folder / f"{name}.csv").write_bytes(csv_text((COLUMNS[name], *table)).encode())
+    except OSError as error:
+        raise StoreError(f"cannot write the tables in {folder}: {error.strerror}") from None
+
+
+def remove_tables(folder: Path) -> None:
+    """Remove the tables, and their folder unless it has files of the user."""
+    with suppress(OSError):
+        for name in COLUMNS:
+            (folder / f"{name}.csv").unlink(missing_ok=True)
+        folder.rmdir()
+
+
+def _cells(name: str, row: object) -> list[object]:
+    values = _VALUES[name]
+    return [
+        _cell(kind, values[column](row) if column in values else getattr(row, column))
+        for column, kind in COLUMNS[name].items()
+    ]
+
+
+def _cell(kind: Kind, value: Any) -> object:
+    """A value as the file has it; None is left empty, and so is what is no number (NaN)."""
+    if kind == "number" and value is not None:
+        return None if isnan(value) else float(value)
+    return value

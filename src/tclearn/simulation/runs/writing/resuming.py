@@ -1,0 +1,73 @@
+"""Checks whether an interrupted run can be resumed here, and finds its inputs."""
+
+from dataclasses import replace
+from pathlib import Path
+
+from tclearn.ledger.audit.reference import undisputed_replica
+from tclearn.ledger.audit.target import replica_directories
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.evidence.reading import read_genesis_file
+from tclearn.ledger.storage.folder_names import replica_name
+from tclearn.ledger.storage.segments import CHECKPOINTS_FOLDER, contents, segment_path
+from tclearn.osutil.unpacked import check_changeable
+
+from ...adversaries import expand_faults
+from ...engine.findings import Ending
+from ..reading.inputs import RunInputs, rebuild
+from ..reading.scenario_check import IncomparableError
+from ..stored.walk import ChainStep, walk
+from ..summary import read_summary
+
+
+def read_resume_inputs(run: Path, data: Path | None) -> RunInputs:
+    """Return the inputs of a run, if this installation can resume it.
+
+    Raises:
+        ReportError: There is no such run.
+        ScenarioError: `data` is not the data set of the run.
+        StoreError: It cannot: the run has ended, has no barrier, or other versions made it.
+    """
+    check_changeable(run)
+    if read_summary(run).status == Ending.FINISHED:
+        raise StoreError(f"{run} has finished; there is nothing to resume")
+    genesis = read_genesis_file(segment_path(undisputed_replica(run), 0))
+    try:
+        inputs = rebuild(run, genesis, data)
+    except IncomparableError as error:
+        reason = next(iter(error.changed.values()), error)
+        raise StoreError(f"{run} cannot be resumed: {reason}") from None
+    if inputs.other_environment or inputs.other_sources:  # it continues a simulation
+        differing = ", ".join(inputs.other_environment) or "other sources of tclearn"
+        raise StoreError(
+            f"{run} cannot be resumed: not comparable: ENVIRONMENT_DIFFERS ({differing}); only the "
+            "versions that began a run can continue it"
+        )
+    if inputs.unopened:
+        raise StoreError(f"{run} cannot be resumed: {inputs.unopened[0]}")
+    if inputs.scenario.ledger.barrier_every is None:
+        raise StoreError(
+            f"{run} cannot be resumed: its scenario has no barriers; set ledger.barrier_every to a "
+            "number of blocks for runs that may be stopped"
+        )
+    _check_replicas(run, {replica_name(each) for each in expand_faults(inputs.scenario).instances})
+    # The run keeps its launch, or its signatures would no longer verify.
+    return replace(inputs, coalition=replace(inputs.coalition, genesis=genesis))
+
+
+def _check_replicas(run: Path, names: set[str]) -> None:
+    """Resuming cuts every replica back to the barrier: refuse if that would reach other files."""
+    for replica in replica_directories(run):
+        if replica.name not in names:
+            raise StoreError(f"{run} cannot be resumed: it did not write {replica}; move that away")
+        for path in (replica, replica / CHECKPOINTS_FOLDER, *contents(replica).own):
+            if path.is_symlink():
+                raise StoreError(f"{run} cannot be resumed: {path} is a link; replace it by a copy")
+
+
+def count_rounds(run: Path, height: int) -> int:
+    """The rounds of learning up to a height, in the first replica that reaches it."""
+    for replica in replica_directories(run):
+        for step in walk(replica):
+            if isinstance(step, ChainStep) and step.after.height == height:
+                return step.after.round_count
+    return 0

@@ -1,0 +1,319 @@
+"""A run as a function, for the command, programs and notebooks.
+
+    result = run(load("quickstart"), Path("runs/first"))
+    result = resume(Path("runs/first"))
+
+Both run a scenario in its directory, write the tables, and record the result or the failure in
+``run.json``.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+from tclearn.config.permission import code_is_allowed
+from tclearn.config.provenance import provenance
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.keys.providers.choice import choose
+from tclearn.errors import OUT_OF_MEMORY, is_out_of_memory, raise_if_out_of_memory
+from tclearn.formatting.shell import command_line
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
+from tclearn.osutil.engines.choice import DEFAULT_ENGINE, EngineChoice
+from tclearn.osutil.portable_names import default_path
+
+from ...coalition.costs import load_profile
+from ...engine.directory import SCENARIO_FILE, RunDirectory
+from ...engine.findings import Ending
+from ...engine.resume_point import Barrier
+from .. import RUNS_FOLDER
+from ..reading.anchoring import write_run_anchor
+from ..reading.results import RunResult
+from ..stored.recorded import pack_scenario, private_lists
+from ..summary import (
+    FAILED,
+    Summary,
+    read_summary,
+)
+from ..summary_text import unscored_words
+
+if TYPE_CHECKING:
+    from ...coalition.bootstrap import Coalition
+    from ...coalition.outcome import RoundRow
+    from ...coalition.workers import Workers
+    from ..reading.inputs import RunInputs
+    from .estimate import Estimate
+    from .time_left import TimeLeft
+
+Progress = Callable[["RoundRow"], None]
+"""Receives each height as the first hospital records it."""
+_LATE_KERNELS = (
+    "torch, or numpy under conda, was used before tclearn, and has chosen its {} kernels. The run "
+    "records them, but its models differ in the last digits from those of a new process. To avoid "
+    "that, import tclearn first, and call tclearn.run before using torch."
+)
+
+
+class StopSource(Protocol):
+    """Asks a run to stop between two events."""
+
+    def signal(self) -> int | None:
+        """Return the signal that asks for it, if one came."""
+
+
+Stopping = Callable[[], AbstractContextManager[StopSource]]
+"""Entered when a run begins to write, so that a signal stops it cleanly between events."""
+
+
+def _ignore_progress(_: "RoundRow") -> None:
+    """The default callback, which shows no progress."""
+
+
+class _NoSignal:
+    """The default `StopSource`, which never stops a run."""
+
+    def signal(self) -> None:
+        """Return None: no signal is ever received."""
+
+
+def _never_stop() -> AbstractContextManager[StopSource]:
+    return nullcontext(_NoSignal())
+
+
+def check_ready(scenario: Scenario, out: Path | None) -> None:
+    """Raise the errors of `run` that can be found without loading torch, which takes seconds."""
+    RunDirectory(out or RUNS_FOLDER).check_writable()
+    if out is not None:
+        RunDirectory(out).check_free()
+    load_profile(scenario.costs)
+    choose(Algorithm(scenario.signature))
+
+
+def run(
+    scenario: Scenario,
+    out: Path | None = None,
+    progress: Progress = _ignore_progress,
+    *,
+    stopping: Stopping = _never_stop,
+    repeat: str | None = None,
+    warn: Callable[[str], None] = lambda _: None,
+    foresee: Callable[["TimeLeft"], None] = lambda _: None,
+    engine: EngineChoice = DEFAULT_ENGINE,
+) -> RunResult:
+    """Run a scenario, and store its results in a new directory.
+
+    Args:
+        scenario: The scenario.
+        out: The directory; by default one below `RUNS_FOLDER`, named after the scenario.
+        progress: Receives each height.
+        stopping: How it is asked to stop.
+        repeat: The command that repeats the run, which is stored in ``run.json``; by
+            default the one that runs the scenario of the directory.
+        warn: Receives what a user should know early, such as the estimate for a long run.
+        foresee: Receives the time that is left, once the first rounds are measured.
+        engine: Where hospitals train; by default in workers only if the run is large.
+
+    Raises:
+        DataError: The data cannot be read or divided.
+        EngineError: The workers cannot be started, or were lost too often.
+        ScenarioError: The scenario does not fit its data, or a file of it cannot be read.
+        StoreError: The directory holds something, cannot be written, or has no room.
+    """
+    # torch takes seconds to load, and errors in a scenario should be reported before that.
+    from tclearn.fl.training.numerics import choose_kernels
+
+    from ...coalition.bootstrap import bootstrap
+    from ...coalition.learning.local_training import check_device
+    from ...coalition.learning.own_code_trial import try_own_code
+    from ..stored.secret_file import write_secret
+    from .measuring import begin_summary
+    from .selection_quorum import check_draw, check_smallest_quorum
+    from .time_left import timing_rounds
+    from .worker_choice import open_workers
+
+    if (kernels := choose_kernels()) is not None:
+        warn(_LATE_KERNELS.format(kernels))
+    made_by = provenance()
+    coalition = bootstrap(scenario, made_by)
+    check_device(scenario.training)
+    plan = coalition.plan
+    if sentence := try_own_code(scenario, plan, coalition.cohort):
+        warn(sentence)
+    needs = _check_needs(scenario, coalition, out or RUNS_FOLDER, warn)
+    beginning = begin_summary(scenario, coalition)
+    if beginning.unscored:
+        warn(f"votes {unscored_words(beginning.unscored)}")
+    if sentence := check_draw(scenario):
+        warn(sentence)
+    if sentence := check_smallest_quorum(coalition.genesis):
+        warn(sentence)
+    beginning = replace(
+        beginning,
+        started=datetime.now(UTC).isoformat(timespec="seconds"),
+        environment=dict(made_by.environment),
+        sources=made_by.sources.hex(),
+        repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
+    )
+    with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
+        directory = (
+            RunDirectory(out)
+            if out
+            else RunDirectory.next_free(default_path(RUNS_FOLDER, scenario.name))
+        )
+        text, inputs = pack_scenario(scenario, directory.path)
+        directory.create(text, beginning.as_json(), inputs)
+        write_secret(directory, coalition.plan.random_secret)
+        for hospital, name, content in private_lists(scenario):
+            directory.keep_private(hospital, name, content)
+        for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():
+            directory.keep_private(hospital, SALTS_FILE, encode_salt_secrets(secrets))
+        directory.flush()
+        timing = timing_rounds(
+            scenario, coalition, needs, workers.count, progress, warn=warn, foresee=foresee
+        )
+        with timing as timed_progress:
+            return _execute(
+                directory, scenario, coalition, beginning, timed_progress, stop, workers
+            )
+
+
+def _check_needs(
+    scenario: Scenario,
+    coalition: "Coalition",
+    out: Path,
+    warn: Callable[[str], None],
+    done_count: int = 0,
+) -> "Estimate":
+    """Estimate the rounds that are left, and warn if they take much of the disk."""
+    from .estimate import check_room, estimate_run
+
+    needs = estimate_run(scenario, coalition, done_count)
+    if sentence := check_room(needs, out):
+        warn(sentence)
+    return needs
+
+
+def resume(
+    out: Path,
+    progress: Progress = _ignore_progress,
+    *,
+    stopping: Stopping = _never_stop,
+    data: Path | None = None,
+) -> RunResult:
+    """Resume a run that was stopped or killed, from its last barrier to its end.
+
+    Args:
+        out: Its directory.
+        progress: Receives each height.
+        stopping: How it is asked to stop.
+        data: The data that it learns from, if they have moved.
+
+    Raises:
+        ReportError: There is no such run.
+        ScenarioError: `data` is not the data set of the run.
+        StoreError: The run has ended, has no barrier, was made by other versions, or now computes
+            other blocks than it has recorded. It is then unchanged.
+    """
+    from .resuming import read_resume_inputs
+
+    return resume_from(out, read_resume_inputs(out, data), progress, stopping=stopping)
+
+
+def resume_from(
+    out: Path,
+    inputs: "RunInputs",
+    progress: Progress = _ignore_progress,
+    *,
+    stopping: Stopping = _never_stop,
+    warn: Callable[[str], None] = lambda _: None,
+    foresee: Callable[["TimeLeft"], None] = lambda _: None,
+    engine: EngineChoice = DEFAULT_ENGINE,
+) -> RunResult:
+    """Resume a run whose inputs have already been read."""
+    from .metrics import remove_tables
+    from .rehearsal import rehearse
+    from .resuming import count_rounds
+    from .time_left import timing_rounds
+    from .worker_choice import open_workers
+
+    directory, earlier = RunDirectory(out), read_summary(out)
+    scenario, coalition = inputs.scenario, inputs.coalition
+    done_count = count_rounds(out, directory.last_barrier().height)
+    left = _check_needs(scenario, coalition, out, warn, done_count)
+    with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:
+        signal = rehearse(out, inputs, replace(workers, stopped=stop.signal))
+        if signal is not None:
+            stopped = replace(earlier, status=Ending.INTERRUPTED.value, reason=None)
+            return RunResult(out, stopped.as_json(), stopped, stopped_by=signal)
+        barrier = directory.go_back()
+        remove_tables(directory.metrics)
+        resumed_at = (*(earlier.resumed_at or ()), barrier.height)
+        beginning = replace(earlier.beginning, resumed_at=resumed_at)
+        directory.write_summary(beginning.as_json())
+        timing = timing_rounds(
+            scenario, coalition, left, workers.count, progress, warn=warn, foresee=foresee
+        )
+        with timing as timed_progress:
+            return _execute(
+                directory, scenario, coalition, beginning, timed_progress, stop, workers, barrier
+            )
+
+
+def _execute(
+    directory: RunDirectory,
+    scenario: Scenario,
+    coalition: "Coalition",
+    beginning: Summary,
+    progress: Progress,
+    stop: StopSource,
+    workers: "Workers",
+    barrier: Barrier | None = None,
+) -> RunResult:
+    """Simulate a run, or the rest of one, and write its results."""
+    from ...coalition.run import simulate
+    from ..measurements.wire_meter import make_wire_meter
+    from .measuring import measure_screening, write_results
+
+    with _record_failure(directory, beginning):
+        meter = make_wire_meter(scenario, coalition)
+        interruptible = replace(workers, stopped=stop.signal)
+        outcome = simulate(
+            scenario, coalition, directory, progress, stop.signal, meter, barrier, interruptible
+        )
+        summary = write_results(directory, scenario, coalition, beginning, outcome, workers, meter)
+        summary = replace(summary, screening=measure_screening(scenario, coalition, outcome))
+        directory.flush()  # before the summary says that all is there
+        directory.write_summary(summary.as_json())
+        has_ended = outcome.ending is Ending.FINISHED
+        if has_ended:
+            directory.forget_barriers()
+    anchor = write_run_anchor(directory.path, summary) if has_ended else None
+    stored = directory.path, summary.as_json(), summary
+    return RunResult(
+        *stored, stopped_by=outcome.stopped_by, anchor=anchor, allow_code=code_is_allowed()
+    )
+
+
+@contextmanager
+def _record_failure(directory: RunDirectory, beginning: Summary) -> Iterator[None]:
+    """Record why a run failed, and add a note that its earlier blocks are still on disk."""
+    failure: Exception
+    try:
+        yield
+    except OSError as error:  # which does not say what was being written
+        failure = StoreError(f"cannot write the run {directory.path}: {error.strerror}")
+    except Exception as error:
+        failure = error
+    else:
+        return
+    reason = OUT_OF_MEMORY if is_out_of_memory(failure) else str(failure) or type(failure).__name__
+    with suppress(StoreError):
+        directory.write_summary(replace(beginning, status=FAILED, reason=reason).as_json())
+    audit = command_line(["tclearn", "audit", str(directory.path)])
+    failure.add_note(f"the blocks recorded so far are on disk: {audit}")
+    raise_if_out_of_memory(failure)
+    raise failure

@@ -1,0 +1,120 @@
+"""Starts the workers of a run or of its audit: those that the user asks for, or those that pay."""
+
+import multiprocessing
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import replace
+from typing import Final
+
+from tclearn.config.plugin_refs import is_plugin
+from tclearn.config.scenario import Scenario
+from tclearn.fl.training.numerics import depends_on_alignment
+from tclearn.loading.scenario import read_plugin_sources
+from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.osutil.engines.engine import CALLS_PER_WORKER
+from tclearn.osutil.workers import default_worker_count
+
+from ...coalition.baselines import count_authors
+from ...coalition.bootstrap import Coalition
+from ...coalition.learning.own_code_trial import loop_remembers
+from ...coalition.workers import NO_WORKERS, Workers
+
+_OPERATIONS_PER_S: Final = 10**10
+"""About what one core trains in a second. This only decides whether workers are started."""
+_PROVEN_VALUES_PER_S: Final = 10**6
+"""About the values of an update that one core proves and verifies in a second."""
+_RUN_MIN_S: Final = 30
+"""The least work for which workers pay, because each takes seconds to load torch."""
+_COMPUTATION_MIN_S: Final = 0.2
+"""The least work of a single training or proof that is worth handing over."""
+
+
+@contextmanager
+def open_workers(
+    choice: EngineChoice, scenario: Scenario, coalition: Coalition, warn: Callable[[str], None]
+) -> Iterator[Workers]:
+    """Yield the workers when they are ready, and end them afterwards, whatever they are computing.
+
+    Raises:
+        EngineError: They cannot be started.
+    """
+    process_count, thread_count = count_workers(choice, scenario, coalition)
+    uses_processes = process_count > 1 or choice.name == "dask"
+    if uses_processes and (reason := _why_results_would_differ(scenario, coalition)):
+        warn(f"worker processes would give other results, so none are started; {reason}")
+        uses_processes = False
+    workers = NO_WORKERS
+    with ExitStack() as stack:
+        if uses_processes:
+            if choice.scheduler is None:
+                choice = replace(choice, workers=process_count)
+            engine = stack.enter_context(closing(choice.start(learning=True)))
+            count = engine.capacity // CALLS_PER_WORKER
+            workers = Workers(count=count, engine=engine, code=read_plugin_sources(scenario))
+            _await_start(workers)
+        if thread_count > 1:
+            threads = ThreadPoolExecutor(thread_count)
+            stack.callback(threads.shutdown, wait=False, cancel_futures=True)
+            workers = replace(workers, threads=threads)
+        yield workers
+
+
+def _why_results_would_differ(scenario: Scenario, coalition: Coalition) -> str | None:
+    """What keeps other processes from computing the same as this one, if anything does."""
+    if depends_on_alignment():
+        return "the kernels are not pinned, as when torch was used before tclearn"
+    if loop_remembers(scenario, coalition.plan, coalition.cohort):
+        return "the training loop does not repeat its results; does it use global variables?"
+    return None
+
+
+def _await_start(workers: Workers) -> None:
+    """Let the workers load the code now, or the estimate would count that time in every round."""
+    calls = [workers.begin(_load_code) for _ in range(workers.count)]
+    for each in calls:
+        each.result()
+
+
+def _load_code() -> None:
+    """Nothing is left to do: to make this call, a worker imports this module, and all training."""
+
+
+def count_workers(
+    choice: EngineChoice, scenario: Scenario, coalition: Coalition
+) -> tuple[int, int]:
+    """The number of processes that train, and of threads that prove; 1 stands for none."""
+    if choice.workers is not None:
+        return choice.workers, choice.workers
+    # Each worker holds a model and its data, so there are no more than a round can keep busy.
+    most = min(default_worker_count(), len(scenario.hospitals))
+    if choice.name == "dask":
+        return most, most
+    training_s, proof_s = _estimate_update(coalition)
+    update_count = scenario.rounds * count_authors(scenario)
+
+    def count_for(computation_s: float) -> int:
+        pays = computation_s >= _COMPUTATION_MIN_S and update_count * computation_s >= _RUN_MIN_S
+        return most if pays else 1
+
+    process_count = count_for(training_s) if _may_train_elsewhere(scenario) else 1
+    return process_count, count_for(proof_s)
+
+
+def _estimate_update(coalition: Coalition) -> tuple[float, float]:
+    """Roughly the seconds that the training of an average update takes, and its proof."""
+    plan = coalition.plan
+    shares = coalition.cohort.shares
+    sample_count = sum(plan.training.sample_count(len(each.train)) for each in shares) / len(shares)
+    training_s = sample_count * coalition.operations.training / _OPERATIONS_PER_S
+    proven_count = 0 if plan.norm is None else plan.norm.rule.length
+    return training_s, proven_count / _PROVEN_VALUES_PER_S
+
+
+def _may_train_elsewhere(scenario: Scenario) -> bool:
+    """Whether processes are safe to start without being asked for."""
+    if multiprocessing.current_process().daemon:
+        return False  # Python lets such a process start no others
+    if scenario.training.loop is not None or is_plugin(scenario.task):
+        return False  # what a user's code keeps between calls would differ from worker to worker
+    return scenario.training.device == "cpu"  # several copies of a model may not fit one GPU
