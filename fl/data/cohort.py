@@ -7,7 +7,7 @@ import numpy as np
 
 from ..row_counts import RowCounts
 from ..tasks import CLASSIFICATION, Task
-from .dataset import Dataset, Labels, Rows, Samples
+from .dataset import FOR_G, FOR_T, Dataset, Labels, Rows, Samples
 from .partition import Partition
 from .preprocessing import DEFAULT_PREPARATION, FittedPreprocessing, Preparation, fit_preprocessing
 from .splits import Division, Fractions, divide
@@ -56,6 +56,8 @@ class Cohort:
     sites: Labels | None = None
     """The site of each row of the data set, an index into `site_names`; None without sites."""
     site_names: tuple[str, ...] = ()
+    given_sets: tuple[str, ...] = ()
+    """Those of "G" and "T" whose rows the data set names, so that no seed changes them."""
 
 
 def split(
@@ -105,6 +107,7 @@ def build_cohort(
         gaps = None if missing is None else missing[rows]
         return dataset.samples(rows, ready.lazy_features(rows), gaps)
 
+    reserved = () if dataset.reserved is None else dataset.reserved
     global_set = take(division.global_rows)
     return Cohort(
         dataset.name,
@@ -121,4 +124,5 @@ def build_cohort(
         row_counts=dataset.row_counts,
         sites=dataset.sites,
         site_names=dataset.site_names,
+        given_sets=tuple(name for name, mark in (("G", FOR_G), ("T", FOR_T)) if mark in reserved),
     )

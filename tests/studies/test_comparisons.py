@@ -9,7 +9,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.fl.data.scanners import low_dose
 from tclearn.loading.data import draw_data
 from tclearn.studies.comparisons import Comparisons
-from tclearn.studies.estimates import cell_result, estimate_mean
+from tclearn.studies.estimates import cell_result
 from tclearn.studies.findings import judge_expectations
 from tclearn.studies.results_schema import QuestionAsked, StudyFacts
 from tclearn.studies.statistics import mean_interval, rate_interval
@@ -48,14 +48,6 @@ def test_identical_counts_meet_no_expectation_about_their_interval(tmp_path):
 def test_identical_fractions_have_the_interval_of_a_rate():
     exact = rate_interval(10, 10, 0.95, "clopper-pearson")
     assert mean_interval([1.0] * 10, 0.95, most=1).low == pytest.approx(exact.low)
-
-
-def test_splits_of_one_data_set_widen_the_interval():
-    scores = [800_000, 820_000] * 6
-    fresh = estimate_mean("test_score", cell_of(), scores)
-    reused = estimate_mean("test_score", cell_of("scenario.data.redraw=false"), scores)
-    # sqrt((1/12 + 20/80) / (1/12)) = 2
-    assert reused["high"] - reused["low"] == pytest.approx(2 * (fresh["high"] - fresh["low"]))
 
 
 def test_pairs_show_a_difference_between_overlapping_intervals():

@@ -15,7 +15,7 @@ from tclearn.simulation.consensus_only.trial import PROTOCOLS, Trial, Verdicts, 
 from tclearn.simulation.consensus_only.values import accepts
 from tclearn.simulation.engine.findings import Status
 from tclearn.studies.judgement import judge_decisions
-from tclearn.studies.measures import CURVE, MEASURES, METRIC, Fidelity, Row, measures_of
+from tclearn.studies.measures import MEASURES, METRIC, NESTED, Fidelity, Row, measures_of
 from tclearn.studies.replication import full_row, protocol_row
 from tests.support.trials import coalition
 
@@ -48,7 +48,7 @@ def temporary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
 
 def check_row(row: Row, fidelity: Fidelity) -> None:
     """It says exactly the measures of its fidelity, in order, each of its kind."""
-    row = {name: value for name, value in row.items() if name not in (CURVE, METRIC)}
+    row = {name: value for name, value in row.items() if name not in (*NESTED, METRIC)}
     assert tuple(row) == measures_of(fidelity)
     assert json.loads(json.dumps(row, allow_nan=False)) == row
     for name, value in row.items():

@@ -9,7 +9,7 @@ from statistics import fmean
 from typing import TypeAlias
 
 from .claims import Label
-from .estimates import Rows, difference, estimate_mean
+from .estimates import Rows, difference, summarise_mean
 from .family import Cell
 from .results_schema import WorstCell
 from .statistics import Interval
@@ -45,14 +45,15 @@ class Comparisons:
         """
         groups: dict[_Place, list[tuple[float, Cell]]] = defaultdict(list)
         for cell in self._cells.values():
-            if choosing := self._values(cell)[::2]:
+            if choosing := [row[cell.question.of] for row in self._measured(cell)[::2]]:
                 groups[_place({**cell.axes, axis: ""})].append((fmean(choosing), cell))
         worst: list[WorstCell] = []
         for group in groups.values():
             _, cell = min(group, key=lambda each: each[0])
-            values, of = self._values(cell), cell.question.of
-            held_out = values[1::2] or values
-            mean = estimate_mean(of, cell, held_out)
+            of = cell.question.of
+            rows = self._measured(cell)
+            held_out = rows[1::2] or rows
+            mean = summarise_mean(of, cell, held_out)
             worst.append(
                 {
                     "axes": dict(cell.axes),
@@ -64,9 +65,8 @@ class Comparisons:
             )
         return sorted(worst, key=lambda each: -(each["value"] or 0))
 
-    def _values(self, cell: Cell) -> list[float]:
-        values = (row[cell.question.of] for row in self._rows_of(cell))
-        return [each for each in values if each is not None]
+    def _measured(self, cell: Cell) -> Rows:
+        return [row for row in self._rows_of(cell) if row[cell.question.of] is not None]
 
 
 def _place(axes: Mapping[str, Label]) -> _Place:

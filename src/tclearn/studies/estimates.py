@@ -1,30 +1,23 @@
 """Estimates with intervals, and a summary of each measure, from a cell's replications."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
 from math import inf, isfinite
-from statistics import fmean
-from typing import Any
-
-from tclearn.config.units import PPM
 
 from .family import Cell, Family, Question
-from .measures import CURVE, MEASURES, METRIC, SAFETY, upper_bound
+from .means import Rows as Rows
+from .means import estimate_difference, estimate_mean
+from .measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING
 from .results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
 from .schema import PrecisionSection
 from .statistics import (
     Interval,
     highest_rate,
-    mean_interval,
     paired_rates_interval,
     quantile_interval,
     rate_interval,
     rate_sequence,
 )
 from .theory import predict_cell
-
-Rows = Sequence[Mapping[str, Any]]
-"""The replications of a cell, in order."""
 
 NAMED_MAX = 3
 """The most violations of a cell that are named; the cell has them all."""
@@ -55,7 +48,7 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
                 "high": None if interval is None else interval.high,
             }
         else:
-            summaries[name] = _summarise_number(name, cell, values)
+            summaries[name] = _summarise_number(name, cell, rows)
     return summaries
 
 
@@ -125,8 +118,7 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
             interval = bound_rate(question.of, question, rows, hits, sequential=stops_early(family))
             theory = predict_cell(cell)
         case "mean":
-            numbers = _drop_missing(row[question.of] for row in rows)
-            mean = estimate_mean(question.of, cell, numbers)
+            mean = summarise_mean(question.of, cell, rows)
             return CellEstimate(of=question.of, **mean, theory=predict_cell(cell))
         case "difference":
             value, interval = difference(question.of, cell, rows, others)
@@ -136,21 +128,10 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
     return CellEstimate(of=question.of, **with_interval(value, interval), theory=theory)
 
 
-def estimate_mean(of: str, cell: Cell, numbers: Sequence[float]) -> Estimate:
+def summarise_mean(of: str, cell: Cell, rows: Rows) -> Estimate:
     """Return the mean of a measure as `value`, with `low` and `high`."""
-    confidence = cell.question.confidence
-    interval = mean_interval(numbers, confidence, reuse=_reuse(of, cell), most=upper_bound(of))
-    return with_interval(fmean(numbers) if numbers else None, interval)
-
-
-def _reuse(of: str, cell: Cell) -> float:
-    """Of a score: the rows that measure it per other row, if replications share one data set."""
-    data = cell.task.scenario.data
-    if MEASURES[of].unit != "ppm" or data.redraw:
-        return 0.0
-    on_test = of.startswith(("test_", "trigger_"))
-    measuring = data.test_fraction_ppm if on_test else data.global_fraction_ppm
-    return measuring / (PPM - measuring)
+    mean = estimate_mean(of, rows, cell.question.confidence)
+    return with_interval(mean.value, mean.interval)
 
 
 def with_interval(value: float | None, interval: Interval | None) -> Estimate:
@@ -167,16 +148,15 @@ def difference(
 ) -> tuple[float | None, Interval | None]:
     """A measure minus that of another cell, paired over the seeds that both cells have."""
     question = cell.question
-    pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
     if MEASURES[of].kind == "status":
+        pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
         table = Counter((one == question.status, other == question.status) for one, other in pairs)
         only, missing = table[True, False], table[False, True]
         both, neither = table[True, True], table[False, False]
         rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
         return (only - missing) / len(pairs) if pairs else None, rates_interval
-    gaps = [one - other for one, other in pairs if one is not None and other is not None]
-    interval = mean_interval(gaps, question.confidence, reuse=_reuse(of, cell))
-    return fmean(gaps) if gaps else None, interval
+    gap = estimate_difference(of, rows, others, question.confidence)
+    return gap.value, gap.interval
 
 
 def bound_rate(
@@ -217,6 +197,8 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
         measures=summarise_measures(rows, cell, sequential=stops_early(family)),
         violations=count_violations(rows, family.question),
     )
+    if rows and SAMPLING in rows[0]:
+        result = result.model_copy(update={"sets": rows[0][SAMPLING]})
     if cell.question.kind == "mean" and rows and CURVE in rows[0]:
         details = {"metric": rows[0].get(METRIC), "curve": _estimate_curve(cell, rows)}
         result = result.model_copy(update=details)
@@ -228,8 +210,10 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
 
 def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
     """The mean score on G after each round that all replications reached."""
-    by_round = zip(*(row[CURVE] for row in rows), strict=False)
-    means = [estimate_mean("final_score", cell, scores) for scores in by_round]
+    means = []
+    for index in range(min(len(row[CURVE]) for row in rows)):
+        stopped = [{**row, "final_score": row[CURVE][index]} for row in rows]
+        means.append(summarise_mean("final_score", cell, stopped))
     return {
         "mean": [each["value"] for each in means],
         "low": [each["low"] for each in means],
@@ -237,9 +221,10 @@ def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
     }
 
 
-def _summarise_number(of: str, cell: Cell, values: Sequence[int | float | None]) -> MeasureSummary:
-    numbers = _drop_missing(values)
-    mean = estimate_mean(of, cell, numbers)
+def _summarise_number(of: str, cell: Cell, rows: Rows) -> MeasureSummary:
+    values = [row[of] for row in rows]
+    numbers = [value for value in values if value is not None]
+    mean = summarise_mean(of, cell, rows)
     late = sorted(inf if value is None else value for value in values)
     return {
         "mean": mean["value"],
@@ -251,10 +236,6 @@ def _summarise_number(of: str, cell: Cell, values: Sequence[int | float | None])
         "max": max(numbers) if numbers else None,
         "count": len(numbers),
     }
-
-
-def _drop_missing(values: Iterable[float | None]) -> list[int | float]:
-    return [value for value in values if value is not None]
 
 
 def _finite(value: float | None) -> float | None:

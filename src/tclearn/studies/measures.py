@@ -9,13 +9,23 @@ from tclearn.config.units import PPM
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.engine.payload import Work
 
-Value = int | float | str | list[int] | None
+Value = int | float | str | list[int] | Mapping[str, object] | None
 """A value in a row: a number, a status or name, the learning curve, or null."""
 
 METRIC: Final = "test_metric"
 """The key under which a row names the metric of `test_score`."""
 CURVE: Final = "scores_by_round"
 """The key of a row's learning curve: the score on G at the start and after each round."""
+SAMPLING: Final = "sampling"
+"""The key under which a row has the origin and the size of G and T."""
+JACKKNIFE: Final = "jackknife"
+"""The key of a row's scores without each group of patients, if T is given."""
+RECALLS: Final = "recalls"
+"""The key of a row's recall on T for each class."""
+SITE_PATIENTS: Final = "site_patients"
+"""The key of a row's number of patients in T for each site."""
+NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS})
+"""The keys of a row whose values do not fit in a cell of a table."""
 
 Row = Mapping[str, Value]
 """The measures of one replication, in the order of `MEASURES`, and then further details."""
@@ -36,6 +46,8 @@ class Measure:
     """The fidelities that measure it."""
     meaning: str
     """In one line."""
+    measured_on: Literal["T", "G"] | None = None
+    """The set of patients that it is measured on."""
 
 
 _BOTH: Final[frozenset[Fidelity]] = frozenset({"protocol", "full"})
@@ -50,6 +62,10 @@ def _status(fidelities: frozenset[Fidelity], meaning: str) -> Measure:
 
 def _number(unit: str, fidelities: frozenset[Fidelity], meaning: str) -> Measure:
     return Measure(unit, "number", fidelities, meaning)
+
+
+def _score(on: Literal["T", "G"], meaning: str) -> Measure:
+    return Measure("ppm", "number", _LEARNING, meaning, on)
 
 
 _WORDS: Final[Mapping[Work | Purpose, str]] = {
@@ -120,35 +136,27 @@ MEASURES: Final[Mapping[str, Measure]] = MappingProxyType(
         ),
         "chain": _status(_FULL, "every honest replica is one unbroken chain"),
         "containment": _status(_LEARNING, "no poisoned update is part of an accepted model"),
-        "first_score": _number("ppm", _LEARNING, "score of the first model on G"),
-        "final_score": _number("ppm", _LEARNING, "score on G of the model accepted last"),
-        "best_score": _number("ppm", _LEARNING, "best score on G of an accepted model"),
+        "first_score": _score("G", "score of the first model on G"),
+        "final_score": _score("G", "score on G of the model accepted last"),
+        "best_score": _score("G", "best score on G of an accepted model"),
         "first_loss": _number("", _LEARNING, "mean cross-entropy of the first model on G"),
         "final_loss": _number("", _LEARNING, "mean cross-entropy of the last accepted model on G"),
         "accepted": _number("", _LEARNING, "models accepted"),
         "rejected": _number("", _LEARNING, "rounds whose candidate was rejected or never came"),
-        "test_score": _number("ppm", _LEARNING, "final score on the held-out test set T"),
-        "test_auroc": _number("ppm", _LEARNING, "AUROC of the final model on T"),
-        "test_recall": _number("ppm", _LEARNING, "lowest recall of any class on T"),
-        "trigger_rate": _number("ppm", _LEARNING, "success rate of the backdoor on T"),
-        "test_global": _number(
-            "ppm", _LEARNING, "score on T without a coalition: trained on G alone"
+        "test_score": _score("T", "final score on the held-out test set T"),
+        "test_auroc": _score("T", "AUROC of the final model on T"),
+        "test_recall": _score("T", "lowest recall of any class on T"),
+        "trigger_rate": _score("T", "success rate of the backdoor on T"),
+        "test_global": _score("T", "score on T without a coalition: trained on G alone"),
+        "test_local": _score("T", "score on T of local training at each hospital, mean"),
+        "test_local_with_global": _score(
+            "T", "score on T of training on one hospital's rows and G, mean"
         ),
-        "test_local": _number(
-            "ppm", _LEARNING, "score on T of local training at each hospital, mean"
-        ),
-        "test_local_with_global": _number(
-            "ppm", _LEARNING, "score on T of training on one hospital's rows and G, mean"
-        ),
-        "test_pooled": _number("ppm", _LEARNING, "score on T of training on pooled data"),
-        "test_gain": _number(
-            "ppm", _LEARNING, "the coalition's score on T minus that of one hospital with G"
-        ),
+        "test_pooled": _score("T", "score on T of training on pooled data"),
+        "test_gain": _score("T", "the coalition's score on T minus that of one hospital with G"),
         "epsilon": _number("", _LEARNING, "the largest privacy loss of a record or hospital"),
-        "mean_score": _number(
-            "ppm", _LEARNING, "score on G of the current model, mean over rounds"
-        ),
-        "lowest_score": _number("ppm", _LEARNING, "the lowest such score once an attack has begun"),
+        "mean_score": _score("G", "score on G of the current model, mean over rounds"),
+        "lowest_score": _score("G", "the lowest such score once an attack has begun"),
         "honest_count": _number("", _LEARNING, "honest updates submitted"),
         "honest_rejected": _number("", _LEARNING, "those of them in a rejected candidate"),
         "false_alarm_rate": _number("", _LEARNING, "their fraction"),

@@ -6,7 +6,10 @@ from math import isfinite
 
 import numpy as np
 
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Cohort
 from tclearn.fl.performance import Evaluation, Metric
+from tclearn.fl.scoring import Score
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.coalition.bootstrap import Coalition
@@ -17,7 +20,18 @@ from tclearn.simulation.coalition.outcome import Outcome, RoundRow
 from tclearn.simulation.engine.payload import Work
 from tclearn.simulation.runs.measurements.performance_files import group_by_site
 
-from .measures import CURVE, METRIC, Row, Value, stage_measure
+from .measures import (
+    CURVE,
+    JACKKNIFE,
+    METRIC,
+    RECALLS,
+    SAMPLING,
+    SITE_PATIENTS,
+    Row,
+    Value,
+    stage_measure,
+)
+from .patient_sets import count_patients, describe_sets, jackknife_test_set
 
 
 def measure_run(outcome: Outcome) -> Row:
@@ -93,24 +107,41 @@ def _score_auroc(evaluation: Evaluation | None) -> int | None:
     return evaluation.score(Metric("auroc", "auroc"), np.arange(len(evaluation.samples)))
 
 
-def measure_details(outcome: Outcome, coalition: Coalition) -> Row:
-    """The learning curve, and the scores on each site's rows of T, such as `test_auroc.north`."""
+def measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition) -> Row:
+    """The learning curve, the scores by class and by site, and what intervals need of T and G."""
     in_force = _list_scores_in_force(outcome.rounds, outcome.first_score)
-    details: dict[str, Value] = {CURVE: [outcome.first_score, *(score for _, score in in_force)]}
-    evaluation = None if outcome.on_test is None else outcome.on_test.rows
-    if evaluation is None:
+    sets = describe_sets(scenario, coalition.cohort)
+    details: dict[str, Value] = {
+        CURVE: [outcome.first_score, *(score for _, score in in_force)],
+        SAMPLING: sets,
+    }
+    on_test = outcome.on_test
+    if on_test is None:
+        return details
+    details[RECALLS] = dict(on_test.recalls)
+    if on_test.rows is None:
         return details
     plan = coalition.plan
     reported = reported_score(plan.model.task, plan.thresholds.score)
     details[METRIC] = reported
+    if sets["T"]["origin"] == "given":
+        details[JACKKNIFE] = jackknife_test_set(scenario, coalition, on_test, reported)
+    return {**details, **_score_sites(on_test.rows, coalition.cohort, reported)}
+
+
+def _score_sites(evaluation: Evaluation, cohort: Cohort, reported: Score) -> Row:
+    """The scores on each site's rows of T, such as `test_auroc.north`, and each site's size."""
+    sites = {site: rows for site, rows in group_by_site(cohort) if site is not None}
     metrics = {"test_score": Metric(reported, reported)}
     if "auroc" in evaluation.tallies:
         metrics["test_auroc"] = Metric("auroc", "auroc")
-    for name, metric in metrics.items():
-        for site, rows in group_by_site(coalition.cohort):
-            if site is not None:
-                details[f"{name}.{site}"] = evaluation.score(metric, rows)
-    return details
+    scores = {
+        f"{name}.{site}": evaluation.score(metric, rows)
+        for name, metric in metrics.items()
+        for site, rows in sites.items()
+    }
+    sizes = {site: count_patients(cohort.test_set, rows) for site, rows in sites.items()}
+    return {**scores, SITE_PATIENTS: sizes}
 
 
 _WITHOUT = ("global", "local", "local_with_global", "pooled")

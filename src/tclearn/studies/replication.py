@@ -91,7 +91,7 @@ def full_row(scenario: Scenario) -> Row:
 
     coalition = found_coalition(scenario)
     outcome = _simulate(scenario, coalition)
-    return {**measure_run(outcome), **measure_details(outcome, coalition)}
+    return {**measure_run(outcome), **measure_details(scenario, outcome, coalition)}
 
 
 def learning_row(scenario: Scenario) -> Row:
@@ -109,7 +109,7 @@ def learning_row(scenario: Scenario) -> Row:
     outcome = learn(scenario, coalition)
     row = measure_run(outcome)
     measures = {name: row[name] for name in measures_of("learning")}
-    return {**measures, **measure_details(outcome, coalition)}
+    return {**measures, **measure_details(scenario, outcome, coalition)}
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":

@@ -12,7 +12,7 @@ from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
-from .measures import CURVE
+from .measures import NESTED
 from .results_schema import CellResult, StudyFacts, parse_study_facts
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
@@ -130,8 +130,7 @@ class StudyResults(Displayable):
         """Yield the rows of `replications`, as dictionaries."""
         for cell in self.facts.cells:
             for row in self.read_rows(cell):
-                row.pop(CURVE, None)  # a list does not fit in a table
-                yield row
+                yield {key: value for key, value in row.items() if key not in NESTED}
 
     @property
     def replicas(self) -> "pd.DataFrame":

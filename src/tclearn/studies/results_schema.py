@@ -5,7 +5,7 @@ key. The innermost records are typed dictionaries, because released programs sub
 """
 
 from collections.abc import Mapping
-from typing import Annotated, Any, NotRequired, TypeAlias
+from typing import Annotated, Any, Literal, NotRequired, TypeAlias
 
 from pydantic import (
     BaseModel,
@@ -103,6 +103,19 @@ class Curve(TypedDict):
     high: list[_Number | None]
 
 
+Origin: TypeAlias = Literal["split", "given", "generated"]
+"""Whether each seed draws a set from one data set, finds it named there, or generates new data."""
+
+
+class PatientSet(TypedDict):
+    """The patients on whom a run is scored: those of T, or of G."""
+
+    origin: Origin
+    patients: int
+    other_patients: int
+    """The patients in all other sets of the run."""
+
+
 class CellResult(_Shape):
     """One point of the grid."""
 
@@ -118,6 +131,8 @@ class CellResult(_Shape):
     """What `test_score` measures, such as the accuracy; only for a mean with training."""
     curve: Curve | None = None
     """The learning curve; only for a mean with training."""
+    sets: dict[str, PatientSet] = {}
+    """G and T, whose origin decides what the intervals of scores cover; only with training."""
 
     def estimate_measure(self, of: str) -> CellEstimate:
         """Return the mean of a number, or the rate at which a status holds."""

@@ -198,15 +198,21 @@ def mean_interval(
         unseen = highest_rate(0, len(values), (1 + confidence) / 2)
         return Interval(first * (1 - unseen), first + (most - first) * unseen)
     import numpy as np
-    from scipy.special import stdtrit  # scipy.stats takes a second and 50 MB to load
 
     taken = np.asarray(values, dtype=np.float64)
     middle = float(taken.mean())
     error = float(taken.std(ddof=1)) * sqrt(1 / len(values) + reuse)
-    spread = float(stdtrit(len(values) - 1, (1 + confidence) / 2)) * error
+    spread = t_quantile(len(values) - 1, confidence) * error
     if most is None:
         return Interval(middle - spread, middle + spread)
     return Interval(max(0.0, middle - spread), min(most, middle + spread))
+
+
+def t_quantile(degrees: int, confidence: float) -> float:
+    """The standard errors on each side of an interval by Student's t."""
+    from scipy.special import stdtrit  # scipy.stats takes a second and 50 MB to load
+
+    return float(stdtrit(degrees, (1 + confidence) / 2))
 
 
 def quantile_interval(

@@ -53,7 +53,7 @@ def measure_baselines(
         return {}, {}
     files = iter_files(scenario)
     has_code = any(path[0] in _LEARNING_SECTIONS and is_plugin(file.name) for path, file in files)
-    key = None if has_code else _digest_inputs(scenario, coalition, score)
+    key = None if has_code else digest_baseline_inputs(scenario, coalition, score)
     if key is not None and key in _CACHE:
         return _CACHE[key], None
     models = score_run_baselines(scenario, coalition, workers)
@@ -101,7 +101,7 @@ def count_turns(scenario: Scenario) -> int:
     return -(-scenario.rounds * count_authors(scenario) // len(scenario.hospitals))
 
 
-def _digest_inputs(scenario: Scenario, coalition: "Coalition", score: "Score") -> Digest:
+def digest_baseline_inputs(scenario: Scenario, coalition: "Coalition", score: "Score") -> Digest:
     """The digest of the settings, the first model and the content of the data."""
     from tclearn.fl.data import samples_digest
 
