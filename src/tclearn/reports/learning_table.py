@@ -6,7 +6,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import abbreviate_names, describe_sides, percent, plural
 from tclearn.formatting.parts import Table
 from tclearn.simulation.runs.reading.results import RunResult
-from tclearn.simulation.runs.summary import Dimensions
+from tclearn.simulation.runs.summary_parts.sizes import Dimensions
 
 _MODELS = {
     "logistic": "one linear layer",

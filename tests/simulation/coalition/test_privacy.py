@@ -16,7 +16,7 @@ from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.summary_text import privacy_words
+from tclearn.simulation.runs.summary_parts.privacy import privacy_words
 from tests.support.engine import MADE_BY
 from tests.support.fl_only import check_equal
 

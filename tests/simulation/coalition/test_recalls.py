@@ -11,8 +11,9 @@ from tclearn.ledger.format.recall import RecallEvidence, RecallGround, Trigger
 from tclearn.simulation.coalition.governance.examination import Examination
 from tclearn.simulation.coalition.governance.recalls import RecallManager
 from tclearn.simulation.engine.directory import RunDirectory
-from tclearn.simulation.runs.measurements.drill_measures import measure_drill, read_only_periods
+from tclearn.simulation.runs.measurements.drill_measures import measure_drill
 from tclearn.simulation.runs.stored.recalls import rollbacks
+from tclearn.simulation.runs.summary_parts.read_only import read_only_periods
 from tests.support.engine import check_harmless, crash, run
 from tests.support.program import tclearn
 

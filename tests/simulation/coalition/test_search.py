@@ -21,7 +21,7 @@ from tclearn.simulation.coalition.hospital.message_checks import check_proofs
 from tclearn.simulation.coalition.learning.prover import Prover
 from tclearn.simulation.coalition.state.slot import Slot
 from tclearn.simulation.coalition.wire.verifier import Verifier
-from tclearn.simulation.runs.summary_parts.defences import defence_rows, search_result
+from tclearn.simulation.runs.summary_parts.defences import search_result, search_rows
 from tests.support.campaign import CAMPAIGN
 from tests.support.engine import run
 
@@ -191,7 +191,7 @@ def test_a_poisoner_that_behaves_during_the_search_stays_in_and_poisons_no_model
 
 def test_a_small_coalition_says_that_it_has_no_groups(tmp_path):
     done = run(tmp_path, SEARCHING, faults=[NOISE])
-    rows = dict(defence_rows(None, search_result(done.outcome.defences)))
+    rows = dict(search_rows(search_result(done.outcome.defences)))
     assert "too few hospitals" in rows["search"]
     assert (rows["suspects"], done.verdicts["learning"]) == ("none suspended", "violated")
 

@@ -17,7 +17,8 @@ from tclearn.simulation.runs.measurements import wiretap
 from tclearn.simulation.runs.measurements.threshold_he_attacks import _Round, try_cheats
 from tclearn.simulation.runs.measurements.wire_meter import make_wire_meter
 from tclearn.simulation.runs.reading.inputs import RunInputs
-from tclearn.simulation.runs.summary import Cheats, read_summary
+from tclearn.simulation.runs.summary import read_summary
+from tclearn.simulation.runs.summary_parts.cheats import Cheats
 from tclearn.simulation.runs.summary_parts.norm_proofs import proof_rows, rule_words
 from tclearn.simulation.runs.writing.running import run
 from tests.support.engine import SMALL

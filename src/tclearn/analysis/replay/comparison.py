@@ -19,7 +19,7 @@ from tclearn.simulation.engine.findings import CONDITIONAL, Ending, Invariant
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.reading.scenario_check import check_committed
-from tclearn.simulation.runs.summary import Loss, Score
+from tclearn.simulation.runs.summary_parts.rounds import Loss, Score
 
 from .fork_point import ReplicaDivergence, common_replicas, find_fork_point
 

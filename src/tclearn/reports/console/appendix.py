@@ -6,7 +6,7 @@ from dataclasses import asdict
 from tclearn.analysis.leakage.matrix import ObserverRow
 from tclearn.formatting.humanize import duration, percent, seconds, size
 from tclearn.formatting.parts import Facts, Output, Part, Table, bold, dim
-from tclearn.simulation.runs.summary_text import cheat_rows
+from tclearn.simulation.runs.summary_parts.cheats import cheat_rows
 from tclearn.studies.papers import published_results as paper
 from tclearn.studies.papers.appendix import Measurements
 from tclearn.studies.papers.levels import ObservedCell, observe_cells

@@ -1,4 +1,9 @@
-"""Writes the files of a run, and reads and analyses them later."""
+"""Writes the files of a run, and reads and analyses them later.
+
+`writing` runs a scenario and stores its results. `reading` opens a stored run, and never imports
+`writing`. Both use `summary`, which lists the `summary_parts` and their long `measurements`, and
+`stored`, which knows the other files.
+"""
 
 from pathlib import Path
 from typing import Final

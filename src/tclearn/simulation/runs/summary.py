@@ -1,10 +1,13 @@
-"""The summary of a run, ``run.json``, as typed values.
+"""The summary of a run, ``run.json``, as typed values, and the list of its parts.
 
-Nothing proves it: `tclearn audit` has a reader of its own and compares it with the ledgers.
+A feature adds a field to `Summary` and an entry to `PARTS`. Its module in `summary_parts` holds the
+rest: the type of the value, its measurement and its lines.
+
+Nothing proves a summary: `tclearn audit` has a reader of its own and compares it with the ledgers.
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
 from functools import cache
 from pathlib import Path
@@ -19,13 +22,31 @@ from tclearn.ledger.storage.durability import read_regular
 from ..engine.findings import Status
 from ..screening.result import Screening
 from .errors import ReportError
-from .summary_parts.defences import SearchResult
-from .summary_parts.dosing import DosingBaselines
-from .summary_parts.norm_proofs import NormProofs
-from .summary_parts.performance import Performance
-from .summary_parts.recall_metrics import Drill, ReadOnlyPeriod
-from .summary_parts.records import RecordsResult
-from .summary_parts.selection import SelectionResult, Shortening
+from .measurements import lazy
+from .summary_parts import held_out, rounds
+from .summary_parts.cheats import Cheats, cheat_rows
+from .summary_parts.defences import (
+    SearchResult,
+    bound_rows,
+    measure_bounds,
+    measure_search,
+    search_rows,
+)
+from .summary_parts.dosing import DosingBaselines, dosing_rows, measure_dosing
+from .summary_parts.norm_proofs import NormProofs, measure_proofs, proof_rows
+from .summary_parts.part import Lines, SummaryPart
+from .summary_parts.performance import Performance, performance_rows
+from .summary_parts.privacy import PrivacySummary, measure_privacy, privacy_rows
+from .summary_parts.read_only import ReadOnlyPeriod, measure_read_only, read_only_rows
+from .summary_parts.recall_metrics import Drill, drill_rows
+from .summary_parts.records import RecordsResult, record_rows
+from .summary_parts.rounds import Loss, Score
+from .summary_parts.screening import screening_rows
+from .summary_parts.selection import SelectionResult, measure_selection, selection_rows
+from .summary_parts.shortening import Shortening, measure_shortening, shortening_rows
+from .summary_parts.sizes import Dimensions, measure_dimensions, measure_row_counts, row_count_rows
+from .summary_parts.transport import WireBytes, transport_rows
+from .summary_parts.weights import measure_weights, weight_rows
 
 RUNNING: Final = "running"
 """The status of a run that is in progress, or was killed."""
@@ -69,83 +90,6 @@ class InvariantResult:
     def as_expected(self) -> bool:
         """Whether it came out as the scenario's author expects."""
         return self.expected in (self.verdict, Status.ANY)
-
-
-@dataclass(frozen=True, slots=True)
-class Score:
-    """Scores on G, in millionths."""
-
-    first: int | None
-    """Of the model that the run began with."""
-    final: int | None
-    """Of the model accepted last."""
-
-
-@dataclass(frozen=True, slots=True)
-class Loss:
-    """Mean cross-entropies on G; None where it is no finite number."""
-
-    first: float | None
-    """Of the model that the run began with."""
-    final: float | None
-    """Of the model accepted last."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Dimensions:
-    """The sizes of the data and of the model."""
-
-    input_shape: tuple[int, ...]
-    """The features of a row after preprocessing, or the channels and extents of an image."""
-    output_count: int
-    """Classes, targets or labels of a mask."""
-    parameter_count: int
-    row_counts: Mapping[str, int] | None
-    """Of `training`, `L`, `G` and `T`; None with arrivals or withdrawals, which they reveal."""
-
-
-@dataclass(frozen=True, slots=True)
-class PrivacySummary:
-    """The privacy loss of a run; the fields are those of `PrivacyLoss`."""
-
-    level: str
-    """The protected unit: ``patient``, ``record`` or ``hospital``."""
-    delta: float
-    """The delta that goes with every epsilon."""
-    epsilon: Mapping[str, float]
-    """By hospital."""
-    rows_max: int = 1
-    """The most training rows of one patient."""
-    patient_epsilon: float | None = None
-    """At level ``record``, the epsilon of a patient with several rows."""
-    weak_delta: tuple[str, ...] = ()
-    """Hospitals with 1 / delta patients or more."""
-    not_covered: tuple[str, ...] = ("G and L",)
-    """Other outputs that depend on patients."""
-
-
-@dataclass(frozen=True, slots=True)
-class WireBytes:
-    """The messages of a run as they were encrypted, in bytes; after a resumption, since then."""
-
-    sent: int
-    """All of them."""
-    readable: int
-    """Those that an outsider can decode."""
-    readable_later: int
-    """Those that it can decrypt once X25519 is broken."""
-
-
-@dataclass(frozen=True, slots=True)
-class Cheats:
-    """The success of one malicious member against a threshold key, in a round after the run."""
-
-    honest_updates: int
-    """Updates of the other hospitals in that round."""
-    decrypted_updates: int
-    """Those that it decrypted exactly, with the key that a malformed ciphertext revealed."""
-    round_lost: bool
-    """Whether encrypting another update than the proven one left the round without a model."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -284,6 +228,44 @@ class Summary:
         return {
             key: value for key, value in stated.items() if value is not None or key == "replicas"
         }
+
+
+PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
+    SummaryPart("warnings", lazy.measure_warnings),
+    SummaryPart("dimensions", measure_dimensions),
+    lambda facts: rounds.model_rows(
+        facts.accepted, facts.rejected, facts.without_candidate, facts.global_score
+    ),
+    SummaryPart("outages", rounds.measure_outages, rounds.outage_rows),
+    SummaryPart("unscored", describe=rounds.unscored_rows),  # known before the first round
+    SummaryPart("proofs", measure_proofs, proof_rows),
+    SummaryPart("weights", measure_weights, weight_rows),
+    SummaryPart("selection", measure_selection, selection_rows),
+    SummaryPart("shortened", measure_shortening, shortening_rows),
+    SummaryPart("screening", describe=screening_rows),  # an audit cannot repeat its measurement
+    SummaryPart("test_score", held_out.measure_scores),
+    SummaryPart("test_score_name", held_out.name_score),
+    SummaryPart("test_recalls", held_out.measure_recalls),
+    lambda facts: held_out.score_rows(facts.test_score, facts.test_score_name, facts.test_recalls),
+    SummaryPart("performance", lazy.measure_performance, performance_rows),
+    SummaryPart("rows", measure_row_counts, row_count_rows),
+    SummaryPart("records", lazy.measure_records, record_rows),
+    SummaryPart("dosing", measure_dosing, dosing_rows),
+    SummaryPart("certified", held_out.measure_certified, held_out.certified_rows),
+    SummaryPart("bounds", measure_bounds, bound_rows),
+    SummaryPart("search", measure_search, search_rows),
+    SummaryPart("privacy", measure_privacy, privacy_rows),
+    SummaryPart("trigger_success", held_out.measure_backdoor, held_out.backdoor_rows),
+    SummaryPart("drill", lazy.measure_drill, drill_rows),
+    SummaryPart("read_only", measure_read_only, read_only_rows),
+    SummaryPart("wire", lambda run: run.traffic, transport_rows),
+    SummaryPart("cheats", lazy.measure_cheats, cheat_rows),
+    lambda facts: rounds.time_rows(facts.simulated_us, facts.trace_events),
+)
+"""The parts of a summary, in the order of their lines. A plain function describes several fields.
+
+Runs, audits, the terminal and reports all follow this list.
+"""
 
 
 @cache

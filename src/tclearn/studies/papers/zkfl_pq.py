@@ -13,7 +13,7 @@ from tclearn.analysis.security_comparison import measure_security
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
-from tclearn.simulation.runs.summary import Cheats
+from tclearn.simulation.runs.summary_parts.cheats import Cheats
 from tclearn.simulation.runs.writing.running import run
 
 from ..schema import AppendixSection

@@ -1,1 +1,1 @@
-"""The measurements for a run's summary that need torch or the simulator, which load slowly."""
+"""The long measurements for a run's summary, whose modules load torch or the simulator."""

@@ -1,10 +1,7 @@
-"""Measures recalls and read-only periods from the files of a run, which survive a resumption."""
+"""Measures recalls from the files of a run, which survive a resumption."""
 
-import json
-from collections.abc import Callable, Iterator
-from dataclasses import replace
+from collections.abc import Callable
 from itertools import takewhile
-from pathlib import Path
 from typing import Any
 
 from tclearn.fl.model import Weights, from_bytes
@@ -15,29 +12,8 @@ from ...coalition.evaluation import score_on_test, trigger_success
 from ...coalition.outcome import Outcome
 from ...engine.directory import RunDirectory
 from ..stored.recalls import Ancestor, Rollback, rollbacks
-from ..summary_parts.recall_metrics import Drill, DrilledRecall, ReadOnlyPeriod
-
-
-def _read_events(trace: Path, *events: str) -> Iterator[dict[str, Any]]:
-    """Yield the trace lines of some events; the others, up to millions, are not parsed."""
-    wanted = {event.encode() for event in events}
-    with trace.open("rb") as file:
-        for line in file:
-            if line.partition(b'"event": "')[2].partition(b'"')[0] in wanted:
-                yield json.loads(line)
-
-
-def read_only_periods(trace: Path) -> tuple[ReadOnlyPeriod, ...]:
-    """The read-only periods of all hospitals, in the order of their start."""
-    periods: list[ReadOnlyPeriod] = []
-    running: dict[str, int] = {}
-    for line in _read_events(trace, "read-only", "read-write", "recover"):
-        if line["event"] == "read-only":
-            running[line["at"]] = len(periods)
-            periods.append(ReadOnlyPeriod(line["at"], line["serves"], line["time_us"]))
-        elif (index := running.pop(line["at"], None)) is not None:
-            periods[index] = replace(periods[index], until_us=line["time_us"])
-    return tuple(periods)
+from ..stored.trace_events import read_events
+from ..summary_parts.recall_metrics import Drill, DrilledRecall
 
 
 def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcome) -> Drill:
@@ -47,7 +23,7 @@ def measure_drill(directory: RunDirectory, coalition: Coalition, outcome: Outcom
     )
     alarms: list[dict[str, Any]] = []
     recorded_us: dict[int, int] = {}
-    for line in _read_events(directory.trace, "alarm", "append"):
+    for line in read_events(directory.trace, "alarm", "append"):
         if line["event"] == "alarm":
             alarms.append(line)
         else:

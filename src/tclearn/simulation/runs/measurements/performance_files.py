@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
-from tclearn.fl.model import parameter_count
 from tclearn.fl.performance import (
     Evaluation,
     Metric,
@@ -28,7 +27,6 @@ from ...coalition.bootstrap import Coalition
 from ...coalition.learning.scorable import reported_score
 from ...coalition.outcome import Outcome
 from ...engine.directory import RunDirectory
-from ..summary import Dimensions
 from ..summary_parts.performance import (
     PREDICTIONS_FILE,
     SCORE_COLUMNS,
@@ -39,23 +37,6 @@ from ..summary_parts.performance import (
 
 SITES_MAX: Final = 100
 """With more sites in T, only all of T is scored."""
-
-
-def measure_dimensions(scenario: Scenario, coalition: Coalition) -> Dimensions:
-    """Return the sizes of a run's data and model."""
-    spec, cohort = coalition.plan.model, coalition.cohort
-    row_counts = {
-        "training": sum(len(each.train) for each in cohort.shares),
-        "L": sum(len(each.local) for each in cohort.shares),
-        "G": len(cohort.global_set),
-        "T": len(cohort.test_set),
-    }
-    return Dimensions(
-        input_shape=cohort.image_shape or (spec.input_count,),
-        output_count=spec.class_count,
-        parameter_count=parameter_count(spec),
-        row_counts=None if scenario.keeps_blocks else row_counts,
-    )
 
 
 def write_performance(

@@ -12,7 +12,6 @@ from tclearn.config.sections import ProtocolSection
 from tclearn.fl.data.timeline import NEVER, Timeline
 from tclearn.fl.dp import number_patients
 from tclearn.fl.model import from_bytes
-from tclearn.fl.row_counts import RowCounts
 from tclearn.fl.scoring import try_evaluate
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
@@ -75,16 +74,6 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
         ),
         unlearning=tuple(_costs(moments, score)),
     )
-
-
-def published_row_counts(scenario: Scenario, coalition: Coalition) -> RowCounts | None:
-    """The row counts for a run's summary, which must not show that one more patient withdrew."""
-    rows = coalition.cohort.row_counts
-    if rows is None or not (scenario.data.files or rows.never_arrived):
-        return None
-    arrived = rows.withdrawn + rows.used
-    withdrawn = min(rounded_count(rows.withdrawn), arrived)
-    return replace(rows, withdrawn=withdrawn, used=arrived - withdrawn)
 
 
 def _moment(step: ChainStep) -> _Moment:

@@ -26,7 +26,7 @@ from ...coalition.bootstrap import Coalition
 from ...coalition.learning.norms import Norm
 from ...coalition.wire.joint_key import encrypt_opening, packing_of, read_encrypted
 from ...coalition.wire.sum_messages import SumRequest, SumTerm
-from ..summary import Cheats
+from ..summary_parts.cheats import Cheats
 
 
 def try_cheats(coalition: Coalition, norm: Norm) -> Cheats:

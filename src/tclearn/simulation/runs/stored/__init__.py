@@ -1,1 +1,1 @@
-"""What both writing and reading need of a run's files: tables, scenario, secret and blocks."""
+"""What both writing and reading need of a run: its tables, scenario, secret, blocks and trace."""

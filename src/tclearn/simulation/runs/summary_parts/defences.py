@@ -1,10 +1,12 @@
 """The results of a run's adaptive bound and of its search for a poisoner."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from tclearn.formatting.humanize import plural
+
+from .part import Lines, StoppedRun
 
 if TYPE_CHECKING:
     from ...coalition.outcome import DefenceRow
@@ -24,6 +26,28 @@ class SearchResult:
     """Whether groups were needed, and no safe ones exist for so few hospitals."""
 
 
+def measure_bounds(run: StoppedRun) -> tuple[float, ...] | None:
+    """Return the norm bound of each round; None unless the bound is adaptive."""
+    norm = run.coalition.plan.norm
+    if norm is None or norm.rule.adaptive is None:
+        return None
+    return tuple(norm.at(row.bound_step).quantizer.clip for row in run.outcome.defences)
+
+
+def bound_rows(bounds: tuple[float, ...]) -> Lines:
+    """Yield the line with the first, last and lowest value of an adaptive bound."""
+    if bounds:
+        yield "bound", f"{bounds[0]:.3g} -> {bounds[-1]:.3g}, lowest {min(bounds):.3g}"
+
+
+def measure_search(run: StoppedRun) -> SearchResult | None:
+    """Return the result of a run's search for a poisoner; None if it has no search."""
+    norm = run.coalition.plan.norm
+    if norm is None or norm.rule.search is None:
+        return None
+    return search_result(run.outcome.defences)
+
+
 def search_result(rows: Sequence["DefenceRow"]) -> SearchResult:
     """Summarise the rounds of a run."""
     rounds = [(number, row.search) for number, row in enumerate(rows, 1)]
@@ -36,13 +60,9 @@ def search_result(rows: Sequence["DefenceRow"]) -> SearchResult:
     )
 
 
-def defence_rows(
-    bounds: Sequence[float] | None, search: SearchResult | None
-) -> Iterator[tuple[str, str]]:
-    """The lines of a run's summary, each under its name."""
-    if bounds:
-        yield "bound", f"{bounds[0]:.3g} -> {bounds[-1]:.3g}, lowest {min(bounds):.3g}"
-    if search is None or not search.direction:
+def search_rows(search: SearchResult) -> Lines:
+    """Yield the lines on a search for a poisoner and on its suspects, if it ever began."""
+    if not search.direction:
         return
     parts = [f"direction proofs in {_rounds(search.direction)}"]
     if search.groups:

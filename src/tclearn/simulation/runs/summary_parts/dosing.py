@@ -1,13 +1,10 @@
 """The baselines of a run that learns a dosing policy."""
 
-from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from tclearn.formatting.humanize import percent
 
-if TYPE_CHECKING:
-    from tclearn.fl.data import Cohort
+from .part import Lines, StoppedRun
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,10 +25,15 @@ class DosingBaselines:
     """Its best possible return."""
 
 
-def measure_dosing_baselines(cohort: "Cohort", learned: Mapping[str, int]) -> DosingBaselines:
-    """Measure the baselines, given the return of each group under the learned policy."""
+def measure_dosing(run: StoppedRun) -> DosingBaselines | None:
+    """Measure the baselines of a dosing policy on T; None for other tasks, or without T."""
+    on_test = run.outcome.on_test
+    if not run.coalition.plan.model.task.is_policy or on_test is None or not on_test.recalls:
+        return None
     from tclearn.fl.planning.baselines import best_returns, usual_returns
 
+    cohort = run.coalition.cohort
+    learned = on_test.recalls  # for a policy, these are the returns of the groups
     patients, group = cohort.test_set, min(learned, key=learned.__getitem__)
     usual, best = (1e6 * each(patients.features) for each in (usual_returns, best_returns))
     rows = patients.labels == cohort.class_names.index(group)
@@ -45,8 +47,8 @@ def measure_dosing_baselines(cohort: "Cohort", learned: Mapping[str, int]) -> Do
     )
 
 
-def dosing_rows(baselines: DosingBaselines) -> Iterator[tuple[str, str]]:
-    """The lines of a run's summary, each under its name."""
+def dosing_rows(baselines: DosingBaselines) -> Lines:
+    """Yield the lines on the baselines of a dosing policy, and on the group that fares worst."""
     yield "yardsticks", _format_baselines(baselines.usual, baselines.best)
     learned = f"group {baselines.worst_group}: {percent(baselines.worst_learned)}"
     yield (

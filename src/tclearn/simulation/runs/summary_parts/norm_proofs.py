@@ -6,7 +6,7 @@ proven, too. Output therefore names the bound and never says "proven" alone.
 
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import fmean
 from typing import TYPE_CHECKING
@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import plural
 
+from .part import Lines, StoppedRun
+
 if TYPE_CHECKING:
-    from tclearn.fl.quantize import Quantizer
     from tclearn.ledger.format.norm import NormRule
 
     from ...coalition.learning.update_log import Origin
-    from ...coalition.outcome import Outcome
 
 _CLIP = re.compile(r"/clip=(0x1\.[0-9a-f]{13}p[+-][0-9]{1,3})/")
 """The bound in `fl.quantize.Quantizer.name`; that module loads torch, which an audit avoids."""
@@ -65,14 +65,17 @@ class NormProofs:
     """The mean distance of an honest update from its integers, as a share of its norm."""
 
 
-def count_proofs(outcome: "Outcome", quantizer: "Quantizer") -> NormProofs:
-    """Count the proofs of a run whose updates are bounded."""
+def measure_proofs(run: StoppedRun) -> NormProofs | None:
+    """Count the norm proofs of a run; None if its updates have no bound."""
+    norm, outcome = run.coalition.plan.norm, run.outcome
+    if norm is None:
+        return None
     proven = [row for row in outcome.updates if row.fate != "left-out"]
     honest = [row for row in outcome.updates if not row.origin.poisoned]
     slots = {row.slot for row in proven}
     judges = {row.instance.partition("/")[0] for row in outcome.verdicts if row.slot in slots}
     return NormProofs(
-        norm_bound=quantizer.clip,
+        norm_bound=norm.quantizer.clip,
         updates=len(outcome.updates),
         proven=len(proven),
         poisoned=sum(row.origin.poisoned for row in proven),
@@ -80,7 +83,7 @@ def count_proofs(outcome: "Outcome", quantizer: "Quantizer") -> NormProofs:
         honest_clipped=sum(row.origin.over_bound for row in honest),
         verified_by=tuple(sorted(judges, key=natural_sort_key)),
         statistics_share=_statistics_share([row.origin for row in honest]),
-        rounding=quantizer.rounding.value,
+        rounding=norm.quantizer.rounding.value,
         rounding_error=fmean(row.origin.rounding_error for row in honest) if honest else None,
     )
 
@@ -111,8 +114,8 @@ def read_norm_bound(rule: "NormRule") -> float | None:
     return float.fromhex(clip[1]) if clip else None
 
 
-def proof_rows(proofs: NormProofs) -> Iterator[tuple[str, str]]:
-    """The lines of a run's summary, each under its name."""
+def proof_rows(proofs: NormProofs) -> Lines:
+    """Yield the lines on the proven updates, and on what the bound did to honest ones."""
     poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
     counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
     verifiers = plural(len(proofs.verified_by), "hospital")

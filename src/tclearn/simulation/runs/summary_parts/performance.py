@@ -1,13 +1,14 @@
 """The scores on T by site with their intervals, as a run's summary and its terminal show them."""
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
 from tclearn.formatting.humanize import percent
 
 from ..stored.tables import Kind
+from .part import Lines
 
 SCORES_FILE: Final = "test-set/scores.csv"
 PREDICTIONS_FILE: Final = "test-set/predictions.csv"
@@ -69,7 +70,7 @@ class Performance:
     """The probability of the positive class that separates two classes best on G."""
 
 
-def performance_rows(performance: Performance) -> Iterator[tuple[str, str]]:
+def performance_rows(performance: Performance) -> Lines:
     """The metrics on all of T, and the first one by site."""
     pooled = [each for each in performance.scores if each.site is None]
     names = {each.metric: name_metric(each.metric) for each in pooled}

@@ -1,10 +1,11 @@
-"""The results of a run's recalls and read-only periods; `drill_measures` measures them."""
+"""The results of a run's recalls; `drill_measures` measures them."""
 
-from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from tclearn.formatting.humanize import duration, percent, plural
+
+from .part import Lines
 
 _SHOWN_MAX: Final = 3
 """Recalls that a summary describes; the others are counted."""
@@ -56,21 +57,8 @@ class Drill:
     """Hospitals whose last alarm never came to a vote."""
 
 
-@dataclass(frozen=True, slots=True)
-class ReadOnlyPeriod:
-    """A time in which a hospital reached no quorum."""
-
-    hospital: str
-    serves: int
-    """The height of the model that it named for use."""
-    since_us: int
-    """When it noticed."""
-    until_us: int | None = None
-    """When it reached a quorum again or was restarted; None if neither happened."""
-
-
-def drill_rows(drill: Drill) -> Iterator[tuple[str, str]]:
-    """The lines of a run's summary, each under its name."""
+def drill_rows(drill: Drill) -> Lines:
+    """Yield the lines on the number of recalls, and on the first few of them."""
     counts = [f"{len(drill.recalls)} accepted, {drill.rejected} rejected"]
     if drill.undecided:
         counts.append(f"no vote on the alarm of {', '.join(drill.undecided)}")
@@ -81,7 +69,7 @@ def drill_rows(drill: Drill) -> Iterator[tuple[str, str]]:
         yield from _recall_rows(each)
 
 
-def _recall_rows(recall: DrilledRecall) -> Iterator[tuple[str, str]]:
+def _recall_rows(recall: DrilledRecall) -> Lines:
     evidence = "checkable on G" if recall.checkable else "not checkable"
     yield "recall", f"at height {recall.height}, by {recall.author}: {recall.reason} ({evidence})"
     times = duration(recall.detect_us), duration(recall.contain_us)
@@ -93,17 +81,3 @@ def _recall_rows(recall: DrilledRecall) -> Iterator[tuple[str, str]]:
     changes = [f"{name} {' -> '.join(map(percent, pair))}" for name, pair in pairs.items() if pair]
     if changes:
         yield "its effect", f"on T: {', '.join(changes)}"
-
-
-def read_only_words(periods: Sequence[ReadOnlyPeriod]) -> str:
-    """How many hospitals were read-only, for how long, and whether they returned."""
-    if not periods:
-        return "never"
-    hospitals = plural(len({each.hospital for each in periods}), "hospital")
-    parts = [f"{hospitals}, first at {duration(periods[0].since_us)}"]
-    lengths = [each.until_us - each.since_us for each in periods if each.until_us is not None]
-    if lengths:
-        parts.append(f"returned after at most {duration(max(lengths))}")
-    if len(lengths) < len(periods):
-        parts.append(f"{len(periods) - len(lengths)} did not return")
-    return "; ".join(parts)

@@ -1,10 +1,11 @@
 """The results of a run's arrivals and withdrawals; `record_scores` measures them."""
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 
 from tclearn.formatting.humanize import percent, plural, seconds
 from tclearn.formatting.parts import Table
+
+from .part import Lines
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,8 +51,8 @@ class RecordsResult:
     unlearning: tuple[UnlearningCost, ...]
 
 
-def record_rows(result: RecordsResult) -> Iterator[tuple[str, str]]:
-    """The lines of a run's summary, each under its name."""
+def record_rows(result: RecordsResult) -> Lines:
+    """Yield the lines on arrivals, withdrawals and the cost of unlearning."""
     for last in result.years[-1:]:
         scores = f"{percent(last.coalition)} on T in year {last.year}"
         yield "arrivals", f"{scores}; {percent(last.first_data)} with the first block only"

@@ -39,7 +39,8 @@ from ..summary import (
     Summary,
     read_summary,
 )
-from ..summary_text import unscored_words
+from ..summary_parts.rounds import unscored_words
+from ..summary_parts.screening import measure_screening
 
 if TYPE_CHECKING:
     from ...coalition.bootstrap import Coalition
@@ -276,7 +277,7 @@ def _execute(
     """Simulate a run, or the rest of one, and write its results."""
     from ...coalition.run import simulate
     from ..measurements.wire_meter import make_wire_meter
-    from .measuring import measure_screening, write_results
+    from .measuring import write_results
 
     with _record_failure(directory, beginning):
         meter = make_wire_meter(scenario, coalition)

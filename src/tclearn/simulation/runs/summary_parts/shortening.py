@@ -3,30 +3,41 @@
 import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from statistics import median, median_low
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from tclearn.config.faults import hospital_of
-from tclearn.config.scenario import Scenario
-from tclearn.fl.clipping import find_factors
 
-from ...coalition.bootstrap import Coalition
-from ...coalition.learning.update_log import Origin, UpdateOutcome, UpdateRow
-from ..summary_parts.selection import Shortening
+from .part import Lines, StoppedRun
+from .selection import NAMES_MAX
+
+if TYPE_CHECKING:
+    from ...coalition.learning.update_log import Origin, UpdateRow
 
 _SHARE_MIN: Final = 0.6
 """An update that keeps less of its length counts as shortened a lot."""
 
 
-def find_shortening(
-    scenario: Scenario, coalition: Coalition, updates: Sequence[UpdateRow]
-) -> Shortening | None:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shortening:
+    """The honest updates that selection has shortened a lot."""
+
+    percents: Mapping[str, int]
+    """By hospital, the percentage of its length that an update kept in a typical round."""
+    is_from_sizes: bool
+    """Whether one of these hospitals takes many more training steps than the median one."""
+
+
+def measure_shortening(run: StoppedRun) -> Shortening | None:
     """The hospitals that lost much of their honest updates in a typical round; None if none did."""
+    scenario, coalition = run.scenario, run.coalition
     plan = coalition.plan
     rule = plan.selection
-    if rule is None or not rule.clips:
+    if scenario.selection is None or rule is None or not rule.clips:
         return None
-    shares = _find_typical_shares(updates, rule.distrusted_count(len(scenario.hospitals)))
+    faulty_count = rule.distrusted_count(len(scenario.hospitals))
+    shares = _find_typical_shares(run.outcome.updates, faulty_count)
     percents = {each: round(100 * share) for each, share in shares.items() if share < _SHARE_MIN}
     if not percents:
         return None
@@ -37,11 +48,15 @@ def find_shortening(
     return Shortening(percents=percents, is_from_sizes=is_from_sizes)
 
 
-def _find_typical_shares(updates: Sequence[UpdateRow], faulty_count: int) -> Mapping[str, float]:
+def _find_typical_shares(updates: Sequence["UpdateRow"], faulty_count: int) -> Mapping[str, float]:
     """By hospital, the median share of their length that its honest updates kept.
 
     It is an estimate from the ranked updates; those that `admission` refused also move the radius.
     """
+    from tclearn.fl.clipping import find_factors
+
+    from ...coalition.learning.update_log import UpdateOutcome
+
     rounds = defaultdict(list)
     for row in updates:
         if row.fate != UpdateOutcome.LEFT_OUT:
@@ -55,9 +70,22 @@ def _find_typical_shares(updates: Sequence[UpdateRow], faulty_count: int) -> Map
     return {hospital: median(each) for hospital, each in shares.items()}
 
 
-def _norm_of_weights(origin: Origin) -> float:
+def _norm_of_weights(origin: "Origin") -> float:
     """The norm of an update as it was sent, without its running statistics."""
     if not origin.statistics_norm or not math.isfinite(origin.norm):
         return origin.sent_norm
     statistics_share = min(1.0, origin.statistics_norm / origin.norm)
     return origin.sent_norm * math.sqrt(1 - statistics_share**2)
+
+
+def shortening_rows(shortening: Shortening) -> Lines:
+    """Yield the line on shortened updates, with a remedy if there is one."""
+    percents = shortening.percents
+    shortest_first = sorted(percents, key=lambda hospital: (percents[hospital], hospital))
+    parts = [f"{each} to about {percents[each]} %" for each in shortest_first[:NAMES_MAX]]
+    if len(percents) > NAMES_MAX:
+        parts.append(f"{len(percents) - NAMES_MAX} more")
+    line = f"the honest updates of {', '.join(parts)}, which can slow the learning"
+    if shortening.is_from_sizes:
+        line += "; larger hospitals take more steps, so set training.steps"
+    yield "shortened", line

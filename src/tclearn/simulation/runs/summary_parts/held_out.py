@@ -1,0 +1,76 @@
+"""The parts of a run's summary on its final model's scores on the test set T."""
+
+from collections.abc import Mapping
+
+from tclearn.formatting.humanize import percent
+
+from .part import Lines, StoppedRun
+
+_BASELINES = {
+    "global": "G only",
+    "local": "local",
+    "local_with_global": "local + G",
+    "pooled": "pooled",
+}
+"""The training data of the baselines; local scores are means over the hospitals."""
+
+
+def measure_scores(run: StoppedRun) -> Mapping[str, int] | None:
+    """Return the scores on T of the coalition's model and of the baselines; None without T."""
+    on_test = run.outcome.on_test
+    return None if on_test is None else {"coalition": on_test.coalition, **on_test.without}
+
+
+def name_score(run: StoppedRun) -> str | None:
+    """Return the name of the score on T; None for an accuracy or the return of a policy."""
+    from ...coalition.learning.scorable import reported_score
+
+    plan = run.coalition.plan
+    name = reported_score(plan.model.task, plan.thresholds.score)
+    return None if name.endswith("accuracy") or plan.model.task.is_policy else name
+
+
+def measure_recalls(run: StoppedRun) -> Mapping[str, int] | None:
+    """Return the model's recall of each class on T; None without T."""
+    on_test = run.outcome.on_test
+    return None if on_test is None else dict(on_test.recalls)
+
+
+def score_rows(
+    scores: Mapping[str, int] | None, name: str | None, recalls: Mapping[str, int] | None
+) -> Lines:
+    """Yield the lines with the scores on T of the coalition's model and of the baselines."""
+    if scores is None:
+        return
+    texts = {model: percent(score) for model, score in scores.items()}
+    classes = (f"{label} {percent(recall)}" for label, recall in (recalls or {}).items())
+    details = ", ".join(filter(None, (name, *classes)))
+    yield "on T", f"{texts.get('coalition', '-')} ({details})"
+    baselines = (f"{data} {texts[key]}" for key, data in _BASELINES.items() if key in texts)
+    yield "baselines", ", ".join(baselines) or "not trained"
+
+
+def measure_certified(run: StoppedRun) -> Mapping[str, int] | None:
+    """Return the certified share of T by the number of attackers; None if nothing is certified."""
+    on_test = run.outcome.on_test
+    if on_test is None or not on_test.certified:
+        return None
+    return {str(count): share for count, share in on_test.certified.items()}
+
+
+def certified_rows(certified: Mapping[str, int]) -> Lines:
+    """Yield a line for each number of attackers, with the share of T that they cannot change."""
+    for count, share in certified.items():
+        whoever = "1 hospital" if count == "1" else f"{count} hospitals"
+        yield "certified", f"{percent(share)} of T, for any last update of any {whoever}"
+
+
+def measure_backdoor(run: StoppedRun) -> int | None:
+    """Return the success rate of a backdoor on T, in millionths; None without a backdoor."""
+    on_test = run.outcome.on_test
+    return None if on_test is None else on_test.triggered
+
+
+def backdoor_rows(success_ppm: int) -> Lines:
+    """Yield the line with the success rate of a backdoor."""
+    yield "backdoor", f"success rate {percent(success_ppm)} on T"

@@ -1,0 +1,74 @@
+"""The parts of a run's summary on the course of its rounds: models, outages and simulated time."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from tclearn.formatting.humanize import percent, plural, seconds
+
+from .part import Lines, StoppedRun
+
+
+@dataclass(frozen=True, slots=True)
+class Score:
+    """Scores on G, in millionths."""
+
+    first: int | None
+    """Of the model that the run began with."""
+    final: int | None
+    """Of the model accepted last."""
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """Mean cross-entropies on G; None where it is no finite number."""
+
+    first: float | None
+    """Of the model that the run began with."""
+    final: float | None
+    """Of the model accepted last."""
+
+
+def model_rows(
+    accepted: int | None, rejected: int | None, empty: int | None, score: Score | None
+) -> Lines:
+    """Yield the line on the accepted and rejected models, and on their score on G.
+
+    `rejected` includes the `empty` rounds, which had no candidate. Early releases did not count
+    those separately.
+    """
+    if score is None:
+        return
+    counts = f"{accepted} accepted, {(rejected or 0) - (empty or 0)} rejected"
+    if empty:
+        counts += f", {plural(empty, 'round')} without a candidate"
+    elif rejected and empty is None:
+        counts += " or never proposed"
+    yield "models", f"{counts}; score on G {percent(score.first)} -> {percent(score.final)}"
+
+
+def measure_outages(run: StoppedRun) -> tuple[str, ...] | None:
+    """Return a sentence for each crash and partition of a run; None if it had none."""
+    return run.outcome.outages or None
+
+
+def outage_rows(outages: tuple[str, ...]) -> Lines:
+    """Yield the line on the crashes and partitions that took place."""
+    if outages:
+        yield "outages", "; ".join(outages)
+
+
+def unscored_rows(hospitals: tuple[str, ...]) -> Lines:
+    """Yield the line on the hospitals that judge on G alone."""
+    if hospitals:
+        yield "votes", unscored_words(hospitals)
+
+
+def unscored_words(hospitals: Iterable[str]) -> str:
+    """Name the hospitals that judge on G alone."""
+    return f"on G alone at {', '.join(hospitals)}: L has too few different outcomes for a score"
+
+
+def time_rows(simulated_us: int | None, event_count: int | None) -> Lines:
+    """Yield the line with the simulated time of a run and the number of its events."""
+    if simulated_us is not None:
+        yield "simulated", f"{seconds(simulated_us)}, {event_count} events"

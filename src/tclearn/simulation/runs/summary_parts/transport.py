@@ -1,0 +1,25 @@
+"""The part of a run's summary on encrypted transport; `wire_meter` counts the bytes."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from tclearn.formatting.humanize import size
+
+
+@dataclass(frozen=True, slots=True)
+class WireBytes:
+    """The messages of a run as they were encrypted, in bytes; after a resumption, since then."""
+
+    sent: int
+    """All of them."""
+    readable: int
+    """Those that an outsider can decode."""
+    readable_later: int
+    """Those that it can decrypt once X25519 is broken."""
+
+
+def transport_rows(wire: WireBytes) -> Iterator[tuple[str, str]]:
+    """Yield the line on how much of the encrypted traffic an outsider can read."""
+    now, later = size(wire.readable), size(wire.readable_later)
+    read = f"an outsider reads {now} today, {later} once X25519 is broken"
+    yield "transport", f"{size(wire.sent)} encrypted; {read}"

@@ -1,0 +1,45 @@
+"""One list of parts decides what the summary of a run measures and prints."""
+
+from dataclasses import fields
+
+from tclearn.loading.scenario import parse
+from tclearn.simulation.runs import summary_text
+from tclearn.simulation.runs.summary import PARTS, Summary, read_summary
+from tclearn.simulation.runs.summary_parts.part import SummaryPart
+from tclearn.simulation.runs.writing import measuring
+from tclearn.simulation.runs.writing.running import run
+from tests.support.engine import SMALL
+
+FIELDS = [each.field for each in PARTS if isinstance(each, SummaryPart)]
+
+
+def test_every_part_names_a_field_of_the_summary():
+    assert set(FIELDS) <= {each.name for each in fields(Summary)}
+
+
+def test_no_two_parts_share_a_field():
+    assert sorted(FIELDS) == sorted(set(FIELDS))
+
+
+def test_a_run_in_progress_has_no_measured_line():
+    assert list(summary_text.measurement_rows(Summary(status="running"))) == []
+
+
+def test_zero_and_an_empty_list_are_results_with_a_line():
+    summary = Summary(status="finished", trigger_success=0, read_only=())
+    assert list(summary_text.measurement_rows(summary)) == [
+        ("backdoor", "success rate 0.0 % on T"),
+        ("read-only", "never"),
+    ]
+
+
+def test_an_entry_in_the_list_is_measured_stored_and_printed(tmp_path, monkeypatch):
+    def describe(count):
+        yield "hospitals", str(count)
+
+    parts = (SummaryPart("trigger_success", lambda done: len(done.scenario.hospitals), describe),)
+    monkeypatch.setattr(measuring, "PARTS", parts)
+    monkeypatch.setattr(summary_text, "PARTS", parts)
+    run(parse(SMALL, "small.yaml", overrides=["rounds=1"]), tmp_path / "run")
+    stored = read_summary(tmp_path / "run")
+    assert list(summary_text.measurement_rows(stored)) == [("hospitals", "4")]
