@@ -61,3 +61,30 @@ def test_named_hospitals_are_faulty_first_and_must_exist():
     assert [each.hospital for each in faults] == ["hospital-4", "hospital-2", "hospital-1"]
     with pytest.raises(ScenarioError, match=r"placement\.0: unknown hospital 'hospital-9'"):
         planned(MARGIN, "faulty.placement=[hospital-9]")
+
+
+def with_roles(roles):
+    return planned(MARGIN.replace("{kind: poison, attack: scaling, factor: 1}", roles))
+
+
+def test_faulty_hospitals_take_their_roles_in_turn():
+    study = with_roles("{roles: [[{kind: poison, attack: nan}, {kind: hide}], [{kind: hide}]]}")
+    faults = build_scenario(study.families[0].cell(3).task, 1).faults
+    taken = [f"{each.kind} {each.hospital[-1]}" for each in faults]
+    assert taken == ["poison 5", "hide 5", "hide 4", "poison 3", "hide 3"]
+
+
+@pytest.mark.parametrize(
+    ("roles", "message"),
+    [
+        ("{roles: []}", "expected a list of faults for each role"),
+        ("{roles: [{kind: hide}]}", "expected a list of faults for each role"),
+        ("{roles: [[{kind: hide}]], kind: hide}", "and no other key"),
+        ("{roles: [[{kind: hide, hospital: hospital-1}]]}", "is filled in by the study"),
+        ("{roles: [[{kind: hide}], [{kind: hide, shows: -1}]]}", "shows"),
+        ("{roles: [[{kind: hide}], [{kind: silence}]]}", "a fault of messages"),
+    ],
+)
+def test_bad_roles_are_refused(roles, message):
+    with pytest.raises(ScenarioError, match=message):
+        with_roles(roles)

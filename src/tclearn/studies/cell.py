@@ -8,6 +8,7 @@ pairs.
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from pydantic import TypeAdapter
@@ -35,6 +36,8 @@ COLLUDE: Final = "collude"
 """The kind of fault that names several hospitals."""
 SPLIT: Final = "split"
 """The kind of fault that names none, and finds its own."""
+ROLES: Final = "roles"
+"""The key under which each faulty hospital in turn has a list of faults of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +94,9 @@ def fill_fault(
     """
     if not hospitals:
         return []
+    if ROLES in fault:
+        cast = zip(hospitals, cycle(fault[ROLES]))
+        return [{**each, "hospital": hospital} for hospital, role in cast for each in role]
     if fault.get("kind") == SPLIT and not these:
         return [{**fault, "faulty": len(hospitals)}]
     if fault.get("kind") in (COLLUDE, SPLIT):

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path as FilePath
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, TypeGuard
 
 from pydantic import ValidationError
 
@@ -24,7 +24,7 @@ from tclearn.loading.scenario import FILES, check, read_plugin_sources
 from tclearn.loading.scenario import grammar as scenario_grammar
 
 from .axes import Point, Setting, matches, name_cell
-from .cell import SPLIT, build_scenario, fill_fault
+from .cell import ROLES, SPLIT, build_scenario, fill_fault
 from .claims import Label
 from .errors import StudyError
 from .family import Family, Question, fewest
@@ -199,8 +199,8 @@ class Combination:
         self, scenario: Scenario, faulty: FaultySection | None, question: Question
     ) -> Mapping[str, bytes]:
         """The files of Python that users wrote for the cells."""
-        fault_keys = {} if faulty is None else dict(faulty.fault or {})
-        attacks = [str(fault_keys[key]) for key in ("attack", "kind", "file") if key in fault_keys]
+        faults = self._list_faults({} if faulty is None else faulty.fault or {})
+        attacks = [str(f[key]) for f in faults for key in ("attack", "kind", "file") if key in f]
         try:
             return {
                 **read_plugin_sources(scenario),
@@ -209,6 +209,22 @@ class Combination:
         except MisfitError as misfit:
             path, sentence = misfit.args
             raise self._fault(f"{self._scenario.place(path)}: {dotted(path)}: {sentence}") from None
+
+    def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
+        """The faults of all roles in `faulty.fault`, or that one fault."""
+        if ROLES not in fault:
+            return [fault]
+        path: YamlPath = ("faulty", "fault", ROLES)
+        if self._file.study.fidelity == "protocol":
+            raise self._own_fault(path, "needs 'fidelity: learning' or 'full'")
+        roles = fault[ROLES]
+        if (
+            len(fault) > 1
+            or not _is_list_of(roles, list)
+            or not all(_is_list_of(each, dict) for each in roles)
+        ):
+            raise self._own_fault(path, "expected a list of faults for each role, and no other key")
+        return [each for role in roles for each in role]
 
     def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
         hospitals = family.size
@@ -267,7 +283,7 @@ class Combination:
             wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
             raise self._own_fault(path, wanted)
         for key in _FILLED:
-            if key in fault:
+            if any(key in each for each in self._list_faults(fault)):
                 raise self._own_fault((*path, key), "is filled in by the study; remove it")
         if fault.get("kind") == SPLIT and family.task.placement != "last" and not family.task.by:
             where: YamlPath = ("faulty", "placement")
@@ -330,6 +346,11 @@ class Combination:
             return StudyError(sentences_)
         cell = f" (with {name_cell(self._labels)})"
         return StudyError("\n".join(line + cell for line in sentences_.splitlines()))
+
+
+def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
+    """Whether a value is a list of one or more items of a type."""
+    return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
 
 
 def _able(adversaries: tuple[str, ...], hospitals: int) -> tuple[str, ...]:

@@ -127,7 +127,8 @@ class FaultySection(Section):
 
     fault: Mapping[str, Any] | None = None
     """The fault of each faulty hospital, as in a scenario but without `hospital`, `hospitals` or
-    `faulty`. Required unless the question names `adversaries`."""
+    `faulty`. Required unless the question names `adversaries`. In a study that trains,
+    `{roles: [[FAULT, ...], ...]}` gives each faulty hospital in turn its own list of faults."""
 
     placement: Placements = "last"
     """The choice of faulty hospitals: the `last` or `first` of `hospitals`, `random` in each

@@ -260,12 +260,17 @@ class _Run:
                 self._validators[node] = validator.with_accepted(self.model, row.global_score)
 
 
-def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:
-    """Run only the learning, and yield the count of rounds and the model after each slot."""
+def play_slots(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[ChainState, bytes]]:
+    """Run only the learning, and yield the chain and the model after each slot."""
     run = _Run(scenario, coalition)
     while not run.state.ended:
         run.step()
-        yield run.state.round_count, run.model
+        yield run.state, run.model
+
+
+def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:
+    """Run only the learning, and yield the count of rounds and the model after each slot."""
+    return ((state.round_count, model) for state, model in play_slots(scenario, coalition))
 
 
 def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
