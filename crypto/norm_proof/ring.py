@@ -95,7 +95,7 @@ def matrix_product(left: Hat, right: Hat) -> Ints:
 
 
 def q_limbs(a: Ints) -> Ints:
-    """Split residues int64[...] into int64[4, ...], least significant first."""
+    """Split residues int64[...] into three limbs, int64[3, ...], least significant first."""
     return balanced_limbs(centre(a), Q_LIMBS, Q_LIMB_BITS)
 
 
@@ -143,7 +143,7 @@ def small_product(a: Ints, b: Ints) -> Ints:
 
 
 def small_inner_product(a: Ints, b: Ints) -> Ints:
-    """Return the same of int64[n, ..., 256], summed over n: at most 100."""
+    """Return the sum of n <= 100 products of small integers and residues int64[n, ..., 256]."""
     parts = transform(a) * transform(q_limbs(b))
     return fold(inverse(parts.sum(axis=1)), Q_LIMB_BITS)
 

@@ -1,4 +1,4 @@
-"""The text of an audit report: checks, verdict, faulty hospitals and limits.
+"""The text of an audit report: checks, result, faulty hospitals and limits.
 
 The content is built once, as sections of plain text, and written to a terminal, Markdown or HTML.
 The page is one file without scripts, and loads nothing.
@@ -47,7 +47,7 @@ MEANINGS: Mapping[Judgement, str] = {
     Judgement.VALID_PREFIX: "No rule is broken, but a replica ends in a torn write.",
     Judgement.INVALID: "At least one rule is broken.",
 }
-"""The meaning of each verdict."""
+"""The meaning of each result of an audit."""
 _LEVELS: Mapping[Level, str] = {
     Level.L0: "the framing of the records",
     Level.L1: "the chain",
@@ -73,7 +73,7 @@ class ReportPaths:
     subject: AuditTarget
     """The audited run or replica."""
     path: Path
-    """Its path as the user gave it."""
+    """The path of the audited run or replica, as the user gave it."""
     evidence: Path | None = None
     """The folder in which the evidence was written."""
 
@@ -123,7 +123,7 @@ def coverage(report: AuditReport) -> Rows:
 
 
 def describe_checks(report: AuditReport) -> Iterator[str]:
-    """The counts of checked items."""
+    """Yield sentences that count what an audit has checked."""
     counts = report.counters
     yield (
         f"level {report.level.name}: {counts.records} blocks, {counts.signatures} signatures "
@@ -165,7 +165,7 @@ def _format_share(share: float) -> str:
 
 
 def state_verdict(report: AuditReport) -> str:
-    """The verdict, with the tolerance under which it is valid."""
+    """The result of an audit in words, with the tolerance if it is valid within one."""
     if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:
         return report.judgement.value
     return f"{report.judgement.value} within a tolerance of {format_fraction(report.tolerance_ppm)}"
@@ -190,7 +190,7 @@ def list_convictions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[
 
 
 def list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[str, str]]:
-    """One sentence for each hospital that only a quorum's word excludes, with a command."""
+    """Yield a sentence and a command for each hospital that a quorum excluded without proof."""
     for each in report.excluded:
         block = ["tclearn", "ledger", "show", str(place.subject.root), str(each.height)]
         charge = f"{each.node}: {each.code}, as the chain records at height {each.height}"
@@ -199,7 +199,7 @@ def list_exclusions(report: AuditReport, place: ReportPaths) -> Iterator[tuple[s
 
 
 def group_findings(report: AuditReport, place: ReportPaths) -> Iterator[str]:
-    """The findings, with equal ones grouped."""
+    """Yield a sentence for each group of an audit's findings that have the same cause."""
     groups = group_by_cause(report.findings)
     yield from (_group(each, place) for each in groups[:GROUPS_MAX])
     if len(groups) > GROUPS_MAX:
@@ -250,7 +250,7 @@ def _list(items: Sequence[str]) -> Part:
 
 
 def markdown(report: AuditReport, place: ReportPaths) -> str:
-    """The report as Markdown."""
+    """Return an audit report as Markdown."""
     lines = [
         f"# Audit of {markdown_block(str(place.path))}",
         f"**{state_verdict(report)}**: {MEANINGS[report.judgement]}",
@@ -261,7 +261,7 @@ def markdown(report: AuditReport, place: ReportPaths) -> str:
 
 
 def html(report: AuditReport, place: ReportPaths) -> str:
-    """The report as one page without scripts."""
+    """Return an audit report as one HTML page without scripts."""
     sheets = (files(__package__).joinpath("page", each) for each in ("colours.css", "style.css"))
     style = "".join(each.read_text("utf-8") for each in sheets)
     policy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"

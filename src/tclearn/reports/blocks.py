@@ -79,7 +79,7 @@ def read_blocks(directory: Path) -> Iterator[StoredBlock]:
 
 
 def read_rounds(run: Path, last_slot: int) -> dict[int, int]:
-    """The round of learning of each slot up to this one, as far as the ledger reaches."""
+    """Map each slot up to `last_slot` to its round of learning, as far as the ledger reaches."""
     try:
         steps = islice(walk(choose_reference(run).directory), last_slot)
         return {
@@ -112,7 +112,7 @@ def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[s
 
 
 def block_look(stored: StoredBlock) -> BlockLook:
-    """The look of a block. A rejected block need not hold a model, or any candidate."""
+    """The sign, name and colour of a block; a rejected block without a model has its own."""
     core = stored.block.core
     if core.type is RecordType.REJECTED and core.body is None:
         return BlockLook("○", "no candidate", "undecided")

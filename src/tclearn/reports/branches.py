@@ -23,13 +23,13 @@ class Branch:
     """A chain from the genesis to a block that no replica continues."""
 
     replica: str
-    """The replica that it was read from."""
+    """The name of the replica from which the branch was read."""
     blocks: tuple[StoredBlock, ...]
-    """By height."""
+    """The blocks of the branch, indexed by height from the genesis on."""
     start: int = 0
-    """The height of its first block that no earlier branch has."""
+    """The height of the branch's first block that no earlier branch has."""
     parent: int = 0
-    """The index of the branch that it leaves."""
+    """The index of the branch from which this one diverges."""
     holders: list[str] = field(default_factory=list)
     """The hospitals with a replica that ends on this branch and on no other."""
 
@@ -63,14 +63,14 @@ class ChainTree:
         return list(dict.fromkeys(names))
 
     def own_blocks(self, heights: Sequence[int]) -> Iterator[tuple[int, int, StoredBlock]]:
-        """Yield each block at these heights once, after its height and its branch's index."""
+        """Yield the height, branch index and block of each distinct block at the given heights."""
         for height in heights:
             for index, branch in enumerate(self.branches):
                 if branch.start <= height < len(branch.blocks):
                     yield height, index, branch.blocks[height]
 
     def choose_heights(self, most: int) -> list[int]:
-        """At most so many heights: the ends, splits, unusual blocks, and the rest evenly."""
+        """Choose up to `most` heights to show: the ends, splits, unusual blocks, then others."""
         count = max(len(branch.blocks) for branch in self.branches)
         by_type: dict[RecordType, list[int]] = {}
         for height, _, stored in self.own_blocks(range(count)):

@@ -42,7 +42,7 @@ def draw_chain(tree: ChainTree) -> Markup:
 
 
 def _row(index: int) -> int:
-    """The row of a branch. The first has its label above it, the others below."""
+    """The grid row of a branch, with room for a label above the first and below the others."""
     return 2 if index == 0 else 2 * index + 1
 
 

@@ -24,41 +24,41 @@ class ChartAxis:
     """One axis of a figure."""
 
     title: str
-    """The quantity, with its unit."""
+    """The quantity on the axis, with its unit."""
     low: float | None = None
-    """The lower end; None to fit the values."""
+    """The lower end of the axis; None to fit the values."""
     high: float | None = None
-    """The upper end; None to fit the values."""
+    """The upper end of the axis; None to fit the values."""
     percent: bool = False
-    """Whether its values are fractions, shown as percentages."""
+    """Whether the values on the axis are fractions, which are shown as percentages."""
     whole: bool = False
-    """Whether its values are integers."""
+    """Whether the values on the axis are integers."""
     log: bool = False
-    """Whether its scale is logarithmic."""
+    """Whether the axis has a logarithmic scale."""
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One data series."""
+    """One data series of a line chart."""
 
     name: str
-    """Its legend entry; empty for none."""
+    """The legend entry of the line; empty for none."""
     x: tuple[float, ...]
     y: tuple[float | None, ...]
-    """The values; None is a gap."""
+    """The value at each position of `x`; None leaves a gap."""
     role: Role
-    """Its colour."""
+    """The colour of the line."""
     look: Look = "line+points"
-    """Its style."""
+    """The style in which the line is drawn."""
     symbol: Symbol = "circle"
     low: tuple[float | None, ...] = ()
-    """Lower ends of the intervals, one for each place; empty if there are none."""
+    """The lower end of each point's interval; empty if the line has no intervals."""
     high: tuple[float | None, ...] = ()
-    """Upper ends of the intervals."""
+    """The upper end of each point's interval; empty if the line has no intervals."""
     notes: tuple[str, ...] = ()
     """A tooltip for each point; may be empty."""
     size: float = 1.0
-    """The size of its points; larger ones stay visible behind others at the same position."""
+    """The relative size of the points; larger ones stay visible behind others in the same place."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class LineChart:
     """Lines and points over two axes."""
 
     key: str
-    """A stable id, used for its file and its anchor in the page."""
+    """A stable id, which names the chart's file and its anchor in the page."""
     title: str
     about: str
     """A caption of one or two sentences."""
@@ -88,35 +88,35 @@ class LineChart:
 
 @dataclass(frozen=True, slots=True)
 class Bars:
-    """One bar for each category."""
+    """One data series of a bar chart or a radar chart, with a value for each category."""
 
     name: str
-    """Their legend entry."""
+    """The legend entry of the series."""
     values: tuple[float | None, ...]
-    """Their lengths, in the order of the categories."""
+    """The lengths of the bars, in the order of the categories."""
     role: Role
-    """Their colour."""
+    """The colour of the bars."""
     notes: tuple[str, ...] = ()
     """A tooltip for each bar; may be empty."""
     low: tuple[float | None, ...] = ()
-    """Lower ends of the intervals, one for each bar; empty if there are none."""
+    """The lower end of each bar's interval; empty if the bars have no intervals."""
     high: tuple[float | None, ...] = ()
-    """Upper ends of the intervals."""
+    """The upper end of each bar's interval; empty if the bars have no intervals."""
 
 
 @dataclass(frozen=True, slots=True)
 class BarChart:
-    """Bars over categories."""
+    """A chart with one or more bars for each category."""
 
     key: str
-    """A stable id, used for its file and its anchor in the page."""
+    """A stable id, which names the chart's file and its anchor in the page."""
     title: str
     about: str
-    """The caption."""
+    """The caption of the chart."""
     x: ChartAxis
     """The axis of the categories."""
     y: ChartAxis
-    """The axis of the lengths."""
+    """The axis of the bars' lengths."""
     categories: tuple[Place, ...]
     bars: tuple[Bars, ...]
     """The data series, each with one bar for each category."""
@@ -125,7 +125,7 @@ class BarChart:
     lying: bool = False
     """Whether the bars are horizontal, for categories with long names."""
     dots: bool = False
-    """Whether a point marks the end of each bar instead, so that the axis need not start at 0."""
+    """Whether each bar is drawn as a point at its end, so that the axis need not start at 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,10 +133,10 @@ class HeatMap:
     """A table of numbers as colours."""
 
     key: str
-    """A stable id, used for its file and its anchor in the page."""
+    """A stable id, which names the chart's file and its anchor in the page."""
     title: str
     about: str
-    """The caption."""
+    """The caption of the chart."""
     x: ChartAxis
     """The axis of the columns."""
     y: ChartAxis
@@ -144,7 +144,7 @@ class HeatMap:
     columns: tuple[str, ...]
     rows: tuple[str, ...]
     values: tuple[tuple[float | None, ...], ...]
-    """By row and column; None is a gap."""
+    """The number in each cell, by row and then by column; None leaves a gap."""
     unit: ChartAxis
     """The quantity that the colour shows."""
     marks: tuple[tuple[str, ...], ...] = ()
@@ -158,24 +158,24 @@ class RadarChart:
     """Shares from 0 to 1 on axes around a centre."""
 
     key: str
-    """A stable id, used for its file and its anchor in the page."""
+    """A stable id, which names the chart's file and its anchor in the page."""
     title: str
     about: str
-    """The caption."""
+    """The caption of the chart."""
     axes: tuple[str, ...]
-    """Their names, clockwise from the top."""
+    """The names of the axes, clockwise from the top."""
     series: tuple[Bars, ...]
-    """Each with a value for every axis; None where it was not measured."""
+    """The data series, each with a value for every axis, or None where it was not measured."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeKind:
-    """A style of nodes."""
+    """The style of one kind of node in a picture of quorum sets."""
 
     name: str
-    """Its legend entry."""
+    """The legend entry of this kind of node."""
     role: Role
-    """Its colour."""
+    """The colour of this kind of node."""
     symbol: Symbol
 
 
@@ -184,27 +184,27 @@ class ChartNode:
     """A node in a picture of quorum sets."""
 
     name: str
-    """Its label."""
+    """The label of the node."""
     kind: NodeKind
     note: str = ""
-    """Its tooltip."""
+    """The tooltip of the node."""
     group: str = ""
-    """Its organisation, which names a set that has no other nodes."""
+    """The node's organisation; a set whose nodes all belong to it is labelled with this name."""
 
 
 @dataclass(frozen=True, slots=True)
 class QuorumChart:
-    """Each distinct quorum set with its inner sets, and the nodes that declare it."""
+    """A picture of each distinct quorum set, with its inner sets and the nodes that declare it."""
 
     key: str
-    """A stable id, used for its file and its anchor in the page."""
+    """A stable id, which names the chart's file and its anchor in the page."""
     title: str
     about: str
-    """The caption."""
+    """The caption of the chart."""
     nodes: Mapping[NodeId, ChartNode]
-    """The most important first: a large picture omits the quorum sets of the last."""
+    """The nodes, the most important first; a large picture omits the quorum sets of the last."""
     quorum_sets: Mapping[NodeId, QuorumSet | None]
-    """Of each node; None if it is unknown."""
+    """The quorum set of each node; None if it is unknown."""
 
 
 VegaChart: TypeAlias = LineChart | BarChart | HeatMap

@@ -41,7 +41,7 @@ def _fraction(score_ppm: object) -> float | None:
 
 
 def _describe_differences(comparison: Comparison, names: Sequence[str]) -> Iterator[str]:
-    """Name the leaders in each measure of security."""
+    """Yield sentences that name the best runs in each measure of security."""
     leads: dict[tuple[int, ...], list[ComparisonRow]] = {}
     for row in comparison.sections.get("security", ()):
         if row.best:

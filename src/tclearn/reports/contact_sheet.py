@@ -30,13 +30,13 @@ from .image_tables import image_grids
 from .page_parts import Page, PageSection, Verdict
 
 IMAGES_PER_CLASS: Final = 4
-"""At each site."""
+"""The number of images shown of each class at each site."""
 SITES_MAX: Final = 24
 CLASSES_MAX: Final = 12
 CHANNELS_MAX: Final = 4
 SIDE_PX_MAX: Final = 256
 FITTED_ROWS_MAX: Final = 64
-"""The images on which the scaling is fitted; a run fits it on G."""
+"""The most images on which the sheet's scaling is fitted; a run fits it on G."""
 
 _WINDOW_PERCENTILES: Final = (0.5, 99.5)
 _OPACITY: Final = 0.45
@@ -44,7 +44,7 @@ _COLOURS: Final = (
     *("#e69f00", "#56b4e9", "#009e73", "#f0e442", "#cc79a7", "#d55e00", "#0072b2"),
     *("#b2df8a", "#ff2d55", "#00e5e5", "#8c564b", "#ff00ff"),
 )
-"""Of the labels, in turn; the first seven are those of Okabe and Ito."""
+"""The colours of the labels of masks, used in turn; the first seven are from Okabe and Ito."""
 _IGNORED_COLOUR: Final = "#6a3df0"
 
 
@@ -54,12 +54,12 @@ class _View:
 
     caption: str
     pixels: npt.NDArray[np.float32]
-    """[channels, height, width]."""
+    """The scaled pixel values, float32[channels, height, width]."""
     mask: npt.NDArray[np.uint8] | None
 
 
 def render_contact_sheet(check: DataCheck) -> str:
-    """Return the page as HTML.
+    """Return the contact sheet of a checked data set as an HTML page.
 
     Raises:
         DataError: The data have no images, or Pillow is not installed.
@@ -151,7 +151,7 @@ def _title_group(dataset: Dataset, label: int, shown: int, count: int) -> str:
 
 
 def _spread(rows: Rows, count: int) -> Rows:
-    """Return at most `count` rows, from the first to the last."""
+    """Return at most `count` rows, evenly spaced from the first to the last."""
     return rows[np.linspace(0, len(rows) - 1, min(count, len(rows))).astype(np.int64)]
 
 
@@ -201,7 +201,7 @@ def _find_window(dataset: Dataset, views: Sequence[_View]) -> npt.NDArray[np.flo
 
 
 def _draw_view(dataset: Dataset, view: _View, window: npt.NDArray[np.float64]) -> Tile:
-    """Draw each channel, or all as colours, and then the first again under the mask."""
+    """Draw an image in colour or channel by channel, and once more with its mask laid over it."""
     black, white = window
     levels = np.clip((view.pixels - black) / np.where(white > black, white - black, 1), 0, 1)
     if _is_colour(dataset):

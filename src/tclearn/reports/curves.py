@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 ROWS_MIN: Final = 5
-"""The fewest rows behind a mark or a step."""
+"""The fewest rows that one point or step of a curve may represent."""
 STEPS_MAX: Final = 20
 """The most steps of a curve."""
 
@@ -40,7 +40,7 @@ def roc_points(scores: Numbers, positive: NDArray[np.bool_]) -> list[tuple[float
 
 
 def choose_times(times: Numbers) -> Numbers:
-    """Round, evenly spaced times that cover the follow-up."""
+    """Choose evenly spaced times at round numbers, which cover the whole follow-up."""
     rough = float(times.max(initial=0)) / STEPS_MAX
     if rough <= 0:
         return np.zeros(0)

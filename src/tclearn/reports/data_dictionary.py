@@ -56,7 +56,7 @@ class DataDictionary(Displayable):
     """A printable description of each column of a data set, with suspicious values."""
 
     check: DataCheck
-    """The result of the check."""
+    """The result of checking the data set."""
 
     @property
     def columns(self) -> "DataFrame":
@@ -228,7 +228,7 @@ def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
 
 
 def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> Grid:
-    """Return rows, patients, classes and missing values of sets of rows."""
+    """Tabulate the counts of rows, patients, classes and missing values in each set."""
     counted = ("rows",) if dataset.patients is None else ("rows", "patients")
     rows = [
         (

@@ -12,7 +12,7 @@ _Item = TypeVar("_Item")
 
 
 def split_into_groups(items: Sequence[_Item], most: int) -> list[Sequence[_Item]]:
-    """Cut items into at most `most` runs of equal length; the last one may be shorter."""
+    """Cut items into at most `most` consecutive groups of equal length; the last may be shorter."""
     length = max(1, -(-len(items) // most))
     return [items[start : start + length] for start in range(0, len(items), length)]
 

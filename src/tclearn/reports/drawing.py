@@ -1,4 +1,4 @@
-"""Charts as SVG inside a page, as files for a paper. No browser, no network.
+"""Draws charts as SVG for a page, or as files for a paper, without a browser or a network.
 
 The only module that loads vl-convert, which contains Vega, a JavaScript engine and fonts. The same
 chart and the same version of vl-convert give the same bytes.
@@ -26,13 +26,13 @@ Format = Literal["svg", "pdf", "png"]
 """The file format of a figure."""
 
 COLUMN_PX: Final = 336
-"""Width of one column of a paper: 3.5 inches of 96 pixels."""
+"""The width of one column of a paper: 3.5 inches at 96 pixels per inch."""
 PAPER_PX: Final = 687
-"""Width of a page of two columns: 7.16 inches."""
+"""The width of both columns of a paper: 7.16 inches at 96 pixels per inch."""
 PNG_DPI: Final = 300
 """Dots per inch of a PNG."""
 COLUMN_PLACES_MAX: Final = 16
-"""A chart with more positions along its axis takes the width of the page."""
+"""The most positions along the axis of a chart that still fits one column of a paper."""
 
 _VERSION: Final = "6.4"
 """The version of Vega-Lite; vl-convert contains several."""
@@ -108,7 +108,7 @@ def _file(chart: Chart | Diagram, form: Format) -> bytes:
 
 
 def _drawable(value: Any) -> Any:
-    """The same specification, without the characters in user text that cannot be drawn."""
+    """Copy a Vega-Lite specification, replacing characters and integers that cannot be drawn."""
     match value:
         case int() if abs(value) >= 2**53:
             return float(value)

@@ -18,13 +18,13 @@ from .chain_picture import COLUMNS_MAX
 from .submitted import describe_submitted
 
 HEIGHTS_MAX: Final = 200
-"""The most heights in the list, beside those of the picture."""
+"""The most heights that the explorer lists, in addition to those in the picture of the chain."""
 SIGNERS_MAX: Final = 3000
-"""With many hospitals the list is shorter, so that its blocks have about this many signers."""
+"""The approximate limit on the signers of all listed blocks, for large coalitions."""
 
 
 def _list_heights(tree: ChainTree) -> list[int]:
-    """The heights whose blocks the explorer has, among them those with a sequence diagram."""
+    """The heights that the explorer lists, including all that have a sequence diagram."""
     signers = max(len(each.block.seal.votes) for each in tree.branches[0].blocks)
     most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
     drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
@@ -32,7 +32,7 @@ def _list_heights(tree: ChainTree) -> list[int]:
 
 
 def draw_explorer(tree: ChainTree) -> Markup:
-    """All listed blocks in full; `explorer.js` hides those that are not selected."""
+    """Draw the ledger explorer with all its blocks; `explorer.js` shows only the selected one."""
     heights = _list_heights(tree)
     blocks = list(tree.own_blocks(heights))
     anchors = {block_anchor(stored) for _, _, stored in blocks}

@@ -17,7 +17,7 @@ class Tile:
 
 @dataclass(frozen=True, slots=True)
 class Gallery:
-    """Tiles under a heading."""
+    """A group of captioned images under a heading."""
 
     title: str
     tiles: tuple[Tile, ...]

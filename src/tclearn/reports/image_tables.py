@@ -1,4 +1,4 @@
-"""What `tclearn data check` shows of images alone: the labels of masks, and the channels."""
+"""The tables that `tclearn data check` adds for images: the labels of masks, and the channels."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -23,7 +23,7 @@ _Grid = tuple[Sequence[str], Sequence[Sequence[str]]]
 
 
 def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
-    """Yield the head and the rows of each table that applies to the data."""
+    """Yield the header and rows of each table on the labels, regions and channels of images."""
     if (counts := count_labels(dataset)) is not None:
         shares = _shares_by_site(dataset, counts)
         if len(shares) > SITES_MAX + 1:
@@ -39,7 +39,7 @@ def image_grids(dataset: Dataset, preparation: Preparation) -> Iterator[_Grid]:
 
 
 def image_figures(dataset: Dataset, preparation: Preparation) -> dict[str, Any]:
-    """Return the same as JSON keys."""
+    """Return the label shares, regions and channels of images as keys of a JSON object."""
     figures: dict[str, Any] = {}
     if (counts := count_labels(dataset)) is not None:
         figures["label_shares"] = _shares_by_site(dataset, counts)
@@ -60,7 +60,7 @@ def _shares_by_site(dataset: Dataset, counts: LabelCounts) -> dict[str, dict[str
 
 
 def _format_share(share: float) -> str:
-    """A tiny structure must not look like an absent one."""
+    """Format a share of pixels as a percentage, so that a tiny one does not look like zero."""
     if share == 0:
         return "-"
     return "< 0.01 %" if share < 0.0001 else f"{100 * share:.2f} %"

@@ -9,7 +9,7 @@ from .page_parts import Absent, PageSection
 
 
 def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
-    """The explorer, or the reason for its absence."""
+    """Build a page's ledger section, with the explorer or the reason for its absence."""
     return PageSection(
         "ledger",
         "Ledger",

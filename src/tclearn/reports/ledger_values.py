@@ -26,7 +26,7 @@ _Row = Mapping[str, Any]
 
 
 class LedgerBackedRun(RunResult):
-    """The results of a run whose replicas have one chain."""
+    """The results of a run with a single chain, taken from its ledger where that holds them."""
 
     def __init__(self, run: RunResult, replica: ReplicaBlocks) -> None:
         facts = run.facts
@@ -103,7 +103,7 @@ def _round_row(block: Block) -> _Row:
 
 
 def _verdict_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
-    """The sealed verdicts; one that came after its block is only in the table."""
+    """Yield a row for each verdict in the blocks' seals, which lack those that arrived late."""
     for block in blocks:
         for verdict in block.seal.verdicts if block.core.body is not None else ():
             scores = dict(verdict.scores)

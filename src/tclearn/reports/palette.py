@@ -49,7 +49,7 @@ SYMBOLS: Final = {
     "square": "M-.9,-.9H.9V.9H-.9Z",
     "triangle": "M0,-1L1.1,.9H-1.1Z",
 }
-"""SVG paths around the origin, about two units wide."""
+"""The SVG path of each point symbol, centred on the origin and about two units wide."""
 
 FONT: Final = "Arial, Liberation Sans, Helvetica, sans-serif"
 """Metric-compatible fonts, so that text in a browser has the width that was measured."""
@@ -61,5 +61,5 @@ def colour_of(role: Role) -> str:
 
 
 def series(number: int) -> Role:
-    """The colour of line ``number``, counted from 0; they repeat."""
+    """The colour of the data series with this number, counted from 0; the colours repeat."""
     return SERIES[number % len(SERIES)]

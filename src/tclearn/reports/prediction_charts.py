@@ -28,7 +28,7 @@ _RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
     2: {"low risk": "series-1", "high risk": "series-5"},
     3: {"low risk": "series-1", "middle risk": "series-2", "high risk": "series-5"},
 }
-"""The lines of so many groups."""
+"""The names and colours of the risk groups in a survival chart, by the number of groups."""
 _POOLED: Final = f"A step pools {ROWS_MIN} rows or more."
 _TOO_FEW: Final = "T has too few rows of each outcome for a curve that shows no single patient"
 
@@ -81,7 +81,7 @@ def _chart_labels(table: "pd.DataFrame") -> Iterator[Part]:
 
 
 def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Part:
-    """A curve for each of the most frequent outcomes, against all other rows."""
+    """Draw a ROC curve for each of the most frequent outcomes, against all other rows."""
     lines: list[Line] = []
     for name in sorted(outcomes, key=lambda name: -int(outcomes[name][0].sum())):
         positive, scores = outcomes[name]
@@ -179,4 +179,4 @@ _CHARTS: Final[Mapping[str, Callable[["pd.DataFrame"], Iterator[Part]]]] = {
     "survival": _chart_survival,
     "regression": _chart_regression,
 }
-"""By task. A segmentation has its Dice by label among the scores."""
+"""The function that charts the predictions of each task; a segmentation has only its scores."""

@@ -1,4 +1,4 @@
-"""The seven principles of trustworthy AI: mechanism, metric of this run, covered or not.
+"""The seven principles of trustworthy AI, and how far a run covers each of them.
 
 The principles are those of the High-Level Expert Group on AI of the European Union (2019), as
 quoted by Macq 2021, which says that four of them need cryptography. Each is broken down into checks
@@ -22,37 +22,37 @@ class Check:
     """One requirement of a principle, with its result in the run."""
 
     asks: str
-    """The requirement."""
+    """The requirement, in words."""
     met: bool
-    """Whether it is met; False if it was not measured."""
+    """Whether the run meets the requirement; False if it was not measured."""
     metric: str
     """What was measured, in words."""
 
 
 @dataclass(frozen=True, slots=True)
 class Principle:
-    """One principle, and how far this run covers it."""
+    """One principle of trustworthy AI, and how far a run covers it."""
 
     number: str
-    """I to VII."""
+    """The number of the principle, from I to VII."""
     name: str
     needs_cryptography: bool
-    """Whether Macq 2021 says that it needs cryptography."""
+    """Whether Macq 2021 says that the principle needs cryptography."""
     mechanism: str
-    """The mechanism of this program that supports it."""
+    """The mechanism of tclearn that supports the principle."""
     checks: tuple[Check, ...]
     shown_by: str
-    """The command that shows it, with RUN for the directory of the run."""
+    """The command that shows the mechanism at work, with RUN for the directory of the run."""
 
     @property
     def cover(self) -> Cover:
-        """How far the run covers it, according to the checks."""
+        """How far the run covers the principle: whether all, some or none of its checks are met."""
         met = [each.met for each in self.checks]
         return "covered" if all(met) else "partly" if any(met) else "uncovered"
 
 
 _USUAL_LOSS_PPM = 200_000
-"""The default of a fixed ε_L."""
+"""The tolerated drop of the score on L, in millionths, for a run whose ε_L is `auto`."""
 
 
 def principles(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> tuple[Principle, ...]:
@@ -228,7 +228,7 @@ def _transparency(measured: RunMeasurements) -> tuple[Check, ...]:
 
 
 def _verified_count(measured: RunMeasurements) -> int:
-    """Proofs that the audit verified; none count if one is invalid."""
+    """Count the norm proofs that the audit verified; 0 if any proof is invalid."""
     invalid = any(each.code.startswith("BAD_PROOF") for each in measured.audit.findings)
     return 0 if invalid else measured.audit.counters.proofs
 

@@ -26,7 +26,7 @@ _KINDS: Final = (
 
 
 def render_quorum_page(report: QuorumAnalysis) -> str:
-    """Render an analysis as a page."""
+    """Return an analysis of quorum sets as an HTML page."""
     facts = (
         ("nodes", str(len(report.graph.members))),
         ("smallest blocking set", _size(report.blocking)),

@@ -13,7 +13,7 @@ from .palette import series
 
 
 def records_section(run: RunResult) -> Iterator[PageSection]:
-    """Yield the section of a run that has measured its years."""
+    """Yield the section with the scores year by year, if records arrived during the run."""
     records = run.facts.records
     if records is None or not records.years:
         return

@@ -35,7 +35,7 @@ _LOSSES = {
 
 
 def learning_charts(run: RunResult) -> Iterator[Part]:
-    """Score and loss on G per round.
+    """Yield the charts of the score and the loss on G in each round.
 
     Raises:
         ReportError: The table of rounds is missing or damaged.
@@ -138,7 +138,7 @@ def _loss(rounds: "pd.DataFrame", spans: tuple[Band, ...], title: str) -> LineCh
 
 
 def judgement_charts(run: RunResult) -> Iterator[Part]:
-    """Scores by hospital and round on G and on L, and votes by round.
+    """Yield the charts of each hospital's scores on G and L, and of the verdicts in each round.
 
     Raises:
         ReportError: A table is missing or damaged.
@@ -210,13 +210,13 @@ def _score_note(
 
 
 def _in_order(run: RunResult, names: Iterable[str]) -> list[str]:
-    """Names in the order of the scenario; other names come last."""
+    """Sort hospitals' names in the order of the scenario; other names come last."""
     place = {name: number for number, name in enumerate(run.scenario.instances)}
     return sorted(names, key=lambda name: (place.get(name, len(place)), name))
 
 
 def _rows(table: "pd.DataFrame") -> Iterable[Any]:
-    """The rows of a table, its columns as their attributes."""
+    """Iterate over the rows of a table, which have the columns as attributes."""
     return table.itertuples()
 
 
@@ -278,7 +278,7 @@ def _summed_votes(run: RunResult) -> BarChart:
 
 
 def traffic_charts(run: RunResult) -> Iterator[Part]:
-    """Latency per round, bytes between hospitals, messages and bytes by kind, cost per stage.
+    """Yield the charts of latency, of the bytes between hospitals, and of each stage's costs.
 
     Raises:
         ReportError: A table is missing or damaged.
@@ -368,7 +368,7 @@ def _chart_bytes_between(run: RunResult) -> HeatMap:
 
 
 def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart]:
-    """One bar per stage, over all hospitals, with the count of messages where they are sent."""
+    """Yield a chart of the computing time or traffic of each stage, summed over all hospitals."""
     chosen = stages[stages["kind"] == kind]
     if chosen.empty:
         return

@@ -49,7 +49,10 @@ _STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
     Judgement.INVALID: "bad",
 }
 _CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
-"""The sections that show only the ledger and the committed scenario. All others are marked."""
+"""The sections that show only the ledger and the committed scenario.
+
+All other sections are marked as stated by the run.
+"""
 _SCOPE = (
     f"The audit covers the ledger, and nothing that is marked as {STATED}. Level L5 checks the "
     "results that it can repeat."
@@ -59,7 +62,7 @@ MARKS: dict[str, tuple[str, Role]] = {
     "violated": ("✕ violated", "rejected"),
     "undecided": ("? undecided", "undecided"),
 }
-"""The text and the colour of each status."""
+"""The text and the colour of each status of an invariant."""
 
 
 def run_page(
@@ -138,7 +141,7 @@ def _describe_resumption(run: RunResult) -> str:
 
 
 def _setup(run: RunResult) -> PageSection:
-    """The sections on the setup of the run."""
+    """Build the section on a run's scenario and its faults."""
     scenario = run.scenario
     faults = (
         faults_table(scenario) if scenario.faults else Absent("Faults", "the scenario has none")
@@ -153,7 +156,7 @@ def _setup(run: RunResult) -> PageSection:
 
 
 def _outcome(run: RunResult) -> Iterator[PageSection]:
-    """The sections on the tables and the summary of the run."""
+    """Yield the sections on a run's learning, validation and invariants."""
     yield PageSection(
         "learning",
         "Learning",
@@ -195,7 +198,7 @@ def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
 
 
 def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
-    """The parts that can be built, up to the first missing table."""
+    """Collect the parts that `make` yields; if it fails, end with a placeholder that says why."""
     parts: list[Part] = []
     try:
         for part in make():
@@ -215,7 +218,7 @@ def _measure_security(run: RunResult) -> tuple[RunMeasurements | None, tuple[Par
 
 
 def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
-    """The audit's verdict, then the run's own, in the worse colour of the two."""
+    """Combine the audit's result and the run's own into a headline, in the worse one's colour."""
     if audit is None:
         return Verdict("unsure", f"Not audited · {stated.words}", stated.reason)
     judgement = audit.judgement
@@ -230,7 +233,7 @@ def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
 
 
 def _read_verdict(run: RunResult) -> Verdict:
-    """The verdict that the run itself reports."""
+    """Return the headline for the result that the run itself reports."""
     if run.status == FAILED:
         return Verdict("bad", "The run failed", run.facts.reason or "")
     if run.status == RUNNING:

@@ -31,7 +31,7 @@ _BASELINES: Final[Mapping[str, tuple[str, Role]]] = {
 
 
 def score_charts(run: RunResult) -> Iterator[Part]:
-    """The metrics on all of T, and the first of them by site.
+    """Yield a chart of all metrics on T, and one of the main metric by site.
 
     Raises:
         ReportError: The table of predictions is needed, and is missing or damaged.
@@ -68,7 +68,7 @@ def score_charts(run: RunResult) -> Iterator[Part]:
 
 
 def score_table(run: RunResult) -> Iterator[Table]:
-    """Every metric, on all of T and by site."""
+    """Yield the table of every metric, on all of T and by site."""
     stated = run.facts.performance.scores if run.facts.performance else ()
     if not stated:
         return
@@ -90,7 +90,10 @@ def score_table(run: RunResult) -> Iterator[Table]:
 
 
 def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
-    """The scores of enough rows. With arrivals or withdrawals, only the predictions count them."""
+    """Keep the scores that rest on at least `ROWS_MIN` rows.
+
+    A run with arrivals or withdrawals states no row counts, so its predictions are counted instead.
+    """
     counts = Counter[str | None]()
     if any(each.row_count is None for each in scores):
         table = run.predictions

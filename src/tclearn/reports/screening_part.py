@@ -31,7 +31,7 @@ _ROWS: Final[Mapping[str, str]] = {
     "model_bytes": "a model, bytes",
     "score_bytes": "a score, bytes",
 }
-"""The label of each field of the summary."""
+"""The label of each result and cost of a screening, by the name of its field."""
 _ITEMS: Final = ("record", "model", "score")
 
 

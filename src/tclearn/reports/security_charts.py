@@ -20,7 +20,7 @@ _COVERS: dict[Cover, tuple[str, Role]] = {
 
 
 def security_parts(measured: RunMeasurements, tolerated_loss_ppm: int | None) -> Iterator[Part]:
-    """The six measures with their formulas, and the principles."""
+    """Yield the six measures of security with their formulas, and the table of principles."""
     metrics = score_security(measured)
     yield radar_chart([("this run", {each.name: each.value for each in metrics})])
     yield _formulas(metrics)

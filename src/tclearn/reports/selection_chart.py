@@ -13,7 +13,7 @@ POISON_MARK: Final = "✕"
 
 
 def selection_charts(run: RunResult) -> Iterator[Part]:
-    """Hospitals by rounds, if the run has selection.
+    """Yield a heat map of whose updates were left out in which round, if the run has selection.
 
     Raises:
         ReportError: The table of updates is missing or damaged.

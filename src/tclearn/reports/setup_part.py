@@ -21,7 +21,7 @@ _SHOWN_ELSEWHERE: Final = frozenset(
     {"kind", "hospital", "hospitals", "groups", "senders", "receivers", "from_round"}
     | {"until_round", "start_us", "heal_us", "at_us", "recover_us"}
 )
-"""Fields that have columns of their own."""
+"""The fields of a fault that have columns of their own in the table of faults."""
 
 
 def faults_table(scenario: Scenario) -> Table:
@@ -83,7 +83,7 @@ def _value(value: Any) -> str:
 
 
 def bands(scenario: Scenario, rounds: "pd.DataFrame") -> tuple[Band, ...]:
-    """Partitions and crashes as spans of rounds."""
+    """Return a scenario's partitions and crashes as shaded bands on an axis of heights."""
     heights = [0, *(int(each) for each in rounds["height"])]
     times = [0, *(int(each) for each in rounds["decided_us"])]
     return tuple(

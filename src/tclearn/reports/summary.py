@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 NAMES_MAX: Final = 4
-"""More hospitals or rounds than this are counted, not named."""
+"""The most hospitals or rounds that a sentence names; more are only counted."""
 _LEDGER_STATES: Final = {
     Judgement.VALID: "The ledger is valid",
     Judgement.VALID_PREFIX: "The ledger is valid up to a torn write",
@@ -30,7 +30,7 @@ _LEDGER_STATES: Final = {
 
 
 def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | None) -> str:
-    """For a hospital's board: the gain, the main event, and the state of the ledger."""
+    """Summarise a run for a hospital's board: its gain, main event and the state of its ledger."""
     if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
         return describe_ledger(tree, audit)
     stated = chain(_describe_violations(run), _describe_recalls(run), _describe_poisoning(run))
@@ -43,7 +43,7 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
 
 
 def describe_ledger(tree: ChainTree | None, audit: AuditReport | None) -> str:
-    """The sides of a fork, the audit's verdict, and the hospitals that it convicts."""
+    """Describe the sides of a fork, the audit's result, and the hospitals that it convicts."""
     if audit is None:
         return "The ledger could not be audited."
     convictions = _describe_convictions(list_proven_faults(audit.findings, audit.recorded))
@@ -75,7 +75,7 @@ def _describe_gain(run: RunResult) -> Iterator[str]:
 
 
 def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
-    """Tell what happened in a run; empty where it left nothing to tell."""
+    """Describe the violations, faults and decisions of a run; empty if it had none."""
     sentences = [
         *_describe_violations(run),
         *_describe_recalls(run),
@@ -87,7 +87,7 @@ def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
 
 
 def _describe_outages(scenario: Scenario) -> Iterator[str]:
-    """Partitions and crashes."""
+    """Yield sentences on the partitions and crashes of a scenario."""
     for fault in scenario.faults:
         if isinstance(fault, Partition) and fault.from_round is None:
             end = "for good" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
@@ -146,7 +146,7 @@ def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
 
 
 def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """The outcome of some poisoned updates."""
+    """Say how many poisoned updates were refused, accepted or left out."""
     refused, accepted = fates.count("rejected"), fates.count("accepted")
     if refused == len(fates):
         subject = {1: "it was", 2: "both were"}.get(refused, f"all {refused} were")
@@ -164,7 +164,7 @@ def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") ->
 
 
 def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """How many hospitals refused, where that was the same each time."""
+    """Say how many hospitals rejected the models of some slots; empty if the number varies."""
     match [*{_votes(slot, rounds) for slot in slots}]:
         case [(refusing, accepting)]:
             return f" by {refusing} of {refusing + accepting}"
@@ -173,7 +173,10 @@ def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
 
 
 def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
-    """Verdicts against and for the model of a slot; of hidden updates that comes later."""
+    """Count the verdicts against and for the model that was built from a slot's updates.
+
+    If the updates were hidden, that model is decided one or two slots later.
+    """
     chosen = rounds[rounds["height"] == slot]
     if "collected" in set(chosen["type"]):
         later = rounds[rounds["height"].isin([slot + 1, slot + 2]) & rounds["proposer"].notna()]

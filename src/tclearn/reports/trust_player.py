@@ -26,9 +26,9 @@ class TrustPart:
     kinds: tuple[tuple[str, Role], ...]
     """The kinds of node, each with its label and colour."""
     kind: Mapping[NodeId, int]
-    """The kind of each node."""
+    """The kind of each node, as an index into `kinds`."""
     groups: Mapping[str, Mapping[NodeId, str]]
-    """The value of each node, by attribute such as organisation."""
+    """For each attribute, such as the organisation, the value that each node has."""
 
     def data(self) -> dict[str, Any]:
         """The data for the page: nodes by index, and each distinct quorum set once."""

@@ -18,7 +18,7 @@ from tclearn.studies.schema import AppendixSection
 
 
 def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measurements) -> Output:
-    """Make the measurements that are not saved yet, and show all."""
+    """Show the appendix of a study, after taking the measurements that are not saved yet."""
     if section.kind == "observers":
         cells = observe_cells(plan, saved)
         return Output(["", *_observers(cells)], [asdict(each) for each in cells])

@@ -18,7 +18,10 @@ _ROUNDED = (
 )
 
 _STATUS_WORDS = {"convicted": "excluded by a quorum"}
-"""This command verifies no evidence; ``--json`` keeps its released value."""
+"""The printed wording of a member's status, where it differs from the value in ``--json``.
+
+The command verifies no evidence, so it does not call a hospital convicted.
+"""
 
 
 def members_output(state: ChainState) -> Output:

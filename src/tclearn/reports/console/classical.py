@@ -1,4 +1,4 @@
-"""The classical six steps as text and JSON."""
+"""The six steps of the classical, centralised protocol as text and JSON."""
 
 from dataclasses import asdict
 from typing import Final
@@ -25,7 +25,7 @@ _STEPS: Final = {
 
 
 def classical_output(cohort: str, suite: ClassicalSuite, run: ClassicalRun) -> Output:
-    """Show the steps, and the number of records that each party has read."""
+    """Show the steps of the classical protocol, and how many records each party has read."""
     rows = [
         (
             *_STEPS[each.step],

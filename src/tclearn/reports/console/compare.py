@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, bold, dim, good
 
 VALUE_WIDTH_MAX = 40
-"""Characters of a value that the table shows; ``--json`` has all."""
+"""The most characters of a value that the table shows; ``--json`` has all."""
 LEGEND = "+ best, - worst of three or more; costs are summed over all hospitals"
 
 
@@ -50,7 +50,7 @@ def _as_json(comparison: Comparison) -> dict[str, Any]:
 
 
 def comparison_table(comparison: Comparison) -> Table:
-    """A column for each run, and a row for each quantity."""
+    """Return a table with a column for each run, and a row for each quantity."""
     rows: list[Sequence[Text]] = []
     for name, lines in comparison.sections.items():
         if lines:
@@ -69,7 +69,7 @@ def _parts(comparison: Comparison) -> Iterator[Part]:
 
 
 def name_runs(runs: Sequence[str]) -> list[str]:
-    """The folder names if they are distinct, or else the paths."""
+    """Name runs by their folders if those names are distinct, or else by their paths."""
     names = [Path(each).name for each in runs]
     return names if len(set(names)) == len(names) else list(runs)
 
@@ -85,7 +85,7 @@ def _cells(line: ComparisonRow) -> Iterator[Text]:
 
 
 def format_value(value: Value, line: ComparisonRow) -> str:
-    """A value in the unit of its row."""
+    """Format a compared value in the unit of its row."""
     if value is None:
         return "-"
     if isinstance(value, bool):

@@ -17,11 +17,11 @@ from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Output
 
 INTERSECTS, SPLIT, UNDECIDED = 0, 1, 3
-"""Exit statuses: quorums intersect; two are disjoint or none exists; time limit reached."""
+"""The exit statuses for intersecting quorums, disjoint or no quorums, and a reached time limit."""
 
 
 YAML_WIDTH: Final = 79
-"""Characters of a line of quorum sets."""
+"""The most characters in a line of quorum sets that are printed as YAML."""
 
 _NONE_FOUND: Final = (
     "None of the forms tried meets the requirements (one threshold over all hospitals, or one "
@@ -37,7 +37,10 @@ _SOURCE: Final = {
 def analysis_output(
     report: QuorumAnalysis, probability: float | None = None, written: Sequence[str] = ()
 ) -> Output:
-    """Show an analysis; with a failure probability per node, also that of a halt or a split."""
+    """Show an analysis of quorum sets.
+
+    Given the `probability` that one node fails, add the probabilities of a halt and of a split.
+    """
     chances = () if probability is None else failure_probabilities(report, probability)
     lines = [*"\n".join(describe_analysis(report)).split("\n"), *map(probability_sentence, chances)]
     if not report.complete:
@@ -47,7 +50,7 @@ def analysis_output(
 
 
 def answer_output(answer: QuorumAnswer, graph: TrustGraph) -> Output:
-    """Show the answer to a single question."""
+    """Show the answer to a single question about quorum sets."""
     status = SPLIT if answer.bad else INTERSECTS if answer.settled else UNDECIDED
     remarks = graph.remarks()
     lines = [*describe_answer(answer, graph.names()).split("\n"), *remarks]

@@ -19,7 +19,7 @@ _HEIGHTS_MAX: Final = 12
 
 
 def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
-    """Show each request with its evidence, its vote, and the members concerned."""
+    """Show each request for a rollback with its evidence, its outcome and the members concerned."""
     parts: list[Part] = []
     data = []
     for each in rollbacks:
@@ -31,7 +31,7 @@ def recalls_output(rollbacks: Iterable[Rollback]) -> Output:
 
 
 def describe_evidence(evidence: RecallEvidence | None) -> str:
-    """The measured evidence, and whether others can reproduce it."""
+    """Describe the evidence for a recall, and say whether other members can reproduce it."""
     if evidence is None:
         return "none recorded"
     if evidence.measured is None:

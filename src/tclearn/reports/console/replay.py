@@ -16,7 +16,7 @@ from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.engine.trace import TraceField
 
 SHOWN_COUNT_MAX = 20
-"""Differences printed for people; ``--json`` has all."""
+"""The most differences that are printed; ``--json`` has all."""
 
 _VERDICTS = {0: good("same"), 1: bad("differs"), 3: unsure("incomplete")}
 _AS_FAR = {
@@ -28,7 +28,7 @@ _AS_FAR = {
 HEAD_COUNT = 40
 """The number of events shown from the start of a long slot."""
 TAIL_COUNT = 80
-"""The number shown from its end."""
+"""The number of events shown from the end of a long slot."""
 SLOTS_MAX = 60
 """The most slots that get a line each; the last ones are kept."""
 
@@ -44,7 +44,7 @@ _VERBS: Final = {
 
 
 def replay_output(run: Path, replay: Replay, timeline: Timeline | None) -> Output:
-    """Show the timeline, if there is one, and the comparison."""
+    """Show how a replay compares with the recorded run, after the timeline if there is one."""
     lines = () if timeline is None else timeline_lines(timeline, replay.trace)
     return Output(
         [*lines, *comparison_parts(replay)], _as_json(run, replay, timeline), replay.exit_status
@@ -84,7 +84,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
 
 
 def comparison_parts(replay: Replay) -> Iterator[Part]:
-    """Yield the replicas, the differences and the verdict."""
+    """Yield the table of a replay's replicas, its differences from the run, and its result."""
     if replay.replayed:
         rows = [(name, *_ends(pair, whole=replay.whole)) for name, pair in replay.replicas.items()]
         yield from (Table(("replica", "recorded", "replayed"), rows), "")
@@ -143,7 +143,7 @@ def timeline_lines(timeline: Timeline, trace: TraceComparison | None) -> Iterato
 
 
 def _in_order(timeline: Timeline) -> list[TimelineEvent]:
-    """Order by slot for several hospitals, and by time for one."""
+    """Sort the events of a timeline by slot, keeping their order within each slot."""
     return sorted(timeline.moments, key=lambda moment: moment.slot)
 
 

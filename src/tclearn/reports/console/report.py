@@ -20,7 +20,7 @@ from ..sequence.diagram import Diagrams
 def report_output(
     page: Page, kind: str, file: Path, size_bytes: int, figures: Sequence[Path]
 ) -> Output:
-    """Show the verdict of a page, and the files that were written."""
+    """Show the headline of a page, and the files that were written."""
     slots = _slots(page)
     verdict = "" if page.verdict is None else page.verdict.words
     data = {
@@ -89,7 +89,7 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
 
 
 def _slots(page: Page) -> dict[str, Any] | None:
-    """The slots with and without a sequence diagram; None if there are none."""
+    """List a page's slots with and without a sequence diagram; None if no slot has one."""
     for section in page.sections:
         for part in section.parts:
             if isinstance(part, Diagrams) and part.diagrams[0].slot is not None:

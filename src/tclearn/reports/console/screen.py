@@ -9,7 +9,7 @@ from tclearn.simulation.screening.result import Screening
 
 
 def screening_output(title: str, screening: Screening, more: Mapping[str, Any]) -> Output:
-    """Show accuracy, costs and what each party can read."""
+    """Show the accuracy and costs of an encrypted screening, and what each party can read."""
     costs = screening.costs
     sizes = (costs.record_bytes, costs.model_bytes, costs.score_bytes)
     facts = [

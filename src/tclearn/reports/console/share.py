@@ -10,7 +10,7 @@ from tclearn.simulation.runs.reading.sharing import SharedCopy
 
 
 def share_output(copy: SharedCopy) -> Output:
-    """Show what a copy holds, which audits it supports, and what its receivers learn."""
+    """Show what a shared copy holds, which audits it supports, and what its receivers learn."""
     report = copy.report
     data = {
         "copy": str(copy.path),

@@ -13,7 +13,7 @@ from ..data_dictionary import align_grid, counts, describe_dataset, figures
 
 
 def split_output(scenario: Scenario, dataset: Dataset) -> Output:
-    """Show the sets that a run of the scenario works with."""
+    """Show how a run of the scenario divides the data into G, T and the hospitals' sets."""
     seed = cohort_seed(scenario)
     if scenario.data.redraw:
         dataset = load_dataset(scenario, seed)
@@ -33,7 +33,7 @@ def split_output(scenario: Scenario, dataset: Dataset) -> Output:
 
 
 def _describe_separation(dataset: Dataset) -> str:
-    """Say what the split keeps apart, and no more than the data let it check."""
+    """Say whether the split keeps rows and patients apart, as far as the data can show it."""
     copies = "" if dataset.originals is None else " Exact copies of an image are in one set."
     if dataset.patients is None:
         doubt = "The data name no patients, so a patient with several rows"

@@ -20,7 +20,7 @@ _LIMIT = (
 
 
 def unlearning_output(result: UnlearningResult) -> Output:
-    """Show the attack's success on each model, and what it could have found."""
+    """Show how well membership inference does on each model, and the least it could detect."""
     heading = (
         f"Membership inference by loss: {result.patients} withdrawn patients over {result.seeds} "
         "seeds, against patients of T. An AUC of 0.5 is chance."

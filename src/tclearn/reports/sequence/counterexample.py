@@ -18,7 +18,9 @@ from .diagram import Diagrams, make_diagram
 def write_case(
     scenario: Scenario, played: CaseTrace, command: str, file: Path | None, figures: Path | None
 ) -> Iterator[tuple[str, str]]:
-    """Write a case as a page and as SVG, where a place is given; yield each kind and path.
+    """Write an explored case as a page to `file`, and as SVG into `figures`, if they are given.
+
+    Yields the kind and the path of each file that was written.
 
     Raises:
         StoreError: A file cannot be written.

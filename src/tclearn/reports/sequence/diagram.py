@@ -1,4 +1,4 @@
-"""A history with its caption, cut to a size that can be read."""
+"""The content of a sequence diagram: a slot's history with a caption, cut to a readable size."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -12,10 +12,10 @@ from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.formatting.humanize import abbreviate_names, join_names
 
 LANES_MAX: Final = 12
-"""With more hospitals and twins than this, only `LANES_CHOSEN` are drawn."""
+"""The most lanes that a diagram draws in full; if there are more, it picks `LANES_CHOSEN`."""
 LANES_CHOSEN: Final = 8
 STEPS_MAX: Final = 300
-"""Of a longer history, the middle is omitted, except for its turning points."""
+"""The most steps that are drawn in full; a longer history keeps its ends and turning points."""
 NAMES_MAX: Final = 6
 """The most hospitals that a sentence lists."""
 _TURNING_POINTS: Final = frozenset({StepKind.DECIDE, StepKind.NETWORK, StepKind.FOLD})
@@ -31,34 +31,34 @@ class Diagram:
     """One sequence diagram."""
 
     key: str
-    """Its anchor in a page, and the name of its file."""
+    """The diagram's anchor in a page, and the name of its file."""
     title: str
     summary: str
-    """The outcome, in a sentence or two."""
+    """The outcome of the slot, in a sentence or two."""
     history: History
-    """The lanes and steps that are drawn; its states are those of all hospitals."""
+    """The lanes and steps that are drawn, with the final states of all hospitals."""
     blocks: Mapping[str, tuple[str, str | None]] = field(default_factory=dict)
-    """By letter, the block that a value stands for: in words, and its anchor if it has one."""
+    """For the letter of each value, a description of its block and the block's anchor, if any."""
     command: str = ""
-    """The command that repeats it."""
+    """The command that repeats the events in the diagram."""
     slot: int | None = None
-    """The slot of a run."""
+    """The slot that the diagram shows; None if it does not come from a run."""
     notable: bool = True
-    """Whether it gets a file among the figures."""
+    """Whether ``--figures`` writes the diagram to a file."""
 
 
 @dataclass(frozen=True, slots=True)
 class Diagrams:
-    """The part of a page that shows one of some diagrams."""
+    """The part of a page in which the reader selects one of several sequence diagrams."""
 
     diagrams: tuple[Diagram, ...]
-    """The one that matters most comes first."""
+    """The diagrams to select from, the most important first."""
     left_out: tuple[int, ...] = ()
     """The slots of the run that are not drawn."""
 
 
 def make_diagram(key: str, title: str, history: History, finding: str = "") -> Diagram:
-    """Summarise a history after the `finding`, and cut it to size."""
+    """Cut a history to a readable size, and give it a caption that begins with `finding`."""
     lanes, notes = _choose_lanes(history), list(history.notes)
     if len(lanes) < len(history.lanes):
         notes.append(
@@ -102,7 +102,10 @@ def _list_names(names: Sequence[str]) -> str:
 
 
 def _choose_lanes(history: History) -> tuple[str, ...]:
-    """All lanes, or some of each behaviour; those on one side of a partition are neighbours."""
+    """Choose the lanes to draw: all, or if they are too many, some of each behaviour.
+
+    Lanes on the same side of a partition are placed next to each other.
+    """
     sides = next((step.sides for step in history.steps if step.sides), ())
     side_of = {lane: number for number, side in enumerate(sides) for lane in side}
     chosen = set(history.lanes)

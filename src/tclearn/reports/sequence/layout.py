@@ -13,7 +13,7 @@ from typing import Final
 from tclearn.analysis.history.steps import Step
 
 ROW_US: Final = 200_000
-"""The steps of a row lie at most so far apart in time."""
+"""The longest simulated time between two steps of one row."""
 BOX_PX, LINE_PX = 22, 12
 """The height of a step's box, and of each line of its detail."""
 GAP_PX, NARROW_GAP_PX = 34, 16
@@ -23,17 +23,17 @@ _DETAIL_CHARACTERS, _DETAIL_LINES_MAX = 21, 3
 
 @dataclass(frozen=True, slots=True)
 class Box:
-    """A step with its place; lengths are pixels."""
+    """A step with its position in a sequence diagram; lengths are in pixels."""
 
     step: Step
     top: int
     detail: tuple[str, ...]
-    """The lines below its label."""
+    """The lines of text below the step's label."""
     opens_row: bool
 
     @property
     def bottom(self) -> int:
-        """Its lower edge."""
+        """The vertical position of the box's lower edge."""
         return self.top + BOX_PX + LINE_PX * len(self.detail)
 
 
@@ -49,7 +49,7 @@ def place_steps(steps: Sequence[Step]) -> list[Box]:
 
 
 def _divide(steps: Sequence[Step]) -> list[list[Step]]:
-    """Each step joins the earlier of the last two rows that it can, or else opens a row."""
+    """Divide steps into rows: each joins the earlier of the last two that fits, or opens one."""
     rows: list[list[Step]] = []
     for step in steps:
         free = list(takewhile(partial(_fits, step), reversed(rows[-2:])))

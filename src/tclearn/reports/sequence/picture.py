@@ -41,17 +41,17 @@ _DASHED: Final = frozenset({StepKind.TIMEOUT, StepKind.NOTE, StepKind.FOLD})
 
 
 def value_role(letter: str) -> Role:
-    """The colour of a value."""
+    """The colour of the consensus value that a letter stands for."""
     return _VALUE_ROLES[ascii_uppercase.find(letter) % len(_VALUE_ROLES)]
 
 
 def draw_lanes(diagram: Diagram) -> Markup:
-    """The lanes without their names, for a page."""
+    """Draw the lanes of a diagram as SVG for a page, which adds their names itself."""
     return _Lanes(diagram, interactive=True).draw(role="img", aria_label=diagram.summary)
 
 
 def draw_figure(diagram: Diagram) -> str:
-    """A file with the lanes, their names above and their last states below."""
+    """Draw a diagram as an SVG file, with the lanes' names above and their last states below."""
     history = diagram.history
     lanes = _Lanes(diagram, interactive=False)
     texts, depth = [], 1
@@ -83,7 +83,7 @@ def draw_figure(diagram: Diagram) -> str:
 
 
 def narrate_step(step: Step) -> str:
-    """A line for the action, and one for each statement that has led to it."""
+    """Describe a step: one line for its action, and one for each statement that led to it."""
     senders: dict[tuple[str, tuple[str, ...]], list[str]] = {}
     for each in step.received:
         senders.setdefault((each.words, each.forwarded), []).append(each.sender)
@@ -107,7 +107,7 @@ class _Lanes:
         self.height = max((box.bottom for box in self._boxes), default=0) + NARROW_GAP_PX
 
     def x(self, lane: str, offset: float = 0) -> str:
-        """A position, `offset` lanes to the right of a lane's middle."""
+        """The horizontal position that is `offset` lane widths to the right of a lane's middle."""
         return _percent((self._columns[lane] + 0.5 + offset) * self._share)
 
     def draw(self, **attributes: str) -> Markup:
@@ -127,7 +127,7 @@ class _Lanes:
         )
 
     def _draw_partitions(self) -> Iterator[Markup]:
-        """Every second side is shaded, and a wall stands between neighbours that are cut off."""
+        """Shade every second side of each partition, and draw a wall between the sides."""
         changes = [box for box in self._boxes if box.step.kind is StepKind.NETWORK]
         ends = (*(box.top + BOX_PX // 2 for box in changes[1:]), self.height)
         for box, end in zip(changes, ends, strict=False):
@@ -151,7 +151,7 @@ class _Lanes:
                     yield tag("g", wall, stroke=_colour("rejected"), stroke_width="2")
 
     def _draw_lifelines(self) -> Iterator[Markup]:
-        """A lane's line is dotted while its hospital is down."""
+        """Draw the vertical line of each lane, dotted while its hospital is down."""
         for lane in self._columns:
             top, dashes = 0, None
             for box in self._boxes:
@@ -181,7 +181,7 @@ class _Lanes:
             yield tag("g", *lines, stroke=_colour(role), stroke_opacity=".55", marker_end=marker)
 
     def _draw_arrow(self, source: Box, target: Box, link: str | None) -> Markup:
-        """It ends towards its sender, so that the heads of several arrows stay apart."""
+        """Draw a message's arrow, with its head shifted towards the sender to keep heads apart."""
         distance = self._columns[source.step.lane] - self._columns[target.step.lane]
         return tag(
             "line",

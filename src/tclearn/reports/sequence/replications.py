@@ -20,7 +20,7 @@ PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")
 
 
 def failure_sections(study: StudyResults) -> Iterator[PageSection]:
-    """The section of a study's page, if a replication of agreement alone failed."""
+    """Yield the section with diagrams of failed replications, for a study without training."""
     chosen = sorted(_choose_cells(study.facts), key=lambda each: not each[2])
     if not chosen or study.facts.fidelity != "protocol":
         return
@@ -37,7 +37,7 @@ def failure_sections(study: StudyResults) -> Iterator[PageSection]:
 
 
 def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]:
-    """Each property that failed, a cell in which it did, and whether theory promised it there."""
+    """Yield each failed property, a cell in which it failed, and whether that defies theory."""
     for of in PROPERTIES:
         failed = [
             each
@@ -50,7 +50,7 @@ def _choose_cells(results: StudyFacts) -> Iterator[tuple[str, CellResult, bool]]
 
 
 def _list_failures(of: str, cell: CellResult) -> tuple[str, ...]:
-    """The statuses that count as a failure; a missed deadline does where a cell asks for it."""
+    """The statuses that count as a failure; `undecided` does in a cell that tests termination."""
     return ("violated", "undecided") if of == cell.estimate.of == "termination" else ("violated",)
 
 

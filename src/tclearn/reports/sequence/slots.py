@@ -22,9 +22,9 @@ from ..page_parts import Absent, PageSection
 from .diagram import Diagram, Diagrams, make_diagram
 
 SLOTS_MAX: Final = 16
-"""The most slots of a page, beside the requested ones."""
+"""The most slots that a page draws, in addition to the requested ones."""
 MARKS_MAX: Final = 4500
-"""After so many boxes and arrows, about 400 kB, only requested slots are added to a page."""
+"""A page's budget for boxes and arrows, about 400 kB; beyond it, only requested slots are drawn."""
 _ALIKE_MAX: Final = 2
 """The most slots that are notable for the same reason."""
 
@@ -32,7 +32,7 @@ _ALIKE_MAX: Final = 2
 def sequence_section(
     run: RunResult, tree: ChainTree | None, asked: Sequence[int] = ()
 ) -> PageSection:
-    """The section of a run's page; it opens on the first slot that is asked for, or notable.
+    """Build a run's section of sequence diagrams; it opens on a requested or notable slot.
 
     Raises:
         ReportError: The trace lacks a slot that is asked for, or is damaged.
@@ -51,7 +51,9 @@ def sequence_section(
 def draw_slots(
     run: RunResult, tree: ChainTree | None, asked: Sequence[int] = (), *, others: bool = True
 ) -> Diagrams:
-    """The diagrams of the `asked` slots and of as many `others` as fit, else of the most notable.
+    """Make the diagrams of the `asked` slots and, with `others`, of as many more as fit.
+
+    If that leaves none, the most notable slot is drawn.
 
     Raises:
         ReportError: The trace is damaged, has no slot, or lacks one that is asked for.
@@ -83,20 +85,20 @@ def draw_slots(
 
 
 def link_slots(tree: ChainTree | None, section: PageSection) -> ChainTree | None:
-    """The tree, with the slots to which its blocks can link."""
+    """Return a copy of the tree that knows which slots have a diagram in `section`."""
     parts = (part for part in section.parts if isinstance(part, Diagrams))
     slots = frozenset(each.slot or 0 for part in parts for each in part.diagrams)
     return tree and replace(tree, drawn_slots=slots)
 
 
 def _find_round(rounds: Mapping[int, int], slot: int) -> int:
-    """Beyond the ledger, each slot counts as one more round, as it does in the run."""
+    """Return the round of a slot; beyond the end of the ledger, each slot counts as a round."""
     last, number = max(rounds.items(), default=(0, 0))
     return rounds.get(slot, number + slot - last)
 
 
 def _count_marks(history: History) -> int:
-    """A box takes five times the bytes of an arrow."""
+    """Estimate the size of a diagram in arrows; a box takes as many bytes as five arrows."""
     lanes = set(history.lanes)
     return sum(5 + sum(each.sender in lanes for each in step.received) for step in history.steps)
 
@@ -169,7 +171,7 @@ def _list_notable(run: RunResult, tree: ChainTree) -> Iterator[tuple[int, str]]:
 
 
 def _find_slot(blocks: Sequence[StoredBlock], time_us: int) -> int:
-    """The first slot whose block was proposed at that time or later, or else the last."""
+    """The first slot whose block was proposed at `time_us` or later, or else the last slot."""
     cores = (each.block.core for each in blocks)
     return next((core.slot for core in cores if core.time_us >= time_us), len(blocks))
 

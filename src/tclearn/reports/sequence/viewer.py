@@ -24,7 +24,7 @@ _READING: Final = (
 
 
 def draw_diagrams(part: Diagrams) -> Markup:
-    """A choice of diagrams, the controls, and each diagram."""
+    """Return sequence diagrams as HTML, with a selector and the controls of each."""
     ordered = sorted(part.diagrams, key=lambda each: each.slot or 0)
     options = (
         tag("option", each.title, value=each.key, selected=each is part.diagrams[0])

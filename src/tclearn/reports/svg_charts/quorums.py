@@ -14,11 +14,11 @@ from ..palette import SYMBOLS, colour_of
 from .shapes import canvas, flow, label, legend, moved, number, shorten, text_width
 
 NAMES_MAX: Final = 60
-"""The most nodes in one list; the rest is counted."""
+"""The most nodes that one list names; the others are counted."""
 DRAWN_MAX: Final = 250
-"""No further row begins after so many names."""
+"""The number of names after which the picture begins no further row."""
 _SIDE_BY_SIDE_PX: Final = 600
-"""In a narrower picture, a quorum set stands below its nodes."""
+"""The least width at which a quorum set is drawn beside its nodes rather than below them."""
 _NAME_PX, _NODE_PX, _HEAD_PX, _GAP_PX, _ARROW_PX, _MARGIN_PX = 150, 20, 22, 8, 64, 10
 
 
@@ -32,7 +32,7 @@ class _Block:
 
 
 def draw_quorums(chart: QuorumChart, width_px: int, background: str | None) -> str:
-    """Draw the rows in the order of the nodes, below a legend of their kinds."""
+    """Draw a quorum chart as SVG: a legend, and then a row for each distinct quorum set."""
     owners: dict[QuorumSet, list[NodeId]] = {}
     for node in chart.nodes:
         if (quorum_set := chart.quorum_sets.get(node)) is not None:
@@ -117,7 +117,7 @@ def _draw_set(chart: QuorumChart, quorum_set: QuorumSet, width: float) -> _Block
 
 
 def _draw_nodes(chart: QuorumChart, nodes: Sequence[NodeId]) -> list[_Block]:
-    """Of too many nodes, those of the rarest kinds are named."""
+    """Draw a list of nodes; if they are too many, name the rarest kinds and count the rest."""
     kinds = {node: chart.nodes[node].kind for node in nodes if node in chart.nodes}
     frequency = Counter(kinds.values())
     named = set(sorted(kinds, key=lambda node: frequency[kinds[node]])[:NAMES_MAX])

@@ -13,14 +13,14 @@ from ..palette import colour_of
 from .shapes import canvas, label, legend, moved, number
 
 _HUB: Final = 0.2
-"""The radius of 0 %, as a share of that of 100 %."""
+"""The radius of the ring for 0 %, as a share of the radius for 100 %."""
 _DASHES: Final = (None, "7 4", "2 4")
-"""Outlines that lie on each other remain visible, and differ without their colours."""
+"""The dash patterns of the series, which keep overlapping outlines apart even without colour."""
 _LABEL_PX, _RADIUS_PX_MAX, _TEXT_LINE_PX = 88, 130, 14
 
 
 def draw_radar(chart: RadarChart, width_px: int, background: str | None) -> str:
-    """Draw an outline for each series; a single series has its values beside the axes."""
+    """Draw a radar chart as SVG; a single series has its values written beside the axes."""
     radius = min(_RADIUS_PX_MAX, (width_px / 2 - _LABEL_PX) / 0.87)
     entries = [
         (tag("path", d="M-11,0H11", **_stroke(each, index)), each.name)

@@ -1,4 +1,4 @@
-"""SVG elements that these charts share. Lengths are pixels, and colours are roles."""
+"""SVG elements for the radar and quorum charts. Lengths are in pixels, and colours are roles."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -15,12 +15,12 @@ _NARROW, _BROAD = frozenset(" !'(),-./:;I[]fijlrt"), frozenset("%@MWmw…")
 
 
 def number(value: float) -> str:
-    """A coordinate, as an attribute."""
+    """Format a coordinate for an SVG attribute, with at most one decimal."""
     return f"{round(value, 1) + 0:g}"
 
 
 def text_width(text: str) -> float:
-    """An estimate of the width of a text, rather too large."""
+    """Estimate the width of a text in pixels, erring on the wide side."""
     return sum(map(_character_width, text))
 
 
@@ -40,12 +40,12 @@ def shorten(text: str, width: float) -> str:
 
 
 def label(x: float, y: float, text: str, role: Role = "text", **attributes: str) -> Markup:
-    """A text whose middle is at the height `y`."""
+    """Return an SVG text element that is vertically centred on `y`."""
     return tag("text", text, x=number(x), y=number(y + 4), fill=colour_of(role), **attributes)
 
 
 def moved(x: float, y: float, *parts: str | None) -> Markup:
-    """Parts, with their origin at a point."""
+    """Return an SVG group of the parts, with their origin moved to (x, y)."""
     return tag("g", *parts, transform=f"translate({number(x)},{number(y)})")
 
 
@@ -64,7 +64,10 @@ def flow(
 
 
 def legend(entries: Sequence[tuple[Markup, str]], width: float) -> tuple[Markup, float]:
-    """Draw symbols, centred on their origin, with their words; return the height as well."""
+    """Draw a legend of symbols and their labels; return it with its height.
+
+    Each symbol must be centred on its origin.
+    """
     names = [shorten(words, width - 40) for _, words in entries]
     corners, _, height = flow(((text_width(each) + 40, LINE_PX) for each in names), width, 0)
     drawn = (
@@ -75,7 +78,7 @@ def legend(entries: Sequence[tuple[Markup, str]], width: float) -> tuple[Markup,
 
 
 def canvas(title: str, width: int, height: float, background: str | None, *parts: str) -> Markup:
-    """The SVG element."""
+    """Return the outer SVG element that holds the parts of a chart."""
     return tag(
         "svg",
         tag("rect", width="100%", height="100%", fill=background) if background else None,

@@ -8,7 +8,7 @@ from ..chart import ChartAxis, Place, Symbol
 from ..palette import SYMBOLS
 
 Spec = dict[str, Any]
-"""A specification, or a part of one."""
+"""A Vega-Lite specification, or a part of one."""
 
 LABEL_WIDTH_MAX: Final = 170
 """The longest label of an axis, in pixels; the rest is cut off."""
@@ -23,18 +23,18 @@ _MARGIN_PX: Final = 100
 
 
 def shape_of(symbol: Symbol) -> str:
-    """A symbol for Vega, whose own shapes give shorter files."""
+    """The Vega shape of a symbol; its built-in shapes give shorter files than paths."""
     return SYMBOLS[symbol] if symbol == "cross" else symbol
 
 
 def by_name(values: Mapping[str, str]) -> Spec:
-    """Encode the name of a series by fixed values."""
+    """Return an encoding that maps the name of each series to a fixed colour or shape."""
     scale = {"domain": list(values), "range": list(values.values())}
     return {"field": "name", "type": "nominal", "scale": scale}
 
 
 def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
-    """The title, the scale and the numbers of an axis."""
+    """Return the encoding of a numeric axis: its title, scale and ticks."""
     present = [value for value in values if value is not None]
     scale: Spec = {"zero": False, "nice": not axis.whole, "padding": 6}
     shown: Spec = {"labelOverlap": True, "labelSeparation": 3, "tickCount": 6}

@@ -9,7 +9,7 @@ from .axes import Spec, by_name, names_axis, quantity, shape_of
 
 
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
-    """Describe a bar chart."""
+    """Return the Vega-Lite specification of a bar chart."""
     along, across = ("y", "x") if chart.lying else ("x", "y")
     zero = [] if chart.y.log or chart.dots else [0]
     values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)))

@@ -11,7 +11,7 @@ MARKED_CELLS_MAX: Final = 600
 
 
 def heat_map(chart: HeatMap, width_px: int) -> Spec:
-    """Describe a heat map."""
+    """Return the Vega-Lite specification of a heat map."""
     rows = list(_cells(chart))
     low, high = chart.unit.low, chart.unit.high
     scale: Spec = {"scheme": "cividis"}
@@ -52,7 +52,7 @@ def _cells(chart: HeatMap) -> Iterator[Spec]:
 
 
 def _cell_marks(chart: HeatMap) -> Spec:
-    """Text on the cells, dark where the cell is bright."""
+    """Return the layer of text on a heat map's cells, dark where a cell is bright."""
     present = [value for row in chart.values for value in row if value is not None] or [0.0]
     low = min(present) if chart.unit.low is None else chart.unit.low
     high = max(present) if chart.unit.high is None else chart.unit.high

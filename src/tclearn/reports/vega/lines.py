@@ -9,11 +9,11 @@ from ..palette import colour_of
 from .axes import HEIGHT_PX, Spec, by_name, quantity, shape_of
 
 POINTS_WITH_BARS_MAX: Final = 16
-"""Up to so many points show their intervals as bars; more, or a plain line, show a band."""
+"""The most points whose intervals are drawn as bars; more, or a plain line, get a band."""
 
 
 def line_chart(chart: LineChart) -> Spec:
-    """Describe a line chart."""
+    """Return the Vega-Lite specification of a line chart."""
     named = [line for line in chart.lines if line.name]
     layers = [*_bands(chart), *chain.from_iterable(_intervals(line) for line in chart.lines)]
     for number, line in enumerate(chart.lines):
@@ -26,7 +26,7 @@ def line_chart(chart: LineChart) -> Spec:
 
 
 def _line_layers(line: Line, named: Sequence[Line], breadth: int) -> list[Spec]:
-    """Describe a line; one that is covered by equal lines is wider, so that it stays visible."""
+    """Return the layers of a line; one that equal lines cover is wider, so it stays visible."""
     values = [
         {"x": x, "y": y, "name": line.name, "note": note}
         for x, y, note in zip(line.x, line.y, line.notes or [""] * len(line.x), strict=True)
@@ -85,7 +85,7 @@ def _intervals(line: Line) -> list[Spec]:
 
 
 def _bands(chart: LineChart) -> list[Spec]:
-    """Spans of the horizontal axis with a name, behind the lines."""
+    """Return the layers that shade and label a chart's bands, behind its lines."""
     if not chart.bands:
         return []
     rows = [

@@ -9,7 +9,7 @@ from .lines import line_chart
 
 
 def specification(chart: VegaChart, width_px: int) -> Spec:
-    """Describe a chart of a given width."""
+    """Return the complete Vega-Lite specification of a chart at a given width."""
     match chart:
         case LineChart():
             body = line_chart(chart)

@@ -12,14 +12,14 @@ from math import comb
 
 @dataclass(frozen=True, slots=True)
 class AtLeast:
-    """Satisfied by a set of hospitals that satisfies at least T of k entries."""
+    """A formula that a set of hospitals satisfies if it satisfies at least T of its k entries."""
 
     threshold: int
-    """T."""
+    """The number of entries that must be satisfied, T."""
     members: frozenset[str]
-    """Entries that are hospitals."""
+    """The entries of the formula that are single hospitals."""
     inner: tuple["AtLeast", ...] = ()
-    """Entries that are formulas."""
+    """The entries of the formula that are formulas themselves."""
 
     @property
     def size(self) -> int:

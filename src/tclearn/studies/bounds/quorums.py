@@ -18,8 +18,11 @@ from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_c
 from .search import SUBSETS_MAX, Subsets, least_overlap
 
 Power: TypeAlias = Literal["halt", "outvote", "split"]
-"""The power of faulty hospitals: the others contain no quorum, they contain one themselves, or two
-quorums share no honest hospital."""
+"""What faulty hospitals can do to a coalition.
+
+They `halt` it if the others contain no quorum, `outvote` it if they contain one themselves, and
+`split` it if two quorums share no honest hospital.
+"""
 
 _SHARES: Final = {"majority": "1/2", "two-thirds": "2/3"}
 
@@ -39,7 +42,10 @@ class Quorums:
         """The quorum set of all hospitals; None if they differ."""
 
     def can(self, power: Power, faulty: Set[str]) -> bool | None:
-        """Whether these hospitals have a power; None if the coalition is too large to tell."""
+        """Whether the faulty hospitals can halt, outvote or split the coalition.
+
+        The answer is None if the coalition is too large to tell.
+        """
         match power:
             case "halt":
                 return not self._contains_quorum(self._trust.keys() - faulty)
@@ -51,7 +57,7 @@ class Quorums:
                 return self._leaves_two(len(faulty)) and satisfies(faulty, overlap(self.common))
 
     def share_that_can(self, power: Power, count: int) -> float | None:
-        """The fraction of all sets of a size that have a power; None if there are too many."""
+        """The share of all sets of `count` hospitals that have a power; None if too many to try."""
         total = comb(len(self._trust), count)
         if power == "split" and not self._leaves_two(count):
             return 0.0
@@ -65,7 +71,7 @@ class Quorums:
 
     @cached_property
     def fewest_splitting(self) -> int | None:
-        """The fewest liars that split the others; more than all if none do, None if unknown."""
+        """The fewest liars that can split the others; n + 1 if no set can, and None if unknown."""
         never = len(self._trust) + 1
         if self.common is not None:
             needed = fewest(overlap(self.common))
@@ -85,7 +91,7 @@ class Quorums:
         return Subsets(self._trust, deletion=self._deletion) if small else None
 
     def _leaves_two(self, liar_count: int) -> bool:
-        """A fork needs an honest hospital on each side."""
+        """Whether at least two hospitals are honest, since a fork needs one on each side."""
         return len(self._trust) - liar_count >= 2
 
     def _contains_quorum(self, hospitals: Set[str]) -> bool:
@@ -98,7 +104,7 @@ class Quorums:
 
 
 def quorum_size(rule: str, hospital_count: int) -> int:
-    """T of a rule that asks for more than a share of n hospitals: floor(share * n) + 1."""
+    """The quorum size of a rule that needs more than a share of n: floor(share * n) + 1."""
     return floor(Fraction(_SHARES.get(rule, rule)) * hospital_count) + 1
 
 
@@ -111,7 +117,7 @@ def quorums_of(scenario: Scenario) -> Quorums:
 
 @lru_cache(maxsize=16)
 def _shared(trust: tuple[tuple[str, AtLeast], ...], deletion: bool) -> Quorums:
-    """One object for all cells of a family, so that its searches run once."""
+    """Return the same `Quorums` for equal quorum sets, so that its searches run only once."""
     return Quorums(dict(trust), deletion=deletion)
 
 

@@ -36,18 +36,18 @@ from ..replication import full_outcome
 from .result import Calibration, estimate_acceptance
 
 RUNS_MAX: Final = 100_000
-"""The most runs."""
+"""The most runs of one calibration."""
 
 
 CONFIDENCE: Final = 0.95
-"""Of the intervals."""
+"""The confidence level of the acceptance rates' intervals."""
 
 
 GOOD = "good"
 """The name of a candidate that is not poisoned."""
 
 Counts = Mapping[str, tuple[int, int]]
-"""By what was done to a candidate: verdicts that accept, and verdicts."""
+"""The numbers of accepting verdicts and of all verdicts, by the attack on the candidate."""
 
 
 def calibrate(
@@ -129,7 +129,7 @@ def _summarise(
 
 
 def _group_by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list[int], list[int]]:
-    """Verdicts that accept, and verdicts, of each run."""
+    """Count, for each run, the accepting verdicts and all verdicts on the named candidates."""
     runs = [[counts.get(name, (0, 0)) for name in names] for counts in counted]
     return (
         [sum(accepted for accepted, _ in each) for each in runs],
@@ -138,10 +138,10 @@ def _group_by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list
 
 
 def tally(scenario: Scenario, outcome: Outcome) -> Counts:
-    """Count the verdicts of one run.
+    """Count the verdicts of one run, by the attack on the candidate.
 
-    A verdict counts if its hospital neither lies nor poisons, and judged a candidate: one that was
-    recorded, accepted or not. What combines several updates is poisoned if one of them is.
+    A verdict counts if its hospital is honest and judged a recorded candidate, accepted or not. A
+    candidate that combines several updates is poisoned if one of them is.
     """
     scenario = expand_faults(scenario)
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
@@ -164,7 +164,7 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
 
 
 def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:
-    """The name of a candidate: the attacks on its updates."""
+    """Name a candidate after the attacks on its updates; `GOOD` if there are none."""
     attacks = {
         _attack(fault)
         for fault in poisons

@@ -25,17 +25,17 @@ class AcceptanceRate:
     """The probability that an honest hospital accepts a kind of candidate."""
 
     accepted: int
-    """Verdicts that accept."""
+    """The number of verdicts that accepted this kind of candidate."""
     count: int
-    """Verdicts."""
+    """The number of all verdicts on this kind of candidate."""
     runs: int
-    """Runs that they come from."""
+    """The number of runs that contributed a verdict."""
     rate_ppm: int
-    """The fraction, in millionths."""
+    """The share of accepting verdicts, in millionths."""
     low_ppm: int
-    """The least it may be: the verdicts of one run are not independent, and not taken for it."""
+    """The lower end of the rate's interval, which allows for dependent verdicts within a run."""
     high_ppm: int
-    """The most it may be."""
+    """The upper end of the rate's interval, in millionths."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,19 +45,19 @@ class Calibration:
     scenario: str
     """The name of the calibrated scenario."""
     scenario_digest: str
-    """All its fields and files, in hexadecimal."""
+    """The digest of the scenario's fields and files, in hexadecimal."""
     confidence: float
-    """Of the intervals."""
+    """The confidence level of the acceptance rates' intervals."""
     seeds: tuple[int, ...]
-    """One of each run."""
+    """The seed of each run."""
     environment: Mapping[str, str]
-    """The versions that can change a verdict."""
+    """The versions of the software that can change a verdict."""
     good: AcceptanceRate
-    """For candidates that are not poisoned."""
+    """The acceptance rate of candidates that are not poisoned."""
     poisoned: AcceptanceRate | None
-    """For all poisoned ones; None without a poisoner."""
+    """The acceptance rate of all poisoned candidates together; None without a poisoner."""
     attacks: Mapping[str, AcceptanceRate]
-    """Of poisoned ones by what was done to them."""
+    """The acceptance rate of poisoned candidates, by attack."""
 
     @property
     def verdicts(self) -> Verdicts:
@@ -66,7 +66,7 @@ class Calibration:
         return Verdicts(self.good.rate_ppm, poisoned_ppm)
 
     def as_data(self) -> dict[str, Any]:
-        """As the file and ``--json`` say it."""
+        """Return the calibration as plain data, for its file and for ``--json``."""
         verdicts = {"good": _rate_to_data(self.good)}
         if self.poisoned is not None:
             verdicts["poisoned"] = _rate_to_data(self.poisoned)
@@ -109,10 +109,10 @@ def to_yaml(calibration: Calibration) -> str:
 
 
 def load_calibration(path: Path) -> Verdicts:
-    """Read how likely hospitals accept from such a file.
+    """Read the acceptance rates from a file that `tclearn calibrate` wrote.
 
     Raises:
-        StudyError: It cannot be read, or says no such thing; one sentence.
+        StudyError: The file cannot be read, or holds no valid rates.
     """
     verdicts = _read_mapping(_read(path), "verdicts", path)
     unknown = sorted(set(map(str, verdicts)) - {"good", "poisoned"})

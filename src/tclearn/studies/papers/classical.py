@@ -26,33 +26,33 @@ _BATCH_ROWS: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class StepResult:
-    """One of the six steps."""
+    """The cost of one step of the classical protocol, and whether it detected tampering."""
 
     step: ClassicalStep
     size_bytes: int
-    """The bytes that it sent, summed over all sources."""
+    """The bytes sent in this step, summed over all sources."""
     refusal: str | None
-    """The reason for rejecting a trial of tampering with this step; None if it went unnoticed."""
+    """The reason why tampered data were refused in this step; None if they went unnoticed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClassicalRun:
-    """The result of the six steps."""
+    """The result of running the six steps of the classical protocol."""
 
     steps: tuple[StepResult, ...]
     """The result of each step, in order."""
     refused: str | None
-    """The rejections in the main run, if it was tampered with."""
+    """The reason for a refusal in the main run; None unless it was tampered with."""
     test_score: int
     """Accuracy of the learner's model on held-out records, in millionths."""
     records: int
-    """Records at all sources."""
+    """The number of records at all sources together."""
     learner_reads: int
-    """Records that the learner decrypted."""
+    """The number of records that the learner decrypted."""
     recorder_reads: int
-    """Records that an eavesdropper can decrypt today."""
+    """The number of records that an eavesdropper can decrypt today."""
     recorder_reads_later: int
-    """The same once X25519 is broken."""
+    """The number of records that an eavesdropper can decrypt once X25519 is broken."""
 
 
 def run_classical(

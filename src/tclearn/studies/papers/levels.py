@@ -22,10 +22,10 @@ from .appendix import Measurements
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ObservedCell:
-    """The first replication of a cell."""
+    """What each observer can read in the first replication of a cell, and what it costs."""
 
     label: str
-    """The values of its axes."""
+    """The values of the cell's axes, joined by commas."""
     listener: ObserverRow
     """The data that an eavesdropper on the network can read."""
     member_updates: int

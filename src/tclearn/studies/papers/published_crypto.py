@@ -18,9 +18,9 @@ Ints: TypeAlias = NDArray[np.int64]
 Floats: TypeAlias = NDArray[np.float64]
 
 PROVEN: Final = 256
-"""The leading parameters of an update that the proof covers."""
+"""The number of leading parameters of an update that the proof covers."""
 ENCRYPTED: Final = 512
-"""The leading parameters that are encrypted; the server reads all others."""
+"""The number of leading parameters that are encrypted; the server reads all others."""
 
 _PROOF_MODULUS, _PROOF_SCALE, _BLINDING_COUNT, _ATTEMPTS_MAX = 7681, 1000, 128, 10
 _GUESSES_MAX: Final = 10_000
@@ -32,9 +32,9 @@ class Proof:
     """A transcript of the Sigma protocol. It names no author, round, model or ciphertext."""
 
     commitment: Ints
-    """C = A (update, blinding)."""
+    """The commitment to the update, C = A (update, blinding)."""
     announcement: Ints
-    """T = A (mask, blinding)."""
+    """The commitment to the prover's mask, T = A (mask, blinding)."""
     response: Ints
     """The mask plus the challenge times the witness."""
 
@@ -47,7 +47,7 @@ class NormProof:
         self._matrix = random.integers(_PROOF_MODULUS, size=(PROVEN, PROVEN + _BLINDING_COUNT))
 
     def prove(self, update: Floats) -> Proof:
-        """Follow the protocol: retry until the response is short, at most ten times."""
+        """Prove an update honestly: retry until the response is short, at most ten times."""
         witness = self._blinded(_PROOF_SCALE * update[:PROVEN])
         commitment = self._commit(witness)
         for _ in range(_ATTEMPTS_MAX):
@@ -69,7 +69,7 @@ class NormProof:
         return Proof(commitment, announcement, response)
 
     def verify(self, proof: Proof) -> bool:
-        """The server's checks, except two flags that the prover sets itself."""
+        """Check a proof as the paper's server does, except two flags that the prover sets."""
         challenge = _challenge(proof.commitment, proof.announcement)
         expected = (proof.announcement + challenge * proof.commitment) % _PROOF_MODULUS
         return self._is_short(proof.response) and np.array_equal(

@@ -47,7 +47,7 @@ class Experiment:
     attackers: int = 1
     """The number of attackers."""
     norm_bound: float = 5.0
-    """The paper's threshold tau."""
+    """The bound on an update's norm, which the paper calls tau."""
 
     def attacking(self, hospital_count: int) -> range:
         """The attackers: the second-last hospital, as in the paper, and those before it."""
@@ -61,15 +61,15 @@ class ServerRun:
     test_score: int = 0
     """Accuracy on T, in millionths."""
     poisoned: int = 0
-    """Poisoned updates submitted."""
+    """The number of poisoned updates that were submitted."""
     detected: int = 0
-    """Those that were refused."""
+    """The number of poisoned updates that the server refused."""
     honest: int = 0
-    """Honest updates submitted."""
+    """The number of honest updates that were submitted."""
     false_alarms: int = 0
-    """Those that were refused."""
+    """The number of honest updates that the server refused."""
     zeros: int = 0
-    """Encrypted parameters of honest updates that the encoding rounds to zero."""
+    """The number of encrypted parameters of honest updates that the encoding rounds to zero."""
 
 
 def run_published(coalition: Coalition, experiment: Experiment, cheat: Cheat) -> ServerRun:

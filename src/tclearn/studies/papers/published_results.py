@@ -16,7 +16,7 @@ class Quoted:
     results: tuple[str, str, str, str, str]
     """Accuracy, loss, poisoned updates detected, and time and traffic per round."""
     dimensions: tuple[int, ...]
-    """The six scores of its radar chart, 0 to 10: assigned by its authors, not measured."""
+    """The six scores of the paper's radar chart, from 0 to 10, as its authors assigned them."""
 
 
 PROTOCOLS: Final[Mapping[str, Quoted]] = {
@@ -24,7 +24,10 @@ PROTOCOLS: Final[Mapping[str, Quoted]] = {
     "ml-kem": Quoted(("23.5 %", "21.1", "0 of 7", "2.38 s", "4.4 MB"), (10, 0, 3, 10, 0, 10)),
     "zkfl-pq-he": Quoted(("100.0 %", "0.00565", "7 of 7", "2.91 s", "0.1 MB"), (10,) * 6),
 }
-"""By the name of our counterpart. The 0.1 MB omit the parameters that are sent in plaintext."""
+"""The paper's results for each protocol, by the name of our counterpart.
+
+The 0.1 MB omit the parameters that are sent in plaintext.
+"""
 
 STAGES: Final[Mapping[str, str]] = {
     "train": "1.85 s (with ML-KEM)",

@@ -66,7 +66,7 @@ class Parties:
         return classical.deliver(self._suite, self._run, signer, key, self._secret(), batches)
 
     def receive(self, delivery: Delivery, tampered: ClassicalStep | None) -> tuple[bytes, ...]:
-        """Steps II to V at the learner: the batches in plaintext.
+        """Run steps II to V at the learner; return the batches in plaintext.
 
         Raises:
             StepError: The learner refuses the delivery.

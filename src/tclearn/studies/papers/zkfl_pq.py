@@ -26,7 +26,7 @@ _PROTOCOLS: Final[Mapping[str, tuple[str, ...]]] = {
     "zkfl-pq-he": ("zkfl-pq-he",),
     "zkfl-pq": ("zkfl-pq",),
 }
-"""Our runs: a scenario of the library, and settings."""
+"""The library scenario and the settings of each protocol that we compare with the paper."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,32 +38,32 @@ class OurRun:
     loss: float | None
     """Cross-entropy on G."""
     accepted: int
-    """Rounds that ended with a new model."""
+    """The number of rounds that ended with a new model."""
     poisoned: int
-    """Poisoned updates submitted; an attacker stops once it is proven faulty."""
+    """The number of poisoned updates submitted; an attacker stops once it is proven faulty."""
     detected: int
-    """Those in no accepted model."""
+    """The number of poisoned updates that are in no accepted model."""
     convicted: int
-    """Hospitals proven faulty by their own signatures."""
+    """The number of hospitals that are proven faulty by their own signatures."""
     honest: int
-    """Honest updates submitted."""
+    """The number of honest updates that were submitted."""
     false_alarms: int
-    """Those that exceeded the bound or whose proof was refused."""
+    """The number of honest updates that exceeded the bound or whose proof was refused."""
     round_us: int
     """Simulated time per round."""
     round_bytes: int
-    """Bytes sent per round, all messages."""
+    """The bytes of all messages sent, per round."""
     stage_us: Mapping[str, int]
     """Simulated computing time per round of all hospitals, by stage."""
     security: Mapping[str, int | None]
-    """The six measures, in millionths; empty in the ablation."""
+    """The six measures of security, in millionths; empty in the ablation."""
     cheats: Cheats | None
     """The results of a malicious member's attacks on a threshold key."""
 
 
 @dataclass(frozen=True, slots=True)
 class AblationRow:
-    """One threshold and number of attackers."""
+    """The results of both protocols for one norm bound and one number of attackers."""
 
     experiment: Experiment
     published: ServerRun

@@ -30,7 +30,7 @@ class AttackContext:
     """The inputs of an adversary."""
 
     trial: Trial
-    """Without liars."""
+    """The trial that is attacked, before any hospital is made Byzantine."""
     faulty: int
     """How many hospitals may lie."""
 
@@ -51,13 +51,13 @@ class AttackContext:
 
     @cached_property
     def placements(self) -> Sequence[tuple[int, ...]]:
-        """How many liars each class of hospitals has: every way, up to symmetry."""
+        """Every way to spread the liars over the `classes`, as the number of liars in each."""
         ways = product(*(range(min(len(each), self.faulty) + 1) for each in self.classes))
         return tuple(islice((way for way in ways if sum(way) == self.faulty), PLACEMENTS_MAX))
 
     @cached_property
     def classes(self) -> Sequence[tuple[NodeId, ...]]:
-        """Hospitals that may be exchanged for each other."""
+        """The groups of hospitals that are interchangeable for an attacker."""
         by_shape: dict[tuple[int, int], list[NodeId]] = {}
         for number, alike in enumerate(group_interchangeable(self.hospitals, self.sets)):
             for index in alike:
@@ -77,5 +77,5 @@ class AttackContext:
         return tuple(sorted(chosen))
 
     def instances(self, twins: Sequence[NodeId]) -> tuple[str, ...]:
-        """Every hospital, and the twins of some."""
+        """The names of all hospitals, followed by a twin's name for each one in `twins`."""
         return (*self.hospitals, *map(twin_of, twins))

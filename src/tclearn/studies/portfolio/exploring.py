@@ -29,19 +29,19 @@ from ..measures import SAFETY, measures_of
 from ..task import Task
 
 RUNS_PER_ATTACK: Final = 5
-"""Runs of the search for each attack of the budget, with four hospitals and some liars."""
+"""The guided runs for each attack of the budget, with four hospitals of which some lie."""
 RUNS_ALONE: Final = 1_000
-"""Runs of each search if there is no other adversary, so that every attack is a search."""
+"""The runs of each guided search if it is the only adversary, and so makes every attack."""
 RUNS_MAX: Final = 10_000
 """The most runs of one search: a study cannot be resumed within it."""
 OWN_SIZE_MAX: Final = 7
-"""Up to this many hospitals, a user's protocol with liars is searched as by `explore`."""
+"""The most hospitals at which a user's protocol gets the full searches of `tclearn explore`."""
 _UNCHECKED: Final = ("termination", "judgement")
 """Measures that a search never reports as held."""
 
 
 def search_row(violation: Violation | None) -> dict[str, Any]:
-    """The measures of a search; those that it does not take are null."""
+    """Return the replication row of a search; measures that a search does not take are None."""
     row: dict[str, Any] = dict.fromkeys(measures_of("protocol"))
     row |= {of: "held" for of in row if of in SAFETY}
     row |= dict.fromkeys(_UNCHECKED, "undecided")
@@ -51,10 +51,10 @@ def search_row(violation: Violation | None) -> dict[str, Any]:
 
 
 class TwinsAdversary:
-    """Plays cases of a small coalition in lock-step, by turns with two kinds of cuts.
+    """An adversary that plays twins cases in lock-step, alternating two kinds of partitions.
 
-    A few cuts that last as long as a decision let each side decide alone; many short ones, after
-    which most go on without the others, find what a single hospital decided too early.
+    A few partitions that last as long as a decision let each side decide alone. Many short ones,
+    after which most hospitals go on without the others, expose a hospital that decided too early.
     """
 
     name: Final = "exploration"
@@ -68,19 +68,19 @@ class TwinsAdversary:
         self._kinds = ((slow, Space(system, long)), (sudden, Space(system, short)))
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
-        """Play a case; what is not measured in lock-step is null."""
+        """Play the case of a turn, and return its measures; those that lock-step lacks are None."""
         lockstep, case = self._drawn(turn, seed)
         played = lockstep.play(case)
         row = search_row(find_case_violation(played, case, lockstep, live=False))
         return {**row, "case": str(case), **lockstep.properties.report(played.marks)}
 
     def arguments(self, turn: int, seed: int) -> tuple[str, ...]:
-        """The arguments with which `tclearn explore SCENARIO` plays the same case."""
+        """The arguments with which `tclearn explore SCENARIO` plays the case of a turn."""
         lockstep, case = self._drawn(turn, seed)
         return (*(["--free"] if lockstep.free else []), "--case", str(case))
 
     def trace(self, turn: int, seed: int) -> CaseTrace:
-        """The events of the same case."""
+        """Play the case of a turn, and return its events."""
         return trace(*self._drawn(turn, seed))
 
     def _drawn(self, turn: int, seed: int) -> tuple[Lockstep, Case]:
@@ -96,20 +96,21 @@ class _Searched:
     last: AttackResult
     """The last run of the guided search."""
     livelock: LivelockSearch | None
-    """None if it did not run."""
+    """The livelock search that followed the guided one; None if it did not run."""
 
     @property
     def violation(self) -> Violation | None:
-        """The violation that either search found."""
+        """The violation that the guided search or the livelock search found, if any."""
         if self.livelock is not None and self.livelock.found is not None:
             return self.livelock.found.violation
         return self.last.violation
 
 
 class GuidedAdversary:
-    """One attack is a whole guided search: until a violation, or for its share of the budget.
+    """An adversary whose every attack is a whole guided search.
 
-    If a user's protocol passes the first one, the livelock search follows.
+    A search ends at a violation, or when its share of the budget is spent. If a user's protocol
+    passes the first search, the livelock search follows.
     """
 
     name: Final = "guided"
@@ -127,7 +128,7 @@ class GuidedAdversary:
         self._explores = is_plugin(protocol) and task.faulty > 0 and count <= OWN_SIZE_MAX
 
     def row(self, turn: int, seed: int) -> dict[str, Any]:
-        """Search, and return the result with the coverage."""
+        """Run the searches of a turn, and return their measures with their coverage."""
         searched = self._search(turn, seed)
         row = search_row(searched.violation)
         coverage = searched.guided.coverage
@@ -164,7 +165,10 @@ class GuidedAdversary:
         return None if searched.livelock is None else searched.livelock.found
 
     def _plan(self, turn: int, seed: int) -> tuple[int, int]:
-        """The runs and the seed of a search; that of `explore` has the study's seed."""
+        """Return the number of runs and the seed of a turn's search.
+
+        The first search of a user's protocol takes the study's seed, to match `tclearn explore`.
+        """
         if turn or not self._explores:
             return self._runs, seed
         return max(self._runs, count_default_runs(len(self._testbed.hospitals))), self._task.seed

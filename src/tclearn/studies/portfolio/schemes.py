@@ -23,21 +23,22 @@ from tclearn.simulation.adversaries.splitting import SEARCH_MAX, minimal_splitti
 from .arena import AttackContext
 
 Scheme: TypeAlias = Callable[[AttackContext, int, np.random.Generator], tuple[Fault, ...]]
-"""Makes an attack of an arena, the number of the turn, and chance."""
+"""A function that returns the faults of an attack, given its context, turn and random generator."""
 
 _FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
 
 _CUTS_MAX: Final = 4
-"""The most cuts that follow each other."""
+"""The most partitions that follow each other in one attack."""
 
 _LONGEST_MS: Final = 4000
-"""How long a cut may last: longer than the first timeouts of every protocol."""
+"""The longest duration of a partition, which exceeds the first timeouts of every protocol."""
 
 
 def split(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-    """Every minimal set of liars that splits the others; with too few, the most they can do.
+    """Attack with each minimal splitting set in turn, or come closest if the liars are too few.
 
-    Each split is permanent once. After that it heals at a random time, and may drop messages.
+    The first use of each split is permanent. Later ones heal at a random time, and may drop
+    messages.
     """
     deletion = arena.trial.protocol == "scp"
     sets = tuple(sorted(arena.sets.items()))
@@ -58,7 +59,7 @@ def split(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fa
 def _find_splits(
     sets: tuple[tuple[NodeId, QuorumSet], ...], faulty: int, deletion: bool
 ) -> Sequence[tuple[Fault, ...]]:
-    """The attacks of all splitting sets of so many liars, or of one that would take more."""
+    """The faults of each split that `faulty` liars can cause, or else of their best attempt."""
     trusted = dict(sets)
     if not faulty:
         return ()
@@ -71,7 +72,7 @@ def _find_splits(
 
 
 def twins(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-    """Each liar runs twice, and the network is cut anew some times before it heals."""
+    """Attack by running each liar twice, under a few random partitions that then heal."""
     liars = arena.liars(turn, rng)
     fault_entries = [{"kind": "twin", "hospital": liar} for liar in liars]
     return _parse_faults(
@@ -80,7 +81,7 @@ def twins(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fa
 
 
 def equivocation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-    """Liars tell the halves of their peers different values, one kind of statement or all."""
+    """Attack by telling half of the peers another value, in one kind of statement or in all."""
     liars = arena.liars(turn, rng)
     kinds = ("statement", *arena.phases)
     what = kinds[turn // max(1, len(arena.placements)) % len(kinds)]
@@ -90,7 +91,7 @@ def equivocation(arena: AttackContext, turn: int, rng: np.random.Generator) -> t
 
 
 def mutation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-    """Some messages of liars differ in one field from what the protocol says."""
+    """Attack by changing one field in some of the liars' messages."""
     percent = (10, 30, 100)[int(rng.integers(3))]
     fault_entries = _mutations(arena.liars(turn, rng), percent)
     cuts = _draw_partitions(arena.hospitals, rng, drop=False) if rng.random() < 0.5 else []
@@ -98,7 +99,7 @@ def mutation(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple
 
 
 def schedules(arena: AttackContext, turn: int, rng: np.random.Generator) -> tuple[Fault, ...]:
-    """Messages are lost across one cut after the other, and those of liars are changed."""
+    """Attack by dropping messages across successive partitions, and changing those of liars."""
     liars = arena.liars(turn, rng)
     fault_entries = _mutations(liars, int(rng.integers(1, 60)))
     if rng.random() < 0.5:
@@ -130,7 +131,7 @@ SCHEMES: Final[Mapping[str, Scheme]] = {
     "mutation": mutation,
     "schedules": schedules,
 }
-"""By the name of the adversary."""
+"""The scheme of each built-in adversary, by its name."""
 
 
 def _parse_faults(fault_entries: Sequence[Mapping[str, Any]]) -> tuple[Fault, ...]:
@@ -144,7 +145,7 @@ def _mutations(liars: Sequence[NodeId], percent: int) -> list[dict[str, Any]]:
 def _draw_partitions(
     instances: Sequence[str], rng: np.random.Generator, *, drop: bool
 ) -> list[dict[str, Any]]:
-    """One cut after the other, each with two sides; after the last one the network is whole."""
+    """Draw a few successive partitions with two sides each; the network heals after the last."""
     count = int(rng.integers(1, _CUTS_MAX + 1))
     longest = _LONGEST_MS if rng.random() < 0.5 else _LONGEST_MS // 20
     ends = np.cumsum([0, *rng.integers(1, longest, size=count)])
