@@ -24,6 +24,7 @@ from .monitor.requests import judge_requests, list_open_requests
 from .monitor.run_monitor import RunMonitor
 from .monitor.tolerance import describe_weakenings
 from .monitor.traffic_meter import TrafficMeter
+from .monitor.vetoes import BLOCKED
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 from .workers import Workers
 
@@ -51,7 +52,7 @@ def conclude(
     """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
     recorder = monitor.recorder
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
-    reason = _explain_stop(end.ending, scenario, rounds)
+    reason = _explain_stop(end.ending, scenario, rounds, monitor)
     traffic = meter.traffic()
     by_sender: dict[str, Traffic] = defaultdict(Traffic)
     for (sender, _), each in traffic.items():
@@ -160,13 +161,17 @@ def _collect_findings(
     return findings if monitor.secrecy is None else {**findings, **monitor.secrecy.findings()}
 
 
-def _explain_stop(ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow]) -> str:
+def _explain_stop(
+    ending: Ending, scenario: Scenario, rounds: Sequence[RoundRow], monitor: RunMonitor
+) -> str:
     """The reason why a run stopped early without a signal; empty if it did not."""
     since = f"slot {rounds[-1].height}" if rounds else "the beginning"
     match ending:
         case Ending.TIME_LIMIT:
             limit = format_duration(scenario.time_limit_us)
             return f"time limit of {limit} reached; no progress since {since}"
+        case Ending.STALLED if monitor.checker.vetoes.is_blocked:
+            return BLOCKED
         case Ending.STALLED:
             return f"stalled: only retransmissions remained; no progress since {since}"
         case Ending.FINISHED | Ending.INTERRUPTED:

@@ -44,6 +44,7 @@ from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator, stated_scores
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
+from .monitor.vetoes import BLOCKED
 from .outcome import Outcome
 from .state.evidence_pool import EvidencePool
 from .wire.block_builder import absent_core, accepted_core, make_end_candidate, rejected_core
@@ -110,7 +111,8 @@ class _Run:
         }
         honest = frozenset(map(str, self._validators.keys() - self._liars.keys()))
         self._first = min(honest, default="")
-        self.checker = InvariantChecker(genesis, honest, honest, coalition.poisonings)
+        awaited = honest & {self._first}  # its replica stands for those of all
+        self.checker = InvariantChecker(genesis, honest, awaited, coalition.poisonings)
         self.recorder = Recorder(
             lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
         )
@@ -119,9 +121,14 @@ class _Run:
         self.sent: Counter[str] = Counter()
         """Updates by hospital; without crashes and withdrawals this is the whole budget book."""
 
+    @property
+    def is_over(self) -> bool:
+        """Whether the chain has ended, or a blocking set keeps it from ending."""
+        return self.state.ended or self.checker.vetoes.is_blocked
+
     def play(self) -> None:
-        """Decide slot after slot, to the end record."""
-        while not self.state.ended:
+        """Decide slot after slot, until the run is over."""
+        while not self.is_over:
             self.step()
 
     def step(self) -> None:
@@ -243,9 +250,8 @@ class _Run:
         self.state = chain.extend(before, block, value)
         for node in self._trainers:
             self._loop_states.follow(node, before, block.core, self.state)
-        if self._first:
-            self.checker.said(self._first, Vote(block.core.slot, value))
-            self.checker.appended(self._first, block, block.core.time_us)
+        self.checker.said(self._first, Vote(block.core.slot, value))
+        self.checker.appended(self._first, block, block.core.time_us)
         row = self.recorder.appended(block, block.core.time_us, self.state.round_count)
         if isinstance(block.core.body, ModelCandidate):
             for node, validator in self._validators.items():
@@ -263,7 +269,7 @@ class _Run:
 def play_slots(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[ChainState, bytes]]:
     """Run only the learning, and yield the chain and the model after each slot."""
     run = _Run(scenario, coalition)
-    while not run.state.ended:
+    while not run.is_over:
         run.step()
         yield run.state, run.model
 
@@ -282,10 +288,12 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
     first, plan = coalition.first_model, coalition.plan
     first_score, first_loss = first.claim.global_score_ppm, plan.global_loss(first.file)
     loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent, coalition.data)
+    is_blocked = run.checker.vetoes.is_blocked
+    findings = run.checker.findings(still_running=is_blocked, why=f"{BLOCKED};")
     return Outcome(
         scenario=scenario.name,
         seed=scenario.seed,
-        findings={**run.checker.findings(still_running=False), **budget_findings(loss)},
+        findings={**findings, **budget_findings(loss)},
         expected={name: Status(scenario.expected(name)) for name in Invariant},
         rounds=rounds,
         verdicts=tuple(run.recorder.verdicts),
@@ -304,8 +312,8 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         trace_digest=run.state.head,
         event_count=0,
         time_us=0,
-        ending=Ending.FINISHED,
-        reason="",
+        ending=Ending.STALLED if is_blocked else Ending.FINISHED,
+        reason=BLOCKED if is_blocked else "",
         stopped_by=None,
         model=run.model,
         on_test=evaluate_on_test(scenario, coalition, run.model, len(last.authors) if last else 0),

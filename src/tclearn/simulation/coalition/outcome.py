@@ -42,7 +42,7 @@ class RoundRow:
     decided_us: int
     """Simulated time of the record."""
     about: str = ""
-    """The subject of a notice, and its content."""
+    """The subject of a notice or of a rejected end; empty for every other block."""
     member_count: int = 0
     """Members that could judge it."""
     outranked: tuple[str, ...] = ()

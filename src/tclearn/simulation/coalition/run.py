@@ -237,6 +237,8 @@ class _Simulation:
         while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
             self._pass_barrier(trace)
             end = _run(self._clock, self._monitor, self._scenario, stopped)
+        if self._monitor.checker.vetoes.is_blocked:
+            return end
         waits = self._plan.loses_messages or any(host.waits for host, _ in self._hosts)
         if end.ending is Ending.STALLED and not waits:
             return StopReason(Ending.FINISHED)  # every retransmission has arrived
@@ -357,6 +359,7 @@ def _run(
     limit_us = scenario.time_limit_us
     signal: int | None = None
     done = stalled = False
+    vetoes = monitor.checker.vetoes
 
     def interrupted(next_us: int) -> bool:
         nonlocal limit_us, signal, done, stalled
@@ -364,7 +367,7 @@ def _run(
         if not monitor.waiting and not done:
             done = True
             limit_us = min(limit_us, clock.now_us + scenario.protocol.proposal_timeout_us)
-        stalled = not done and monitor.stall.is_stalled(next_us)
+        stalled = not done and (vetoes.is_blocked or monitor.stall.is_stalled(next_us))
         return signal is not None or stalled or next_us > limit_us
 
     clock.play(interrupted)

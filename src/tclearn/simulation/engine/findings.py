@@ -52,7 +52,7 @@ class Ending(StrEnum):
     TIME_LIMIT = "time-limit"
     """The scenario's time was up."""
     STALLED = "stalled"
-    """Only retransmissions and a protocol's timers remained."""
+    """Only retransmissions and timers remained, or Byzantine hospitals rejected every proposal."""
     INTERRUPTED = "interrupted"
     """A signal stopped the run; a replay goes further."""
 

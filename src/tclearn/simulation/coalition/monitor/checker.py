@@ -46,6 +46,7 @@ from ..learning.poisoning import Poisoning
 from .defences import DefenceLog
 from .lost_rounds import LostRounds
 from .outages import Outages
+from .vetoes import VetoCounter
 
 _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
@@ -92,6 +93,8 @@ class InvariantChecker:
         self._lost_rounds = LostRounds(first, outages or Outages())
         self.defences = DefenceLog(first)
         """The course of the adaptive bound and the search."""
+        self.vetoes = VetoCounter(len(first.members.nodes))
+        """Says whether Byzantine hospitals keep the ledger from ending."""
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
@@ -156,6 +159,7 @@ class InvariantChecker:
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:
         """Check a block that a hospital appended to its replica."""
+        self.vetoes.appended(block, self._honest)
         if instance not in self._honest:
             return
         self._check_agreement(instance, block, time_us)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from tclearn.consensus.statements import Statement, Verdict
 from tclearn.ledger.format.block import Block, RecordType
-from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, summary
 
@@ -84,6 +84,13 @@ class Recorder:
 _MORE = {Action.JOIN: 1, Action.LEAVE: -1}
 
 
+def _subject_of(block: Block) -> str:
+    body = block.core.body
+    if isinstance(body, EndCandidate) and block.core.type is RecordType.REJECTED:
+        return "end of the ledger"
+    return summary(body) if isinstance(body, Notice) else ""
+
+
 def _round_row(
     block: Block, loss: float | None, time_us: int, member_count: int, round_count: int
 ) -> RoundRow:
@@ -105,7 +112,7 @@ def _round_row(
         dict(sorted(reasons.items())),
         len(block.seal.votes),
         time_us,
-        summary(body) if isinstance(body, Notice) else "",
+        _subject_of(block),
         member_count,
         () if model is None else tuple(sorted(model.outranked)),
         round_count,

@@ -1,0 +1,39 @@
+"""A run ends although a blocking set rejects everything, even the end of the ledger."""
+
+import pytest
+
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
+from tclearn.studies.replication import full_outcome
+
+SMALL = ["rounds=2", "signature=Ed25519", "training.epochs=1", "training.baselines=none"]
+
+
+def with_rejecting(count, *settings):
+    faults = (f"{{kind: bias, hospital: hospital-{5 - n}, verdict: reject}}" for n in range(count))
+    return load("quickstart", [*SMALL, f"faults=[{', '.join(faults)}]", *settings])
+
+
+def learning_outcome(scenario):
+    return learn(scenario, bootstrap(scenario))
+
+
+@pytest.mark.parametrize("play", [learning_outcome, full_outcome])
+@pytest.mark.parametrize(
+    ("count", "setting"),
+    [(2, "protocol.name=scp"), (3, "protocol.quarantine_after=1"), (5, "protocol.name=majority")],
+)
+def test_a_blocking_set_stalls_the_run(play, count, setting):
+    outcome = play(with_rejecting(count, setting))
+    assert outcome.reason == BLOCKED
+    assert outcome.findings["termination"].status == "undecided"
+
+
+def test_every_round_is_played_first_and_vetoed_ends_are_no_rounds():
+    assert learning_outcome(with_rejecting(2, "rounds=20")).rejected_count == 20
+
+
+def test_one_rejecting_hospital_stops_nothing():
+    assert learning_outcome(with_rejecting(1)).findings["termination"].status == "held"
