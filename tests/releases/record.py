@@ -113,7 +113,7 @@ def release() -> None:
     if git("status", "--porcelain"):
         sys.exit("the working tree has changes: commit them first")
     if git("tag", "--list", tag):
-        sys.exit(f"{tag} is released already: raise the number in tclearn/version.py")
+        sys.exit(f"{tag} is released already: raise the number in src/tclearn/version.py")
     record("HEAD", HERE / tag)
     git("add", str(HERE / tag))
     git("commit", "--message", f"Release {__version__}")

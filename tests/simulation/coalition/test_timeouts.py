@@ -1,6 +1,7 @@
 """A large model takes more simulated time, and does not run into the timeouts of a scenario."""
 
 import json
+import re
 
 import pytest
 
@@ -66,3 +67,23 @@ def test_small_models_earlier_profiles_and_earlier_runs_keep_their_times(tmp_pat
     assert train_ns(model={"kind": "mlp", "hidden": [3303]}, costs=slow) == usual
     assert train_ns(model=LARGE, data={"semantics": 1}) == usual
     assert train_ns(model=LARGE, costs=slow_profile(tmp_path, "")) == usual
+
+
+@pytest.mark.parametrize(
+    ("defences", "pass_count"),
+    [("selection: {}", 1), ("admission: {}", 1), ("selection: {}\nadmission: {}", 2)],
+)
+def test_the_leader_and_then_the_voters_take_time_to_score_each_update(
+    tmp_path, defences, pass_count
+):
+    usual = (PROFILES / "default.yaml").read_text()
+    profile = tmp_path / "slow.yaml"
+    profile.write_text(re.sub(r"validate_ns: \d+", "validate_ns: 5000000", usual))
+    text = "training: {epochs: 1, scheme: fedavg}\ndata: {global_fraction: 17.5 %}\n"
+    keys = {"hospitals": 7, "rounds": 1, "costs": str(profile), "validation": LENIENT}
+    plain = run(tmp_path / "plain", text, **keys).outcome
+    defended = run(tmp_path / "defended", text + defences, **keys).outcome
+    pass_us = (7 + 1) * 100 * 5000  # G has 100 rows; this exceeds the unextended timeouts
+    added_us = defended.rounds[0].decided_us - plain.rounds[0].decided_us
+    assert defended.accepted_count == 1
+    assert added_us == pytest.approx(2 * pass_count * pass_us, rel=0.02)

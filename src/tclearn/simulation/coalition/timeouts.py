@@ -1,4 +1,4 @@
-"""Timeouts that leave a large model the simulated time for its training, validation and proofs."""
+"""Timeouts that leave a round the simulated time for training, ranking, validation and proofs."""
 
 from typing import Final
 
@@ -7,6 +7,7 @@ from tclearn.fl.backdoor_detection import SCAN_TRIGGERS_MAX
 from tclearn.ledger.format.data_blocks import rounded_count
 
 from .bootstrap import Coalition
+from .learning.building import building_us
 
 UNEXTENDED_MAX: Final = 2**22
 """The most proven parameters for which proofs extend no timeout."""
@@ -19,7 +20,9 @@ def extend_timeouts(scenario: Scenario, coalition: Coalition) -> Scenario:
 
     A time limit other than the default is a deadline that the user chose, and stays.
     """
-    extra_us = 2 * (_learning_us(scenario, coalition) + _proofs_us(scenario, coalition))
+    extra_us = 2 * sum(
+        part(scenario, coalition) for part in (_learning_us, _ranking_us, _proofs_us)
+    )
     if not extra_us:
         return scenario
     protocol, limit_us = scenario.protocol, scenario.time_limit_us
@@ -47,6 +50,12 @@ def _learning_us(scenario: Scenario, coalition: Coalition) -> int:
         validated += model_count * ((2 + triggers) * shared + local)
     training_ns = trained * costs.extra_ns(operations.training)
     return (training_ns + validated * costs.extra_ns(operations.forward)) // 1000
+
+
+def _ranking_us(scenario: Scenario, coalition: Coalition) -> int:
+    """The time to filter and rank the updates of all hospitals on the largest G."""
+    _, _, global_count = _largest_sets(coalition)
+    return building_us(coalition.plan, coalition.costs, len(scenario.hospitals), global_count)
 
 
 def _largest_sets(coalition: Coalition) -> list[int]:

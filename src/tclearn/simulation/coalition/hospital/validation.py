@@ -24,7 +24,7 @@ from tclearn.ledger.state import ChainState
 from ..aggregation.epochs import matches_own_keys
 from ..governance.notices import NoticePool
 from ..governance.topics import notice_topic
-from ..learning.building import Flaw, Inputs, Total, build_model, find_flaw
+from ..learning.building import Flaw, Inputs, Total, build_model, building_us, find_flaw
 from ..learning.candidates import claim_of
 from ..learning.triggers import refuse_backdoor
 from ..learning.validator import stated_scores
@@ -95,8 +95,10 @@ def _validate_model(
     """Check that a model is the aggregate of its updates, then validate it on G and L."""
     # Good scores do not show that the leader has used the updates that it names.
     flaw = _rebuild(slot, candidate, draft)
+    update_count = len(candidate.entries)
+    rebuilding_us = building_us(slot.plan, slot.costs, update_count, len(slot.plan.global_set))
     if flaw is not None:
-        return _known(_verdict(slot.number, name, flaw.value))
+        return _known(_verdict(slot.number, name, flaw.value), rebuilding_us)
 
     def state_verdict(on_g_and_l: Validation) -> Validated:
         validation = refuse_backdoor(on_g_and_l, slot.plan, draft.file, slot.state.triggers)
@@ -106,7 +108,8 @@ def _validate_model(
 
     mine = slot.mine
     begun = mine.validator.begin_validation(draft.file, claim_of(candidate), mine.shared.workers)
-    return slot.costs.validate_us(mine.data.validate_count), begun.then(state_verdict)
+    scoring_us = slot.costs.validate_us(mine.data.validate_count)
+    return rebuilding_us + scoring_us, begun.then(state_verdict)
 
 
 def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None:

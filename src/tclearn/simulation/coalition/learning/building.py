@@ -22,11 +22,13 @@ from tclearn.fl.model import flatten, from_bytes
 from tclearn.fl.selection import compute_costs
 from tclearn.fl.update import delta_to_bytes
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.selection import MILLION, SelectionRule
 from tclearn.ledger.membership import RefusedChange
 from tclearn.ledger.selection import check_selection, find_outranked, has_enough_authors
 from tclearn.ledger.state import ChainState
 
+from ..costs import CostProfile
 from .plain_updates import PlainUpdate
 from .plan import TrainingPlan
 
@@ -126,6 +128,28 @@ def build_model(
     aggregate = _combine(plan, state, base_file, kept)
     file = plan.advance(base_file, aggregate, retry=_is_retry(state))
     return BuiltModel(file, tuple(update.node for update in kept), costs, computed_costs)
+
+
+def building_us(
+    plan: TrainingPlan, costs: CostProfile, update_count: int, global_count: int
+) -> int:
+    """The simulated time of `build_model`, if G has `global_count` rows.
+
+    The filter and the ranking each score one model per update on G, and one for comparison.
+    The rule `trust-root` trains on its root set. Arithmetic on the updates takes no time.
+    """
+    if plan.combination is None:
+        return 0
+    # The ledger shows times, which must not reveal more than its rounded counts of rows.
+    scoring_us = (update_count + 1) * costs.validate_us(rounded_count(global_count))
+    needed_us = 0
+    if plan.combination.admission is not None:
+        needed_us += scoring_us
+    if plan.selection is not None:
+        needed_us += scoring_us
+    if (root := plan.combination.root) is not None:
+        needed_us += costs.train_us(root.training.sample_count(rounded_count(len(root.samples))))
+    return needed_us
 
 
 def find_flaw(
