@@ -122,6 +122,13 @@ def run(
         StoreError: The run cannot be written.
         EngineError: The number of workers is invalid, or they cannot start or were lost too often.
         KeyboardInterrupt: The run was interrupted; its recorded blocks are kept.
+
+    Examples:
+        >>> run = tclearn.run("quickstart", "runs/first", settings={"rounds": 5})
+        >>> run.status
+        'finished'
+        >>> run.facts.accepted, run.facts.rejected
+        (4, 1)
     """
     from tclearn.api.running import run_from_source
     from tclearn.config.permission import code_allowed
@@ -150,6 +157,13 @@ def check(
     Raises:
         DataError: The data cannot be read.
         ScenarioError: The scenario is invalid, or there is no such column.
+
+    Examples:
+        >>> import pandas as pd
+        >>> frame = pd.DataFrame({"age": [None, *range(41, 80)], "relapse": [0, 1] * 20})
+        >>> columns = tclearn.check(frame, label="relapse").columns
+        >>> print(columns.loc["age", "missing"])
+        1
     """
     from tclearn.reports.data_dictionary import DataDictionary, check_data_source
 
@@ -182,6 +196,12 @@ def study(
     Raises:
         ScenarioError: The study is invalid.
         StudyError: The directory contains another study.
+
+    Examples:
+        >>> smaller = {"sweep": {"hospitals": [4, 7]}, "replications": 10, "expect": []}
+        >>> study = tclearn.study("round-latency", "studies/latency", settings=smaller, workers=1)
+        >>> study.cells["hospitals"].tolist()
+        [4, 7]
     """
     from tclearn.api.running import run_study_from_source
     from tclearn.config.permission import code_allowed
@@ -219,6 +239,12 @@ def threshold(
     Raises:
         ScenarioError: The scenario is invalid, or cannot be studied.
         StoreError: The results cannot be written.
+
+    Examples:
+        >>> scenario = {"scenario": "tiny", "hospitals": 4, "rounds": 1}
+        >>> result = tclearn.threshold(scenario, seeds=1, workers=1)
+        >>> result.thresholds["fork"].tolerated
+        1
     """
     from tclearn.api.running import measure_tolerance_of_source
     from tclearn.config.permission import code_allowed
@@ -234,6 +260,11 @@ def load_run(directory: str | Path) -> "RunResult":
     Raises:
         ReportError: The directory is not a run, or its summary cannot be read.
         StoreError: The archive is damaged, or exceeds a limit.
+
+    Examples:
+        >>> run = tclearn.load_run("runs/first")
+        >>> run.rounds["type"].tolist()
+        ['accepted', 'accepted', 'accepted', 'accepted', 'rejected', 'end']
     """
     from tclearn.simulation.runs.reading.results import load_run as load
 
@@ -245,6 +276,11 @@ def load_study(directory: str | Path) -> "StudyResults":
 
     Raises:
         ReportError: The directory is not a study, or its results cannot be read.
+
+    Examples:
+        >>> study = tclearn.load_study("studies/latency")
+        >>> len(study.replications)
+        20
     """
     from tclearn.studies.results import load_study as load
 
@@ -281,6 +317,11 @@ def audit(
     Raises:
         StoreError: There is no ledger, or a file cannot be read.
         Error: An argument is invalid, or does not fit the level.
+
+    Examples:
+        >>> report = tclearn.audit("runs/first", level="L4")
+        >>> print(report.judgement)
+        VALID
     """
     from tclearn.api.analyses import audit_directory
     from tclearn.config.permission import code_allowed
@@ -311,6 +352,11 @@ def replay(
     Raises:
         ReportError: The directory is not a run.
         ScenarioError: `data` is not the data set of the run.
+
+    Examples:
+        >>> replay = tclearn.replay("runs/first")
+        >>> replay.exit_status  # 0 means that everything was compared, and is equal
+        0
     """
     from tclearn.api.analyses import replay_directory
     from tclearn.config.permission import code_allowed
@@ -341,6 +387,11 @@ def report(
     Raises:
         ReportError: The directory has no such results, or they are damaged.
         StoreError: A file cannot be written.
+
+    Examples:
+        >>> page = tclearn.report("runs/first")
+        >>> page.name
+        'first.report.html'
     """
     from tclearn.api.analyses import report_directory
     from tclearn.config.permission import code_allowed
@@ -369,6 +420,11 @@ def share(
     Raises:
         ReportError: The directory is not a run.
         StoreError: The copy would give away secrets, or cannot be written.
+
+    Examples:
+        >>> copy = tclearn.share("runs/first", "public")
+        >>> print(copy.report.judgement)
+        VALID
     """
     from tclearn.api.analyses import share_directory
 
@@ -385,6 +441,13 @@ def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> 
     Raises:
         ReportError: The directory is not a run.
         StoreError: The run has links or exceeds a limit; the file exists or cannot be written.
+
+    Examples:
+        >>> archive = tclearn.pack("runs/first")
+        >>> archive.path.name
+        'first.tar.zst'
+        >>> tclearn.load_run(archive.path).status
+        'finished'
     """
     from tclearn.api.analyses import pack_directory
 
@@ -396,6 +459,12 @@ def compare(*runs: "RunResult | str | Path") -> "Comparison":
 
     Raises:
         ReportError: One of them is not a run, or there are too few or too many.
+
+    Examples:
+        >>> shorter = tclearn.run("quickstart", "runs/shorter", settings={"rounds": 4})
+        >>> comparison = tclearn.compare("runs/first", shorter)
+        >>> [row.name for row in comparison.sections["scenario"]]  # the settings that differ
+        ['rounds']
     """
     from tclearn.api.analyses import compare_results
 
@@ -419,6 +488,13 @@ def quorums(
 
     Raises:
         ScenarioError: The file is invalid, or a name matches no node.
+
+    Examples:
+        >>> analysis = tclearn.quorums("quickstart")
+        >>> analysis.intersection
+        True
+        >>> len(analysis.blocking.members)  # the fewest of its five hospitals that can halt it
+        2
     """
     from tclearn.api.analyses import analyse_quorums
 
