@@ -1,14 +1,13 @@
 """Aggregation in plaintext: the leader sees every update, with or without a norm proof."""
 
 from collections.abc import Sequence
-from typing import Final
 
 from tclearn.crypto.digest import sha256
 from tclearn.fl.model import from_bytes
 from tclearn.fl.update import apply
 
-from ...engine.payload import NO_COST, Compute, Cost, Effects, Work
-from ..learning.building import build_model, building_us
+from ...engine.payload import NO_COST, Cost, Effects, Work
+from ..learning.building import build_model
 from ..learning.candidates import list_submitted, make_candidate
 from ..learning.norms import ProvenUpdate, add_payloads
 from ..learning.trainer import TrainedUpdate
@@ -17,15 +16,11 @@ from ..wire.messages import UpdateMessage
 from ..workers import Pending
 from .base import Aggregation, Contribution
 
-_BUILT: Final = "built"
-
 
 class ClearAggregation(Aggregation):
     """The leader reads the updates, and builds the model from them."""
 
     hides = False
-    _building: Sequence[Contribution] = ()
-    """The updates that the leader is filtering and ranking."""
 
     def begin_contribution(self, update: TrainedUpdate) -> tuple[Pending[Contribution], Cost]:
         """Begin the norm proof of the update, if the scenario asks for one."""
@@ -57,19 +52,6 @@ class ClearAggregation(Aggregation):
         return Contribution(update, entry, message.signature, message.proof, message.payload)
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
-        """Build a model from the updates, which takes time if they are scored on G."""
-        slot = self._slot
-        needed_us = building_us(slot.plan, slot.costs, len(parts), len(slot.plan.global_set))
-        if not needed_us:
-            return self._build(parts)
-        self._building = parts
-        return (Compute({Work.VALIDATE: needed_us}, _BUILT, slot.number),)
-
-    def due(self, key: str) -> Effects:
-        """Propose the model once the time for building it has passed."""
-        return self._build(self._building) if key == _BUILT else ()
-
-    def _build(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the model that follows from the updates, if one does."""
         slot = self._slot
         parts = [part for part in parts if not self._plants_backdoor(part)]

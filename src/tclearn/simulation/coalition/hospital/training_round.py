@@ -4,7 +4,7 @@ With `training.pipeline`, the next round's training starts as soon as this hospi
 candidate. The work is discarded if the coalition decides otherwise.
 """
 
-from collections.abc import Set
+from collections.abc import Sequence, Set
 from typing import Final
 
 from tclearn.consensus.messages import Validated
@@ -15,13 +15,14 @@ from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.poisoner_search import SearchStage
 from tclearn.ledger.selection import has_enough_authors
 
-from ...engine.payload import Compute, Effects, Post, Wait
+from ...engine.payload import Compute, Effects, Post, Wait, Work
 from ..aggregation.base import Aggregation, Contribution
 from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
 from ..aggregation.framing import ByzantineAggregation
 from ..aggregation.masked import MaskedAggregation
 from ..governance.agenda import Agenda
+from ..learning.building import building_us
 from ..learning.participation import sample_authors
 from ..state.memory import Training
 from ..state.slot import Slot
@@ -32,6 +33,7 @@ from .message_checks import check_update
 
 _PROVEN: Final = "proven"
 _PATIENCE: Final = "patience"
+_RANKED: Final = "ranked"
 
 
 def make_aggregation(slot: Slot) -> Aggregation:
@@ -56,6 +58,8 @@ class TrainingRound:
         self._own: Pending[Contribution] | None = None
         """This hospital's update, while it is being proven."""
         self._received: dict[NodeId, Contribution] = {}
+        self._collected: Sequence[Contribution] = ()
+        """The updates that had arrived when the leader began to aggregate."""
         self._awaited_count = 0
         """The number of updates with which the leader aggregates at once."""
         self._has_waited = False
@@ -145,7 +149,7 @@ class TrainingRound:
         return self._averages or state.leader_at(number) == node
 
     def due(self, key: str) -> Effects:
-        """Continue after a training, a proof, or the wait for other updates."""
+        """Continue after a training, a proof, the wait for other updates, or their ranking."""
         training = self._memory.training
         if training is not None and key == training.key:
             training.done = True
@@ -157,6 +161,8 @@ class TrainingRound:
         if key == _PATIENCE:
             self._has_waited = True
             return self._aggregate()
+        if key == _RANKED:
+            return self.aggregation.aggregate(self._collected)
         return self.aggregation.due(key)
 
     def _authors(self, number: int) -> Set[NodeId]:
@@ -243,4 +249,10 @@ class TrainingRound:
             return ()  # the others still wait, so a late update can save the round
         slot.proposed = True
         parts = [self._received[each] for each in sorted(self._received)]
-        return self.aggregation.aggregate(parts) if parts else ()
+        if not parts:
+            return ()
+        needed_us = building_us(slot.plan, slot.costs, len(parts), len(slot.plan.global_set))
+        if not needed_us:
+            return self.aggregation.aggregate(parts)
+        self._collected = parts
+        return (Compute({Work.VALIDATE: needed_us}, _RANKED, slot.number),)
