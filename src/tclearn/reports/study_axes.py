@@ -15,7 +15,7 @@ from .page_parts import Absent, Choice, Part
 Value: TypeAlias = str | int | float | bool
 """One value of an axis."""
 Axes: TypeAlias = Sequence[tuple[str, Sequence[Value]]]
-"""Names and values, in the order of the study."""
+"""The name and the values of each axis, in the order of the study."""
 Where: TypeAlias = Mapping[str, Value]
 """One value for each of some axes."""
 _Entry = TypeVar("_Entry", CellResult, ThresholdResult)
@@ -122,7 +122,7 @@ def draw_selectable(
 
 
 def _make_key(key: str, words: Sequence[str], number: int) -> str:
-    """A file name: the content, and a number that keeps it unique."""
+    """Make a chart's file name from its selected values, with a number that keeps it unique."""
     plain = [re.sub(r"[^a-z0-9.]+", "-", word.lower()).strip("-.") for word in words]
     joined = "-".join(filter(None, plain))[:80]
     return f"{key}-{number + 1:02d}-{joined}" if joined else key

@@ -35,19 +35,19 @@ _FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
 COLLUDE: Final = "collude"
 """The kind of fault that names several hospitals."""
 SPLIT: Final = "split"
-"""The kind of fault that names none, and finds its own."""
+"""The kind of fault that chooses its own hospitals, unless they are named."""
 ROLES: Final = "roles"
 """The key under which each faulty hospital in turn has a list of faults of its own."""
 
 
 @dataclass(frozen=True, slots=True)
 class BatchResult:
-    """Some replications of a cell."""
+    """The replications of a cell that a worker has computed in one batch."""
 
     lines: tuple[bytes, ...]
-    """A JSON object each, in order."""
+    """One line of JSON for each replication, in order."""
     versions: Mapping[str, str]
-    """Of what computed them."""
+    """The versions of the software that computed the batch."""
 
 
 def replications(task: Task, first: int, count: int) -> BatchResult:
@@ -78,19 +78,20 @@ def encode_row(value: Mapping[str, Any]) -> bytes:
 
 
 def versions(fidelity: Fidelity) -> dict[str, str]:
-    """Return what rows depend on beside their task: libraries, kernels, our sources."""
+    """Return the versions on which replications depend: libraries, kernels and our sources."""
     return describe_versions(learning=fidelity != "protocol")
 
 
 def fill_fault(
     fault: Mapping[str, Any], hospitals: tuple[NodeId, ...], *, these: bool = False
 ) -> list[dict[str, Any]]:
-    """Return what a fault is of some hospitals, as in a scenario file.
+    """Apply a study's fault to some hospitals, and return the entries for a scenario's `faults`.
 
     Args:
-        fault: As the study says it, without names.
-        hospitals: Who is faulty.
-        these: Whether it must be these, of a split too, which else finds its own.
+        fault: The fault as the study gives it, without names of hospitals.
+        hospitals: The hospitals that are faulty.
+        these: Whether a split must use exactly these hospitals. Otherwise it takes only their
+            number, and chooses its own.
     """
     if not hospitals:
         return []
@@ -128,7 +129,7 @@ def build_scenario(task: Task, seed: int) -> Scenario:
 
 
 def trial_at(task: Task, scenario: Scenario) -> "Trial":
-    """Return what a replication of agreement alone runs.
+    """Return the trial that a replication of agreement alone runs.
 
     Raises:
         SimulationError: A split cannot be computed.

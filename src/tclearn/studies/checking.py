@@ -48,7 +48,10 @@ def check_cells(plan: StudyPlan, engine: Engine, stopped: Callable[[], bool]) ->
 
 
 def _choose_cell(family: Family, *, searches: bool) -> Cell:
-    """The cell with the most faulty hospitals; in a search, which may end early, with the first."""
+    """Choose the cell of a family to check: the one with the most faulty hospitals.
+
+    A search may never reach that cell, so it checks the first one with any faulty hospital.
+    """
     cells = list(family.cells())
     if searches:
         return next((cell for cell in cells if cell.task.faulty), cells[0])

@@ -34,7 +34,7 @@ def _read_where(value: object) -> object:
 Where: TypeAlias = Annotated[
     Mapping[str, Any], BeforeValidator(_read_where), WithJsonSchema({"type": "object"})
 ]
-"""Which cells are meant: an axis and its value, or a list of values; all of an axis not named."""
+"""A selection of cells, by one value or a list of values for each axis that it restricts."""
 
 
 def _read_bound(value: object) -> float:
@@ -57,7 +57,7 @@ Bound: TypeAlias = Annotated[
 
 
 class ThresholdClaim(Section):
-    """Expected thresholds."""
+    """The thresholds that the author of a study expects."""
 
     where: Where = Field(default={})
     """The thresholds, selected by axis values; all by default."""
@@ -69,10 +69,10 @@ class ThresholdClaim(Section):
     breaks the property."""
 
     at_least: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
-    """A lower bound on the tolerated number."""
+    """A lower bound on the tolerated number of faulty hospitals."""
 
     at_most: Annotated[int, Field(ge=0, le=HOSPITALS_MAX)] | None = None
-    """An upper bound on the tolerated number."""
+    """An upper bound on the tolerated number of faulty hospitals."""
 
 
 def _form_of_claim(value: object) -> str:
@@ -116,10 +116,10 @@ class Expectation(Section):
     """The measure whose rate or mean is compared; by default the question's estimate."""
 
     at_least: Bound | None = None
-    """The lower bound."""
+    """The lowest value that the selected cells may have."""
 
     at_most: Bound | None = None
-    """The upper bound."""
+    """The highest value that the selected cells may have."""
 
     less_than: OtherCells | None = None
     """Reference cells that must have a greater value."""
@@ -139,7 +139,7 @@ _COMPARISONS: Final = ("at_least", "at_most", "less_than", "more_than")
 
 
 def breaks_in_expectations(expect: Sequence[Expectation], question: str) -> Iterator[Problem]:
-    """Check that each entry expects something, and what its question can answer."""
+    """Yield a problem for each expectation that is empty, or does not fit the question."""
     for index, expected in enumerate(expect):
         path: YamlPath = ("expect", index)
         cell_keys = [key for key in _CELL_KEYS if getattr(expected, key) not in (None, {})]

@@ -14,10 +14,10 @@ from .measures import Fidelity
 def open_engine(
     name: EngineName, workers: int | None, scheduler: str | None, fidelity: Fidelity
 ) -> Iterator[Engine]:
-    """Yield a running engine. `running.run_study` describes the arguments.
+    """Yield a running engine for a study. `running.run_study` describes the arguments.
 
     Raises:
-        StudyError: It cannot be started, or has lost too many workers.
+        StudyError: The engine cannot be started, or has lost too many workers.
     """
     try:
         choice = EngineChoice(name, workers, scheduler)

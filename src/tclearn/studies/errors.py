@@ -4,4 +4,4 @@ from tclearn.config.errors import ScenarioError
 
 
 class StudyError(ScenarioError):
-    """A study cannot be used: one sentence with the file, the place, expected and found."""
+    """A study is invalid or cannot be run; the message says where and why."""

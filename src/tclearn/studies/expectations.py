@@ -15,18 +15,18 @@ from .measures import MEASURES, measures_of
 from .source import StudyFile
 
 Axes = Mapping[str, Sequence[Label]]
-"""The axes and their values."""
+"""The values of each axis of a study, by the axis's name."""
 
 
 def check_expectations(
     expected: Sequence[Expectation], axes: Sequence[tuple[str, Sequence[Label]]], file: StudyFile
 ) -> None:
-    """Check that the expectations can be met at all.
+    """Check that a study's expectations name only axes, values and measures that exist.
 
     An expectation may name a value that an override removed from its axis; it is then ignored.
 
     Raises:
-        StudyError: An axis, a value or a measure does not exist; one sentence.
+        StudyError: An axis, a value or a measure does not exist.
     """
     labels_by_axis = dict(axes)
     for index, each in enumerate(expected):

@@ -13,10 +13,10 @@ from .task import Task
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """The question of a family, as numbers."""
+    """The question that a study asks of a family of cells, checked and with its defaults."""
 
     kind: str
-    """Rate, mean, quantile or threshold."""
+    """The kind of question: `rate`, `mean`, `quantile`, `difference` or `threshold`."""
     of: str
     """The name of the measure."""
     status: str
@@ -26,17 +26,17 @@ class Question:
     level: float
     """The rate below which the measure is broken, for thresholds."""
     confidence: float
-    """Of intervals, and of a threshold as a whole."""
+    """The confidence level of each interval, and of a threshold as a whole."""
     method: str
-    """Of the interval of a rate."""
+    """The method for the interval of a rate: `wilson` or `clopper-pearson`."""
     search: str
-    """Bisection, or every."""
+    """How a threshold is located: by `bisection`, or by trying `every` number."""
     adversaries: tuple[str, ...] = ()
     """The adversaries of a portfolio; none if the study specifies the fault."""
     budget: int = 0
     """How many attacks are tried with each number of faulty hospitals."""
     against: Mapping[str, Label] = field(default_factory=dict)
-    """For a difference: in what the cells differ that each is compared with."""
+    """The axis values in which the reference cell of a difference differs from each cell."""
     worst_over: str | None = None
     """The axis over which the worst value counts, if there is one."""
     margin_ppm: int | None = None
@@ -59,14 +59,14 @@ class Question:
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """One point of all axes."""
+    """One point of a study's grid, with a value on every axis."""
 
     id: str
-    """The name of its file."""
+    """The id of the cell, which also names its file."""
     axes: Mapping[str, Label]
-    """Its values; `faulty` last if there is one."""
+    """The cell's value on each axis; `faulty` comes last if there is such an axis."""
     task: Task
-    """The inputs of its replications."""
+    """The inputs of the cell's replications."""
     question: Question
 
 
@@ -75,16 +75,16 @@ class Family:
     """Cells that differ in the number of faulty hospitals only."""
 
     number: int
-    """Their place in the study, from 1."""
+    """The position of the family in the study, from 1."""
     axes: Mapping[str, Label]
-    """The values of the other axes."""
+    """The family's value on each axis except `faulty`."""
     task: Task
-    """Without faulty hospitals."""
+    """The inputs that the family's cells share, with no faulty hospital yet."""
     counts: tuple[int, ...] | None
     """The numbers of faulty hospitals, ascending; None if there is no such axis."""
     question: Question
     replications: Replications = 100
-    """How many replications each of its cells has."""
+    """The number of replications of each cell, or the precision at which they stop."""
 
     def cell(self, faulty: int | None) -> Cell:
         """Return the cell with a number of faulty hospitals."""
@@ -95,7 +95,7 @@ class Family:
         return Cell(f"{self.number:04d}-f{faulty:03d}", axes, task, self.question)
 
     def cells(self) -> Iterator[Cell]:
-        """Yield all its cells."""
+        """Yield the cells of the family, from the fewest faulty hospitals to the most."""
         for faulty in self.counts or (None,):
             yield self.cell(faulty)
 
@@ -114,13 +114,13 @@ class Family:
 
     @property
     def bisects(self) -> bool:
-        """Whether a threshold is searched for: probes stop as soon as they are decided."""
+        """Whether the threshold is found by bisection, with probes that stop once decided."""
         is_status = self.question.kind == "threshold" and self.question.margin_ppm is None
         return is_status and not (self.climbs or self._looks_at_all)
 
     @property
     def climbs(self) -> bool:
-        """Whether one number after the other is tried, from the least, until a violation."""
+        """Whether the search adds faulty hospitals step by step, until safety is violated."""
         return self.question.breaks_once and self.question.of in SAFETY and not self._looks_at_all
 
     @property

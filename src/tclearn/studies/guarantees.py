@@ -40,9 +40,9 @@ class Breach:
     cell: str
     """The id of the cell."""
     replication: int
-    """The run in it."""
+    """The number of the violating replication in its cell."""
     liars: int
-    """How many hospitals were Byzantine in that run."""
+    """The number of Byzantine hospitals in the violating run."""
     own: bool
     """Whether the protocol is a user's."""
     livelock: bool = False

@@ -31,7 +31,7 @@ _TASK_LABEL: Final = "tclearn/study-task/v1"
 _WEIGHTS_LABEL: Final = "tclearn/study-weights/v1"
 
 _APART: Final = ("description", "expect")
-"""The keys that change no cell."""
+"""The keys of a study that affect no cell, and are therefore no part of its identity."""
 
 _SUFFIXES: Final = tuple(
     {suffix for each in FILES.values() for suffix in each} | {*CALIBRATION_SUFFIXES}
@@ -78,7 +78,7 @@ def digest_tasks(plan: StudyPlan) -> list[str]:
 def differences(
     before: Mapping[str, Any], now: Mapping[str, Any], path: str = ""
 ) -> Iterator[tuple[str, Any, Any]]:
-    """Yield where two trees differ: path, before, now; None where there is nothing."""
+    """Yield the path, old value and new value of each changed setting; None stands for absent."""
     for key in dict.fromkeys([*before, *now]):
         here = f"{path}.{key}" if path else str(key)
         if not path and key in _APART:
@@ -136,7 +136,7 @@ def _digest_weights(scenario: Scenario, seed: int) -> str:
 
 
 def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:
-    """Replace the paths of files by what is in them."""
+    """Replace the paths of files in some settings by the digests of their contents."""
     if isinstance(value, Mapping):
         return {str(key): _by_content(each, digest_file) for key, each in value.items()}
     if isinstance(value, (list, tuple)):

@@ -35,7 +35,11 @@ def judge_margin(question: Question, rows: Rows, control: Rows) -> Decision | No
 
 @dataclass(slots=True)
 class MarginSearch:
-    """The control, then each rival with one number after the other, until one breaks the margin."""
+    """A search for the fewest faulty hospitals that lower a score by more than the margin.
+
+    It runs the control first. Then it tries every rival attack with each number of faulty
+    hospitals, from the fewest on, until one breaks the margin.
+    """
 
     rivals: tuple[Family, ...]
     _control: Rows = ()
@@ -59,7 +63,7 @@ class MarginSearch:
         return self._cells[self._done_count]
 
     def learn(self, job: Job) -> None:
-        """Take a cell that is done."""
+        """Record a finished cell, and end the search unless it stayed within the margin."""
         rows = job.rows()
         self._control = self._control or rows
         self._done_count += 1

@@ -58,7 +58,7 @@ class PropertyTallies:
         return list(self._notes)
 
     def expectations(self) -> Iterator[ExpectationResult]:
-        """Yield one for each property. A wanted state is missed only if a search has looked for it.
+        """Yield the result of an expectation for each property that a protocol declares.
 
         It may be reachable even then, so the expectation is undecided.
         """

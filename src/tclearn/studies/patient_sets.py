@@ -20,14 +20,14 @@ from tclearn.simulation.coalition.workers import NO_WORKERS
 from .results_schema import Origin, PatientSet
 
 GROUPS_MAX: Final = 40
-"""The groups of a jackknife. Endlessly many would narrow a 95 % interval by only 3 %."""
+"""The most groups of a jackknife; more could narrow a 95 % interval by only 3 %."""
 
 _Scores: TypeAlias = list[int | None]
 """A score without each group of patients; None where the other patients do not define it."""
 _Subsets: TypeAlias = Sequence[NDArray[np.intp]]
 
 _BASELINES: Final[dict[Digest, Mapping[str, _Scores]]] = {}
-"""Cells share their baselines, and the simulator keeps only the mean scores of those."""
+"""The cached jackknife scores of baselines, which cells share; the simulator keeps only means."""
 _BASELINES_SIZE_MAX: Final = 1000
 
 

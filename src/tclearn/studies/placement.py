@@ -32,8 +32,11 @@ from .errors import StudyError
 from .random_faults import group_hospitals
 
 Placement = Literal["last", "first", "random", "targeted", "leaders"] | tuple[NodeId, ...]
-"""From the end or the beginning of their list, at random, most harmful first, leaders first, or
-the named hospitals first."""
+"""The order in which hospitals become faulty.
+
+They are taken from the end or the start of their list, at random, the most harmful first, the
+leaders first, or the named ones first.
+"""
 
 Purpose = Literal["stop", "lie", "convince"]
 """The aim of faulty hospitals: to block the others, to fork them, or to decide without them."""
@@ -42,10 +45,10 @@ _STEPS_MAX: Final = 200_000
 """The most steps of the search for a smallest set."""
 
 _LOTS: Final = 4
-"""Rounds of nomination that are looked at, for each hospital."""
+"""The rounds of SCP's nomination, per hospital, that are examined to find the leaders."""
 
 _STOPPING: Final = frozenset({"silence", "crash", "delay"})
-"""Kinds of faults that withhold."""
+"""The kinds of fault that withhold messages rather than falsify them."""
 
 
 def purpose_of(fault: Mapping[str, object]) -> Purpose:
@@ -97,7 +100,7 @@ def place_groups(
 
 
 def sets_of(among: Scenario | QuorumSets) -> QuorumSets:
-    """The quorum sets that count: with an authority, all trust it alone."""
+    """Return a scenario's quorum sets, or the given ones; all trust an authority alone."""
     if isinstance(among, Scenario):
         return declared_quorum_sets(among.protocol, among.hospitals)
     return among
@@ -151,11 +154,11 @@ def _list_leaders(
 
 
 def _find_smallest(sets: QuorumSets, purpose: Purpose, *, deletion: bool) -> frozenset[NodeId]:
-    """A smallest set that does what faulty hospitals are there for; empty if there is none.
+    """Find a smallest set of faulty hospitals that achieves `purpose`; empty if none does.
 
     Raises:
-        StudyError: It is not found in time.
-        SimulationError: Nor is a splitting set.
+        StudyError: The search for a quorum or a blocking set reached its limit.
+        SimulationError: The search for a splitting set reached its limit.
     """
     if purpose == "lie":
         splitting = minimum_splitting(sets, deletion=deletion)

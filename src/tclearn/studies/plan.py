@@ -35,11 +35,11 @@ class StudyPlan:
     """A study, ready to run."""
 
     file: StudyFile
-    """As it was read."""
+    """The study file from which the plan was made."""
     kind: str
-    """The kind of question."""
+    """The kind of the study's question, such as `rate` or `threshold`."""
     families: tuple[Family, ...]
-    """Its cells, in order."""
+    """The families of the study's cells, in order."""
     axes: tuple[tuple[str, tuple[Label, ...]], ...]
     """The axes and their values, in the order of the file; `faulty` last if there is one."""
 
@@ -50,15 +50,15 @@ class StudyPlan:
 
     @property
     def searches(self) -> bool:
-        """Whether thresholds are looked for."""
+        """Whether the study searches for thresholds."""
         return self.kind == "threshold"
 
 
 def plan(file: StudyFile) -> StudyPlan:
-    """Check every cell of a study.
+    """Build and check every cell of a study.
 
     Raises:
-        ScenarioError: A cell is faulty; one sentence a line.
+        ScenarioError: A cell is invalid; the message has one line for each problem.
     """
     _check_roots(file)
     _check_size(file, count_of(file.axes), "combinations of axes")

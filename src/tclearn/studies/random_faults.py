@@ -16,7 +16,7 @@ from tclearn.config.units import PPM
 from tclearn.crypto.keys.identity import NodeId
 
 UNITS_MAX: Final = 16
-"""The most groups whose failures are all counted."""
+"""The most groups for which every combination of failures is enumerated."""
 
 Tags: TypeAlias = Mapping[str, Mapping[str, Sequence[NodeId]]]
 """The hospitals of each value of each tag."""
@@ -29,14 +29,16 @@ class RandomFaultModel:
     ppm: int
     """The probability of each fault, in millionths."""
     population: int | None = None
-    """Of how many the hospitals are drawn, of whom that fraction is faulty; None if each is faulty
-    by itself."""
+    """The size of the population from which the hospitals are drawn.
+
+    The share `ppm` of it is faulty. None means that hospitals fail independently.
+    """
     by: str | None = None
-    """The tag whose hospitals are faulty together; None if each is alone."""
+    """The tag whose groups of hospitals fail together; None if each hospital fails alone."""
 
     @property
     def faulty(self) -> int:
-        """How many of the population are faulty."""
+        """The number of faulty members of the population."""
         return round((self.population or 0) * self.ppm / PPM)
 
 
@@ -57,7 +59,7 @@ def draw_faulty(chance: RandomFaultModel, scenario: Scenario, seed: int) -> tupl
 def group_hospitals(
     names: Sequence[NodeId], tags: Tags, by: str | None
 ) -> Sequence[tuple[NodeId, ...]]:
-    """Hospitals that are faulty together; who has no such tag is alone."""
+    """Group the hospitals that fail together; one without the tag `by` is a group of its own."""
     shared = [tuple(group) for group in tags[by].values()] if by is not None else []
     tagged = {name for group in shared for name in group}
     return (*shared, *((name,) for name in names if name not in tagged))
@@ -70,17 +72,19 @@ def survival(
     survives: Callable[[frozenset[NodeId]], bool | None],
     fraction: Callable[[int], float | None],
 ) -> float | None:
-    """The exact chance that a property survives.
+    """Return the exact probability that a property holds under random faults.
 
     Args:
-        chance: How hospitals come to be faulty.
-        names: The hospitals.
-        tags: What they have in common.
-        survives: Whether it survives that these are faulty; None if that is not known.
-        fraction: Of all sets of so many hospitals, the part that it survives; None if not known.
+        chance: The model by which hospitals become faulty.
+        names: The hospitals of the coalition.
+        tags: The groups of hospitals, by tag.
+        survives: Tells whether the property holds if the given hospitals are faulty; None if
+            that is unknown.
+        fraction: Gives the share of all faulty sets of one size under which the property holds;
+            None if that is unknown.
 
     Returns:
-        None where it cannot be counted.
+        The probability, or None if it cannot be computed.
     """
     weighed: Iterator[tuple[float, float | bool | None]]
     if chance.by is None:
@@ -101,7 +105,7 @@ def survival(
 
 
 def _counts(chance: RandomFaultModel, count: int) -> Iterator[float]:
-    """The chance of 0, 1, 2 … faulty hospitals of so many."""
+    """Yield the probabilities that 0, 1, 2 … of `count` hospitals are faulty."""
     rate = chance.ppm / PPM
     for faulty in range(count + 1):
         if chance.population is None:

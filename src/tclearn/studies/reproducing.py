@@ -23,7 +23,7 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
 
     Raises:
         StudyError: The directory holds no study, or the study has no such cell or replication.
-        ScenarioError: What it says of itself cannot be read.
+        ScenarioError: The stored study file cannot be read.
     """
     cell = _find_cell(directory, cell_id)
     if index < 0:
@@ -48,7 +48,7 @@ def read_cells(directory: Path) -> dict[str, Cell]:
 
     Raises:
         StudyError: The directory holds no study.
-        ScenarioError: What it says of itself cannot be read.
+        ScenarioError: The stored study file cannot be read.
     """
     path = directory / STUDY_FILE
     if not path.is_file():

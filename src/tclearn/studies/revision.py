@@ -27,7 +27,7 @@ from .store import (
 )
 
 EARLIER_FOLDER: Final = "earlier"
-"""The versions of a study before its corrections, numbered from 1."""
+"""The folder with the versions of a study before its corrections, numbered from 1."""
 
 _MOVED: Final = (
     RESULTS_FILE,

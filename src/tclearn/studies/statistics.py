@@ -16,7 +16,7 @@ from typing import Final, Literal, cast
 from .errors import StudyError
 
 RateMethod = Literal["wilson", "clopper-pearson"]
-"""How the interval of a rate is made."""
+"""The methods for the confidence interval of a rate."""
 
 Decision = Literal["held", "broken"]
 """The result of a probe: whether the property's rate is above or below a level."""
@@ -25,7 +25,7 @@ _PRIOR: Final = 0.5
 """Both parameters of the beta mixture: Jeffreys's, which is narrow at rates near 0 and 1."""
 
 _STEPS: Final = 60
-"""Halvings of an interval of width 1: what is left is beneath the last digit of a float."""
+"""The bisection steps that narrow an interval of width 1 to below the precision of a float."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,25 +33,25 @@ class Interval:
     """A confidence interval."""
 
     low: float
-    """The least it may be."""
+    """The lower confidence limit."""
     high: float
-    """The most it may be."""
+    """The upper confidence limit."""
 
     @property
     def width(self) -> float:
-        """The distance between its ends."""
+        """The distance between the two confidence limits."""
         return self.high - self.low
 
 
 def rate_interval(
     held: int, count: int, confidence: float, method: RateMethod = "wilson"
 ) -> Interval:
-    """The interval of a rate, after a number of replications that was fixed before.
+    """Return the confidence interval of a rate, for a number of replications fixed in advance.
 
     Args:
-        held: In how many replications it was so.
-        count: Of how many; of none, nothing is known and the interval is 0 to 1.
-        confidence: Above 0 and below 1.
+        held: The number of successes.
+        count: The number of replications; with none, the interval is 0 to 1.
+        confidence: The confidence level, above 0 and below 1.
         method: ``wilson`` has the confidence on average, ``clopper-pearson`` at every rate.
 
     Raises:
@@ -74,15 +74,14 @@ def runs_to_show(rate: float, confidence: float) -> int:
 
 
 def highest_rate(seen: int, count: int, confidence: float) -> float:
-    """The greatest rate that goes with what was seen: Clopper and Pearson's, of one side.
+    """Return the one-sided upper Clopper-Pearson limit of the rate of an event.
 
-    It is right, too, where the first thing seen ended the replications: then the rate is rather
-    lower.
+    The limit stays valid, and is conservative, if the first event ended the replications.
 
     Args:
-        seen: In how many replications it was so.
-        count: Of how many.
-        confidence: Above 0 and below 1.
+        seen: The number of replications with the event.
+        count: The number of all replications.
+        confidence: The confidence level, above 0 and below 1.
 
     Raises:
         StudyError: The counts or the confidence are out of range.
@@ -100,18 +99,18 @@ def highest_rate(seen: int, count: int, confidence: float) -> float:
 def paired_rates_interval(
     both: int, first: int, second: int, neither: int, confidence: float
 ) -> Interval:
-    """The interval of the difference of two rates that were seen in the same replications.
+    """Return the confidence interval of the difference of two rates from paired replications.
 
-    Wilson's intervals of both rates, joined with the correlation that the replications show.
-    Source: Newcombe, Improved Confidence Intervals for the Difference Between Binomial Proportions
-    Based on Paired Data (1998), method 10.
+    It combines the Wilson intervals of both rates with their observed correlation. Source:
+    Newcombe, Improved Confidence Intervals for the Difference Between Binomial Proportions Based on
+    Paired Data (1998), method 10.
 
     Args:
-        both: In how many replications it was so in both cells.
-        first: In how many only in the first.
-        second: In how many only in the second.
-        neither: In how many in neither.
-        confidence: Above 0 and below 1.
+        both: The number of pairs with a success in both cells.
+        first: The number of pairs with a success only in the first cell.
+        second: The number of pairs with a success only in the second cell.
+        neither: The number of pairs without a success.
+        confidence: The confidence level, above 0 and below 1.
 
     Raises:
         StudyError: The counts or the confidence are out of range.
@@ -129,7 +128,7 @@ def paired_rates_interval(
 
 
 def _correlation(both: int, first: int, second: int, neither: int) -> float:
-    """Of two rates in the same replications; corrected towards 0 where it is above."""
+    """The phi coefficient of paired outcomes, with a continuity correction if it is positive."""
     margins = (both + first) * (second + neither) * (both + second) * (first + neither)
     if not margins:
         return 0.0
@@ -139,17 +138,17 @@ def _correlation(both: int, first: int, second: int, neither: int) -> float:
 
 
 def clustered_interval(held: Sequence[int], counts: Sequence[int], confidence: float) -> Interval:
-    """The interval of a rate whose cases come in clusters, as the verdicts of one run do.
+    """Return the interval of a rate whose cases come in clusters, as the verdicts of a run do.
 
-    Wilson's for as many independent cases as tell as much: the count divided by the design effect,
+    It is the Wilson interval for the effective sample size: the count divided by the design effect,
     which is how much more the rate varies between clusters than independent cases would. A rate of
     0 or 1 shows no spread; then each cluster counts as one case. Source: Korn and Graubard,
     Confidence Intervals for Proportions with Small Expected Number of Positive Counts (1998).
 
     Args:
-        held: In how many cases it was so, for each cluster.
-        counts: Of how many.
-        confidence: Above 0 and below 1.
+        held: The number of successes in each cluster.
+        counts: The number of cases in each cluster.
+        confidence: The confidence level, above 0 and below 1.
 
     Raises:
         StudyError: The counts or the confidence are out of range.
@@ -209,7 +208,7 @@ def mean_interval(
 
 
 def t_quantile(degrees: int, confidence: float) -> float:
-    """The standard errors on each side of an interval by Student's t."""
+    """The half-width of a two-sided interval by Student's t, in standard errors."""
     from scipy.special import stdtrit  # scipy.stats takes a second and 50 MB to load
 
     return float(stdtrit(degrees, (1 + confidence) / 2))
@@ -218,18 +217,18 @@ def t_quantile(degrees: int, confidence: float) -> float:
 def quantile_interval(
     values: Sequence[float], quantile: float, confidence: float
 ) -> tuple[float | None, Interval | None]:
-    """An observed quantile and its interval between two order statistics.
+    """Return an observed quantile, and its confidence interval between two order statistics.
 
-    Nothing is assumed of the distribution. A value may be infinite: what never came.
+    The interval holds for any distribution.
 
     Args:
-        values: One per replication.
-        quantile: Above 0 and below 1.
-        confidence: Above 0 and below 1.
+        values: One value per replication; infinity stands for an event that never happened.
+        quantile: The probability of the quantile, above 0 and below 1.
+        confidence: The confidence level, above 0 and below 1.
 
     Returns:
-        The least value that a fraction ``quantile`` of all does not exceed, None if there is no
-        value; and the interval, None where there are too few values for the confidence.
+        The least value that the share `quantile` of all values does not exceed, and its interval.
+        The value is None without any values, and the interval is None with too few.
 
     Raises:
         StudyError: The quantile or the confidence is out of range.
@@ -254,17 +253,17 @@ def quantile_interval(
 
 
 def rate_sequence(held: int, count: int, confidence: float) -> Interval:
-    """The interval of a rate that is right after every number of replications at once.
+    """Return the interval of a rate from a confidence sequence, which is valid at any stop.
 
-    The rates p at which the mixture of likelihood ratios over a beta prior,
+    The interval holds the rates p at which the mixture of likelihood ratios over a beta prior,
     B(k + 1/2, n - k + 1/2) / (B(1/2, 1/2) p^k (1 - p)^(n - k)), stays below 1 / (1 - confidence).
-    At the true rate it is a martingale that starts at 1, and exceeds that ever with a chance of at
-    most 1 - confidence (Ville).
+    At the true rate this mixture is a martingale that starts at 1. By Ville's inequality, the
+    probability that it ever exceeds the limit is at most 1 - confidence.
 
     Args:
-        held: In how many replications it was so.
-        count: Of how many.
-        confidence: Above 0 and below 1.
+        held: The number of successes, k.
+        count: The number of replications so far, n.
+        confidence: The confidence level, above 0 and below 1.
 
     Raises:
         StudyError: The counts or the confidence are out of range.
@@ -279,13 +278,13 @@ def rate_sequence(held: int, count: int, confidence: float) -> Interval:
 
 
 def decide(held: int, count: int, level: float, error: float) -> Decision | None:
-    """Whether a rate is above a level or below it; None if too few replications tell.
+    """Test whether a rate is above a level (`held`) or below it (`broken`); None if still open.
 
     Args:
-        held: In how many replications it was so.
-        count: Of how many, so far.
-        level: Above 0 and below 1.
-        error: The chance, over all numbers of replications together, of a wrong answer.
+        held: The number of successes.
+        count: The number of replications so far.
+        level: The rate to compare with, above 0 and below 1.
+        error: The probability of a wrong answer, however often the test is repeated.
 
     Raises:
         StudyError: The counts or the error are out of range.
@@ -298,7 +297,7 @@ def decide(held: int, count: int, level: float, error: float) -> Decision | None
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """The next number to try."""
+    """The next number of faulty hospitals that a bisection tries."""
 
     faulty: int
     """The number of faulty hospitals."""
@@ -306,24 +305,24 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class ThresholdBracket:
-    """Between which numbers of faulty hospitals a property breaks."""
+    """The two numbers of faulty hospitals between which a property breaks."""
 
     held: int | None
-    """The greatest number with which it holds; None if it holds with none that was looked at."""
+    """The most faulty hospitals with which the property held; None if it never held."""
     broken: int | None
-    """The least number with which it is broken; None if none that was looked at breaks it."""
+    """The fewest faulty hospitals with which the property broke; None if it never broke."""
 
 
 def next_probe(
     decisions: Mapping[int, Decision], first: int, last: int
 ) -> Probe | ThresholdBracket:
-    """The next number to try between `first` and `last`, or the located threshold.
+    """Return the next number to try between `first` and `last`, or the located threshold.
 
     Bisection assumes that a property that breaks with f faulty hospitals also breaks with more. It
     has tried both sides of the threshold that it locates, or the end of the range.
 
     Raises:
-        StudyError: What is known contradicts itself: held above broken.
+        StudyError: The property held with more faulty hospitals than broke it.
     """
     bounds = bracket_threshold(decisions)
     low = first - 1 if bounds.held is None else max(bounds.held, first - 1)
@@ -334,10 +333,10 @@ def next_probe(
 
 
 def bracket_threshold(decisions: Mapping[int, Decision]) -> ThresholdBracket:
-    """The greatest number that is known to hold, the least that is known to be broken.
+    """Return the most faulty hospitals that were tolerated, and the fewest that were not.
 
     Raises:
-        StudyError: The first is not below the second.
+        StudyError: The property held with more faulty hospitals than broke it.
     """
     held = max((each for each, outcome in decisions.items() if outcome == "held"), default=None)
     broken = min((each for each, outcome in decisions.items() if outcome == "broken"), default=None)
@@ -370,7 +369,7 @@ def _wilson(rate: float, count: float, confidence: float) -> Interval:
 
 
 def _edge(held: int, count: int, bound: float, outside: float, inside: float) -> float:
-    """Where the evidence against a rate reaches the bound, between two rates."""
+    """Find the rate between `outside` and `inside` at which the evidence reaches `bound`."""
     for _ in range(_STEPS):
         middle = (outside + inside) / 2
         if _evidence(held, count, middle) < bound:

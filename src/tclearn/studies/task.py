@@ -20,11 +20,11 @@ class Task:
     """The inputs of the replications of one cell."""
 
     fidelity: Fidelity
-    """Agreement alone, or everything."""
+    """The parts that are simulated: agreement alone, learning alone, or everything."""
     scenario: Scenario
-    """Without the hospitals that are made faulty; its seed is replaced."""
+    """The scenario before any hospital is made faulty; each replication replaces its seed."""
     seed: int
-    """Of the study."""
+    """The seed of the study, from which the seeds of the replications derive."""
     fault: Mapping[str, Any] | None = None
     """The fault of each faulty hospital, without its name."""
     faulty: int = 0
@@ -32,20 +32,19 @@ class Task:
     placement: Placement = "last"
     """How the faulty hospitals are chosen."""
     good_ppm: int = 1_000_000
-    """How likely an honest hospital accepts a good candidate, where nothing is trained."""
+    """The probability that an honest hospital accepts a clean candidate, if nothing is trained."""
     poisoned_ppm: int = 0
-    """How likely it accepts a poisoned one."""
+    """The probability that an honest hospital accepts a poisoned candidate, without training."""
     adversaries: tuple[str, ...] = ()
     """The adversaries, which take turns from replication to replication."""
     judged: bool = True
-    """Whether verdicts justify the values if nothing is trained; else they are justified at once.
-    """
+    """Whether hospitals exchange verdicts in a run without training, or agree without them."""
     chance: RandomFaultModel | None = None
     """The model of random faults, if their number is not fixed."""
     code: Mapping[str, bytes] = field(default_factory=dict)
-    """The files of Python that users wrote for it, by path: what the study's identity is of."""
+    """The contents of the users' Python files that the cell needs, by path."""
     spare_timeouts: int | None = None
-    """Of a deadline in timeouts; None if the scenario's time limit applies."""
+    """The spare timeouts in the deadline of a slot; None if the scenario's time limit applies."""
     by: str | None = None
     """The tag whose groups `faulty` counts; None if it counts hospitals."""
     corruption: CorruptionSection | None = None

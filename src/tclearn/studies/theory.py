@@ -38,18 +38,18 @@ from .task import Task
 _FAULT: Final[TypeAdapter[Fault]] = TypeAdapter(Fault)
 
 _CERTAIN: Final = Verdicts()
-"""Everybody honest accepts what is good, and refuses what is poisoned."""
+"""The verdicts of honest hospitals that accept every clean candidate and no poisoned one."""
 
 
 _Rate = Callable[[int], float | None]
-"""The chance that a property survives a number of faulty hospitals."""
+"""A function from the number of faulty hospitals to the probability that a property holds."""
 
 _Rule = Power | Literal["nothing"]
 """Which power of the faulty hospitals breaks a property."""
 
 
 def family_theory(family: Family) -> ThresholdBracket | None:
-    """Between which of a family's numbers of faulty hospitals theory has its threshold."""
+    """Return the threshold that theory predicts for a family; None if it predicts none."""
     question, counts = family.question, family.counts or ()
     rate = _predict_task(family.task, question)
     return None if rate is None else _locate(rate, question.level, min(counts), max(counts))
@@ -124,7 +124,7 @@ def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracke
 
 
 def _predict_task(task: Task, question: Question) -> _Rate | None:
-    """The rate at each number of faulty hospitals, or groups, of a task."""
+    """Return the predicted rate as a function of the number of faulty hospitals or groups."""
     unknown = task.fault is None and not task.adversaries
     if unknown or task.fidelity != "protocol" or question.status != "held":
         return None
@@ -186,7 +186,7 @@ def _predict_by_count(
     placement: Placement,
     verdicts: Verdicts,
 ) -> _Rate | None:
-    """The rate at each number; None where theory says nothing."""
+    """Return the predicted rate as a function of the number of faulty hospitals, or None."""
     if not _is_plain(scenario):
         return None
     quorums = quorums_of(scenario)
@@ -207,14 +207,14 @@ def _predict_by_count(
 
 
 def _is_plain(scenario: Scenario) -> bool:
-    """Whether messages arrive, and nothing else goes wrong."""
+    """Whether a scenario has a reliable, timely network and no faults other than poisoning."""
     network = scenario.network
     quiet = not network.loses and network.gst_us is None
     return quiet and all(isinstance(each, Poison) for each in scenario.faults)
 
 
 def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
-    """The fault of the first hospital.
+    """Parse a study's fault, by applying it to the first hospital.
 
     Raises:
         StudyError: The fault is invalid.
@@ -228,7 +228,7 @@ def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
 
 
 def _predict_agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
-    """Agreement breaks only if enough hospitals equivocate."""
+    """Predict the rate of agreement, which breaks only if enough hospitals equivocate."""
     needed = quorums.fewest_splitting
     if needed is None:
         return None  # it has no closed form, and searching takes too long
@@ -266,7 +266,7 @@ def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool 
 
 
 def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
-    """The common verdict of all honest hospitals; None if they may differ."""
+    """The unanimous verdicts of honest hospitals over all slots; None if they judge by chance."""
     outcomes: set[bool] = set()
     leaders = sorted(scenario.hospitals, key=natural_sort_key)
     for slot in range(1, scenario.rounds + 1):
@@ -285,6 +285,6 @@ def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[b
 
 
 def _predict_random_placement(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
-    """The fraction of all placings that a property survives; None if they cannot be counted."""
+    """The share of all placements under which a property holds; None if too many to count."""
     breaking = 0.0 if rule == "nothing" else quorums.share_that_can(rule, faulty)
     return None if breaking is None else 1 - breaking

@@ -50,15 +50,15 @@ class AttackedModel:
     """Means over the seeds, for one way to arrive at the final model."""
 
     test_score: int
-    """In millionths."""
+    """The mean score of the final model on T, in millionths."""
     auc: float
     excess: AttackExcess | None
-    """None for the retrained model, and where all seeds gave the same difference."""
+    """The attack's advantage over the retrained model; None for that model, or without spread."""
 
 
 @dataclass(frozen=True, slots=True)
 class UnlearningResult:
-    """The attack on each model."""
+    """The success of membership inference on the models with and without unlearning."""
 
     seeds: int
     patients: int
@@ -154,7 +154,7 @@ def _targets(timeline: Timeline) -> tuple[Sequence[Samples], Samples]:
 
 
 def _never_seen(timeline: Timeline) -> Timeline:
-    """The same timeline, had all withdrawals happened before round 1."""
+    """Return a copy of a timeline in which all withdrawals happen before round 1."""
 
     def early(records: RecordSet) -> RecordSet:
         return replace(records, withdrawn_from=np.where(records.withdrawn_from < NEVER, 1, NEVER))
