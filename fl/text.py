@@ -6,10 +6,10 @@ digested bytes are never normalised.
 """
 
 import csv
-import io
 import re
 import unicodedata
 from collections.abc import Iterable, Sequence
+from types import SimpleNamespace
 from typing import Final
 
 _SPACES: Final = "".join(map(chr, (0xA0, 0x1680, *range(0x2000, 0x200B), 0x202F, 0x205F, 0x3000)))
@@ -64,10 +64,11 @@ def spreadsheet_cell(value: object) -> object:
 
 def csv_text(rows: Iterable[Iterable[object]], separator: str = ",") -> str:
     """Return rows as CSV that is safe to open in a spreadsheet."""
-    stream = io.StringIO()
-    writer = csv.writer(stream, delimiter=separator, lineterminator="\n")
+    lines: list[str] = []
+    # Before Python 3.13, the writer quotes a carriage return only if its own lines end with one.
+    writer = csv.writer(SimpleNamespace(write=lines.append), delimiter=separator)
     writer.writerows(map(spreadsheet_cell, row) for row in rows)
-    return stream.getvalue()
+    return "".join(line.removesuffix("\r\n") + "\n" for line in lines)
 
 
 def unescape_cell(text: str) -> str:

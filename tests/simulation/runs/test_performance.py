@@ -119,6 +119,12 @@ def test_the_quickstart_has_an_interval_at_100_percent():
     assert scores.low_score["sensitivity"] < 900_000
 
 
+def test_the_file_of_scores_has_the_fractions_of_the_data_frame():
+    run = tclearn.run(BASE | {"hospitals": 4, "rounds": 1}, "run")
+    stored = pd.read_csv(run.path / "test-set/scores.csv").filter(like="_fraction")
+    pd.testing.assert_frame_equal(stored, run.test_scores.filter(like="_fraction"))
+
+
 def test_a_heavier_class_is_predicted_more_often():
     def sensitivity(weights):
         training = BASE["training"] | {"class_weights": weights, "baselines": "none"}

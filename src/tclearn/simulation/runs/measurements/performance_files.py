@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
+from tclearn.config.units import PPM
 from tclearn.fl.data import Cohort
 from tclearn.fl.performance import (
     Evaluation,
@@ -71,7 +72,7 @@ def write_performance(
         scores = [replace(each, row_count=None) for each in scores]
     columns = {**_identify_rows(cohort), **dict(prediction_columns(own, cohort, metrics[0]))}
     tables = {
-        SCORES_FILE: csv_text((SCORE_COLUMNS, *(each.cells for each in scores))),
+        SCORES_FILE: csv_text(_tabulate_scores(scores)),
         PREDICTIONS_FILE: csv_text((columns, *zip(*columns.values(), strict=True))),
     }
     with directory.writing():
@@ -85,6 +86,16 @@ def write_performance(
         scores=tuple(scores),
         cut_off=None if own.cut_off is None else own.cut_off.probability,
     )
+
+
+def _tabulate_scores(scores: Sequence[SiteScore]) -> Iterator[Sequence[object]]:
+    """Yield the heading and the rows of the scores: in millionths, and then as fractions."""
+    in_millionths = [name for name in SCORE_COLUMNS if name.endswith("_score")]
+    yield *SCORE_COLUMNS, *(f"{name}_fraction" for name in in_millionths)
+    for score in scores:
+        cells = dict(zip(SCORE_COLUMNS, score.cells, strict=True))
+        values = (cells[name] for name in in_millionths)
+        yield *score.cells, *(each / PPM if isinstance(each, int) else None for each in values)
 
 
 def group_by_site(cohort: Cohort) -> Iterator[tuple[str | None, NDArray[np.intp]]]:
