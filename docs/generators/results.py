@@ -44,8 +44,6 @@ RATES = {
 """Numerator and denominator of the rates of updates; the first counts undetected updates."""
 MAIN_MEASURES = {"test_score", "test_gain", "rejected", *BESIDE["test_score"]}
 """Kept in addition to the measures of the question and the table."""
-SCALES = {"ppm": 1e-4, "us": 1e-3, "bytes": 1e-6}
-"""Tables show percent, milliseconds and megabytes."""
 PROSE = {"two-faced": "equivocating"}
 """The manual's words for labels of axes."""
 
@@ -69,7 +67,7 @@ def keep(directory: Path) -> None:
     searched = results["thresholds"] and results["question"]["search"] != "every"
     cells = [] if searched and "keep" not in table else results["cells"]
     stored = {
-        **results,
+        **_without(results, "outranked"),
         "made": {"on": study["started"][:10], "sources": sources, "commit": commit},
         "cells": [_trim_cell(cell, wanted, directory) for cell in cells],
         "thresholds": [_without(each, "probes") for each in results["thresholds"]],
@@ -135,7 +133,7 @@ def _trim_cell(cell: Tree, wanted: set[str], directory: Path) -> Tree:
         for of, estimate in cell["measures"].items()
         if of in wanted or of == cell["estimate"]["of"]
     }
-    return {**_without(cell, "id", "violations", "curve"), "measures": measures}
+    return {**_without(cell, "id", "violations", "curve", "sets"), "measures": measures}
 
 
 def _rate_of_updates(of: str, rows: Sequence[Tree]) -> Tree:
@@ -252,7 +250,7 @@ def written(estimate: Tree, of: str) -> str:
     if estimate["value"] is None:
         return ""
     measure = MEASURES[of]
-    scale = 100 if measure.kind == "status" or of in RATES else SCALES.get(measure.unit, 1)
+    scale = measure.quantity.factor
     value, low, high, theory = (estimate.get(key) for key in ("value", "low", "high", "theory"))
     digits = 1 if measure.unit == "ppm" or 0 < abs(estimate["value"]) * scale < 10 else 0
 

@@ -11,9 +11,9 @@ from tclearn.formatting.parts import Table
 from tclearn.reports.chart import BarChart, HeatMap, LineChart
 from tclearn.reports.page_parts import Choice, Part, collect_charts
 from tclearn.reports.study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
-from tclearn.reports.study_finding import describe_finding
 from tclearn.reports.study_report import study_page
 from tclearn.reports.study_thresholds import threshold_parts
+from tclearn.studies.headline import describe_finding
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.reporting import HOSTILE, make_study, quantile_results, threshold_results
 
@@ -38,15 +38,15 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
     assert page.story == (
-        "Agreement against faulty hospitals. At worst: holds with 1, broken with 2 (protocol.name "
-        "majority, hospitals 4). At best: holds with 2, broken with 3 (protocol.name scp, "
-        "hospitals 7). Theory agrees with 4 of 4 thresholds."
+        "Agreement at worst breaks with 3 faulty hospitals of 7 (protocol 'majority'), and at best "
+        "breaks with 2 faulty hospitals of 4 (protocol 'scp'). Theory agrees with 4 of 4 "
+        "thresholds."
     )
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (
-        "The 50 % quantile of latency, milliseconds: from 400 (hospitals 4, protocol.name "
-        "majority, loss 0) to 1000 (hospitals 10, protocol.name scp, loss 0.1)."
+        "The median latency ranges from 400 ms (360 to 440) with hospitals 4, protocol 'majority', "
+        "loss 0 to 1,000 ms (900 to 1,100) with hospitals 10, protocol 'scp', loss 0.1."
     )
 
 
@@ -78,7 +78,7 @@ def test_quantiles_are_drawn_along_the_longest_axis_of_numbers_in_milliseconds()
     choice = one(estimate_parts(typed(quantile_results())))
     assert [values for values, _ in choice.charts] == [("0",), ("0.1",)]
     chart = choice.charts[0][1]
-    assert chart.y.title == "latency, milliseconds"
+    assert chart.y.title == "latency, in ms"
     assert {line.name for line in chart.lines} == {"majority", "scp"}
     assert chart.lines[0].x == (4, 7, 10)
     assert chart.lines[0].y == (400.0, 700.0, 1000.0)

@@ -28,7 +28,9 @@ def test_agreement_gets_no_rate_but_its_attacks_and_a_command_that_searches_on(t
     assert "%" not in printed
     assert "these attacks do not show that safety holds" in printed
     (tmp_path / "study.yaml").write_text(resolved_yaml(study.file))
-    show, _, explore = printed.partition("search on")[2].splitlines()[0].partition("> cell.yaml;")
+    first, second, *_ = printed.partition("search on")[2].splitlines()
+    show = first.removesuffix("> cell.yaml")
+    explore = second.removeprefix("and then")
     (tmp_path / "cell.yaml").write_text(tclearn(*split_command(show)[1:]).stdout)
     done = tclearn(*split_command(explore)[1:], "--limit", "2", cwd=tmp_path)
     assert "2 guided runs: 4 hospitals, 1 Byzantine" in done.stdout

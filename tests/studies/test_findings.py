@@ -45,7 +45,7 @@ def test_batches_are_looked_at_in_order_and_the_last_is_shorter() -> None:
     job.give(1, lines(4, "hhhv"))
     assert (job.count, job.done) == (0, False)
     job.give(0, lines(0, "hhhh"))
-    assert (job.hits, job.count, job.done) == (9, 10, True)
+    assert (job.successes, job.count, job.done) == (9, 10, True)
     assert len(job.lines()) == 10
 
 
@@ -168,7 +168,7 @@ RESULTS: dict[str, Any] = {
     ("expected", "met", "found"),
     [
         ({"at_least": 200}, True, "4 of 4"),
-        ({"where": {"hospitals": 4}, "at_most": "0.24 ms"}, False, "protocol.name=scp: 0.000 s"),
+        ({"where": {"hospitals": 4}, "at_most": "0.24 ms"}, False, "protocol.name=scp: 0.25 ms"),
         (
             {"of": "termination", "at_least": "95 %"},
             False,
@@ -187,7 +187,7 @@ RESULTS: dict[str, Any] = {
                 "based_on": "interval",
             },
             False,
-            "72.2 % to 100.0 %",
+            "72 to 100 %",
         ),
         (
             {

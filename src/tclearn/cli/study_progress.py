@@ -2,16 +2,18 @@
 
 from time import monotonic
 
+from tclearn.formatting.humanize import plural
 from tclearn.studies.axes import name_cell
 from tclearn.studies.family import Cell, Family
+from tclearn.studies.headline import describe_finding
 from tclearn.studies.job import Job
-from tclearn.studies.passes import PASSES, QUICK_PASSES
+from tclearn.studies.passes import list_passes
 from tclearn.studies.plan import StudyPlan
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.scheduler import Progress
 from tclearn.studies.statistics import probes_max
-from tclearn.studies.stopping import choose_stopping_rule
-from tclearn.studies.tables import ROW_COUNT_MAX, threshold_table
+from tclearn.studies.stopping import choose_stopping_rule, limit_rule
+from tclearn.studies.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
 from tclearn.studies.work import SafetyThresholdSearch, Search, Source
 
 from .bar import Bar
@@ -20,23 +22,39 @@ LINE_COUNT_MAX = 60
 """The most lines of a whole study."""
 PROVISIONAL_AFTER_S = 2
 """A study that has run for less prints no provisional table."""
+EARLY_LINE_EVERY_S = 5
+"""Without a terminal, the least time between two lines about an early pass."""
 
 
 class StudyProgress(Progress):
     """Counts replications, weighted by their cost, and prints findings."""
 
     def __init__(self, plan: StudyPlan, progress: Bar, *, quick: bool = False) -> None:
-        self._started_s = monotonic()
-        self._tables_left = len(QUICK_PASSES) - 1 if quick else len(PASSES)
+        self._plan = plan
         self._progress = progress
+        self._task = progress.add_task("starting", total=None)
+        self._started_s = self._spoke_s = monotonic()
+        self._passes = (*list_passes(plan, quick=quick), *([] if quick else [None]))
+        self._result_count = _count_results(plan)
+        self._reset(None)
+
+    def _reset(self, runs_max: int | None) -> None:
+        self._runs_max = runs_max
+        self._expected = {e.number: _count_expected(e, runs_max) for e in self._plan.families}
         self._done_of: dict[int, float] = {}
-        self._expected = {each.number: _count_expected(plan, each) for each in plan.families}
-        total = sum(self._expected.values())
-        self._task = progress.add_task("starting", total=total)
         self._results = 0
-        self._every = -(-_result_count(plan) // LINE_COUNT_MAX)
-        self._searches = plan.searches
         self._replications = 0
+
+    def begin_pass(self, runs_max: int | None) -> None:
+        """Start the bar anew, so that its share and its remaining time are those of this pass."""
+        self._reset(runs_max)
+        self._progress.reset(self._task, total=sum(self._expected.values()))
+
+    def _describe_pass(self) -> str:
+        done = plural(self._replications, "replication")
+        if len(self._passes) == 1 or self._runs_max not in self._passes:
+            return done
+        return f"pass {self._passes.index(self._runs_max) + 1} of {len(self._passes)}, {done}"
 
     def replications(self, cell: Cell, count: int) -> None:
         """Count replications that were computed or loaded."""
@@ -45,38 +63,45 @@ class StudyProgress(Progress):
         before = self._done_of.get(family, 0.0)
         after = min(before + count * _weigh(cell), self._expected[family])
         self._done_of[family] = after
-        self._progress.update(
-            self._task, advance=after - before, description=f"{self._replications} replications"
-        )
+        self._progress.update(self._task, advance=after - before, description=self._describe_pass())
+        is_silent = self._runs_max is not None and not self._progress.console.is_terminal
+        if is_silent and count and monotonic() - self._spoke_s >= EARLY_LINE_EVERY_S:
+            self._spoke_s = monotonic()
+            self._progress.tell(self._describe_pass())
 
     def cell(self, job: Job) -> None:
         """Report a finished cell."""
         cell = job.cell
-        if not self._searches or cell.question.search == "every":
-            rate = f"{job.hits} of {job.count} {cell.question.status}"
+        if not self._plan.searches or cell.question.search == "every":
+            rate = f"{job.successes} of {job.count} {cell.question.status}"
             counted = cell.question.kind in ("rate", "threshold")
-            self._say(name_cell(cell.axes), rate if counted else f"{job.count} replications")
+            self._say(name_cell(cell.axes), rate if counted else "done")
 
     def source(self, source: Source) -> None:
         """Report a finished threshold search, or the finished cells of a family."""
         family = source.family
-        if isinstance(source, Search | SafetyThresholdSearch):
-            before = self._done_of.get(family.number, 0.0)
-            self._progress.update(self._task, advance=self._expected[family.number] - before)
-            self._done_of[family.number] = self._expected[family.number]
+        before = self._done_of.get(family.number, 0.0)
+        self._progress.update(self._task, advance=self._expected[family.number] - before)
+        self._done_of[family.number] = self._expected[family.number]
+        if self._runs_max is None and isinstance(source, Search | SafetyThresholdSearch):
             self._say(name_cell(family.axes), _describe_search(source))
 
     def provisional(self, facts: StudyFacts) -> None:
         """Print the thresholds of an early pass, unless they are the result."""
-        self._tables_left -= 1
-        if self._tables_left >= 0 and monotonic() - self._started_s >= PROVISIONAL_AFTER_S:
+        is_result = self._runs_max == self._passes[-1]
+        if not is_result and monotonic() - self._started_s >= PROVISIONAL_AFTER_S:
             self._progress.tell(f"provisional, with {facts.provisional}:")
-            self._progress.tell(threshold_table(facts, ROW_COUNT_MAX))
+            for line in wrap_prose(describe_finding(facts)):
+                self._progress.tell(line)
+            if facts.thresholds:
+                self._progress.tell(threshold_table(facts, ROW_COUNT_MAX))
 
     def _say(self, where: str, what: str) -> None:
         self._results += 1
-        if self._results % self._every == 0:
-            self._progress.tell(f"{where}: {what}" if where else what)
+        every = -(-self._result_count // LINE_COUNT_MAX)
+        if self._results % every == 0:
+            place = f"[{self._results}/{self._result_count}]"
+            self._progress.tell(f"{place} {where}: {what}" if where else f"{place} {what}")
 
 
 def _describe_search(search: Search | SafetyThresholdSearch) -> str:
@@ -101,16 +126,18 @@ def _weigh(cell: Cell) -> float:
     return float(len(cell.task.scenario.hospitals) ** 2)
 
 
-def _count_expected(plan: StudyPlan, family: Family) -> float:
-    """The estimated cost of a family."""
+def _count_expected(family: Family, runs_max: int | None) -> float:
+    """The estimated cost of a family in one pass."""
     rule = choose_stopping_rule(family)
+    if runs_max is not None:
+        rule = limit_rule(rule, runs_max)
     counts = family.counts or (0,)
     cells = probes_max(0, len(counts) - 1) if family.bisects else len(counts)
     each = rule.least if family.bisects else rule.most
     return float(cells * each) * len(family.task.scenario.hospitals) ** 2
 
 
-def _result_count(plan: StudyPlan) -> int:
-    if plan.families[0].bisects:
+def _count_results(plan: StudyPlan) -> int:
+    if plan.searches and plan.families[0].question.search != "every":
         return len(plan.families)
     return sum(len(family.counts or (0,)) for family in plan.families)

@@ -67,7 +67,7 @@ class Table:
     @property
     def caption(self) -> str:
         """Its title and what it is about, in one line."""
-        return "; ".join(filter(None, (self.title, self.about)))
+        return ". ".join(filter(None, (self.title, self.about)))
 
 
 @dataclass(frozen=True, slots=True)

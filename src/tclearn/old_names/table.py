@@ -72,6 +72,7 @@ MOVED: Final = {
     "ledger.standing": "ledger.reputation",
     "ledger.storage.guards": "ledger.storage.sign_state",
     "ledger.storage.opened_sums": "ledger.storage.decryption_log",
+    "reports.study_finding": "studies.headline",
     "scenarios.adversaries": "simulation.adversaries",
     "scenarios.adversaries.conduct": "simulation.adversaries.fault_model",
     "scenarios.agreement": "simulation.consensus_only",

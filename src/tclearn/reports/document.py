@@ -110,7 +110,7 @@ def _header(page: Page) -> Markup:
     story = tag("p", _typeset(page.story), class_="story") if page.story else None
     words = (
         tag("p", page.description, class_="lead") if page.description else None,
-        None if page.verdict is None else _verdict(page.verdict),
+        None if page.verdict is None or page.verdict.state == "none" else _verdict(page.verdict),
     )
     match page.picture:
         case None:

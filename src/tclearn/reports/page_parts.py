@@ -1,5 +1,6 @@
 """A page as a value: a verdict first, then sections of charts, tables and diagrams."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
@@ -24,8 +25,8 @@ def mark_stated(words: str) -> str:
 class Verdict:
     """The headline of a page."""
 
-    state: Literal["good", "bad", "unsure", "warning"]
-    """As expected, not as expected, undecided, or a warning about the page itself."""
+    state: Literal["good", "bad", "unsure", "warning", "none"]
+    """As expected, not as expected, undecided, a warning about the page, or nothing to show."""
     words: str
     """The verdict in a few words."""
     reason: str
@@ -95,6 +96,8 @@ class Page:
     """The commands, digests and versions that reproduce it."""
     picture: ChainTree | Chart | Choice | Table | None = None
     """The figure or table of the first screen."""
+    extra_charts: tuple[Chart, ...] = ()
+    """Charts that are written as files with the page's own, although it need not show them."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
@@ -105,8 +108,21 @@ def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
 
 def collect_charts(page: Page) -> tuple[Chart, ...]:
     """Every chart of a page, in order."""
+    return unfold_charts((page.picture, *(part for each in page.sections for part in each.parts)))
+
+
+def collect_figures(page: Page) -> tuple[Chart | Diagram, ...]:
+    """Everything that ``--figures`` writes of a page; a figure's key names its file."""
+    shown = collect_charts(page)
+    keys = {chart.key for chart in shown}
+    extra = (chart for chart in page.extra_charts if chart.key not in keys)
+    return (*shown, *extra, *collect_diagrams(page))
+
+
+def unfold_charts(parts: Iterable[Part | None]) -> tuple[Chart, ...]:
+    """The charts among some parts, with all those of each choice."""
     charts: list[Chart] = []
-    for part in (page.picture, *(part for section in page.sections for part in section.parts)):
+    for part in parts:
         if isinstance(part, Choice):
             charts += [chart for _, chart in part.charts]
         elif isinstance(part, Chart):

@@ -4,6 +4,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.captions import capitalise, describe_coverage, name_point, name_statistic
+from tclearn.studies.measures import RATE, find_measure
+from tclearn.studies.measures.notation import format_estimate, format_value
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
 
 from .chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
@@ -26,11 +29,12 @@ from .study_axes import (
     value_words,
     values_of,
 )
-from .study_measures import Scale, meaning_of, other_measures, scale_of, switch_measure, words_of
+from .study_measures import Scale, other_measures, scale_of, switch_measure
 from .study_thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
 """Above this, an integer axis has ticks at round numbers only."""
+_RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
 
 
 def rate_parts(results: StudyFacts) -> Iterator[Part]:
@@ -60,7 +64,7 @@ def _draw_rates(
             continue
         name = line_name(lines, value) or "measured"
         places = tuple(_share(each) if share else position(each, FAULTY) for each in on_line)
-        drawn.append(_draw_measured(name, places, on_line, Scale(1.0, ChartAxis("")), number))
+        drawn.append(_draw_measured(name, places, on_line, _RATES, number))
         # A deterministic prediction would be hidden under the measurement, so it is drawn as a
         # step.
         steps = (
@@ -74,14 +78,14 @@ def _draw_rates(
     of = results.question.of or _find_measure(cells, where)
     return LineChart(
         "rates",
-        make_title(f"How often {of} holds", where, results),
+        make_title(capitalise(name_statistic(results, of)), where, results),
         "Lines between points only guide the eye.",
         ChartAxis(
             "share of faulty hospitals" if share else "faulty hospitals",
             percent=share,
             whole=not share,
         ),
-        ChartAxis("rate", -0.03, 1.05, percent=True),
+        _RATES.axis,
         tuple(drawn),
     )
 
@@ -103,22 +107,16 @@ def _draw_measured(
         series(number),
         low=tuple(scale.of(each.low) for each in estimates),
         high=tuple(scale.of(each.high) for each in estimates),
-        notes=tuple(_describe_estimate(name, each) for each in cells),
+        notes=tuple(_describe_estimate(each, scale) for each in cells),
     )
 
 
-def _describe_estimate(name: str, cell: CellResult) -> str:
-    estimate = cell.estimate
-    axes = ", ".join(f"{axis} {value_words(value)}" for axis, value in cell.axes.items())
-    ends = f"{_format_short(estimate.low)} to {_format_short(estimate.high)}"
-    theory = estimate.theory
-    prediction = "" if theory is None else f"\ntheory {_format_short(theory)}"
-    value = f"{name}: {_format_short(estimate.value)} ({ends})"
-    return f"{value}\n{axes}\n{cell.replications} replications{prediction}"
-
-
-def _format_short(value: float | None) -> str:
-    return "none" if value is None else f"{value:.4g}"
+def _describe_estimate(cell: CellResult, scale: Scale) -> str:
+    """The tooltip of a cell's point or bar."""
+    value = format_estimate(cell.estimate.numbers, scale.quantity)
+    theory = cell.estimate.theory
+    prediction = "" if theory is None else f"\ntheory {format_value(theory, scale.quantity)}"
+    return f"{value}\n{name_point(cell.axes)}\n{cell.replications} replications{prediction}"
 
 
 def _is_deterministic(cells: Sequence[CellResult]) -> bool:
@@ -191,11 +189,12 @@ def estimate_parts(results: StudyFacts) -> Iterator[Part]:
     )
 
 
-def other_parts(results: StudyFacts) -> Iterator[Part]:
-    """Every other measure along the same axis, for the reader to choose."""
+def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Part]:
+    """A choice of charts for the measures that differ between cells and were not asked for."""
     axes = axes_of(results)
     along = along_axis(axes)
-    by_measure = {measure: switch_measure(results, measure) for measure in other_measures(results)}
+    measures = [each for each in other_measures(results) if each not in omitted]
+    by_measure = {measure: switch_measure(results, measure) for measure in measures}
     if along is None or not by_measure or results.thresholds:
         return
     lines = lines_axis(axes, along)
@@ -222,7 +221,7 @@ def _draw_estimates(
         ]
         if not cells:
             continue
-        scale = scale or scale_of(cells[0].estimate.of, results.question.kind)
+        scale = scale or scale_of(cells[0].estimate.of, results.question)
         places = [position(each, along) for each in cells]
         name = line_name(lines, value) or "measured"
         drawn.append(_draw_measured(name, places, cells, scale, number))
@@ -231,7 +230,7 @@ def _draw_estimates(
         return None
     return LineChart(
         "estimates",
-        make_title(_describe_question(results), where, results),
+        make_title(_describe_question(results, where), where, results),
         _describe_intervals(results),
         ChartAxis(along, whole=_are_counts(results, along)),
         scale.axis,
@@ -258,14 +257,14 @@ def _draw_estimate_bars(
         estimates = [each.estimate for each in cells if each is not None]
         if not estimates:
             continue
-        scale = scale or scale_of(estimates[0].of, results.question.kind)
+        scale = scale or scale_of(estimates[0].of, results.question)
         name = line_name(lines, value) or "measured"
         drawn.append(
             Bars(
                 name,
                 tuple(None if each is None else scale.of(each.estimate.value) for each in cells),
                 series(number),
-                tuple("" if each is None else _describe_estimate(name, each) for each in cells),
+                tuple("" if each is None else _describe_estimate(each, scale) for each in cells),
                 tuple(None if each is None else scale.of(each.estimate.low) for each in cells),
                 tuple(None if each is None else scale.of(each.estimate.high) for each in cells),
             )
@@ -274,7 +273,7 @@ def _draw_estimate_bars(
         return None
     return BarChart(
         "estimates",
-        make_title(_describe_question(results), where, results),
+        make_title(_describe_question(results, where), where, results),
         _describe_intervals(results),
         ChartAxis(along),
         scale.axis,
@@ -286,24 +285,17 @@ def _draw_estimate_bars(
 
 def _describe_intervals(results: StudyFacts) -> str:
     question = results.question
-    meaning = meaning_of(question.of)
-    return f"{meaning}Intervals have {percent_of_one(question.confidence, 0)} confidence."
+    sentences = (
+        find_measure(question.of).detail,
+        f"Intervals have {percent_of_one(question.confidence, 0)} confidence.",
+        "" if question.kind == "quantile" else describe_coverage(results, question.of),
+    )
+    return " ".join(filter(None, sentences))
 
 
-def _describe_question(results: StudyFacts) -> str:
-    question = results.question
-    of = words_of(question.of)
-    match question.kind:
-        case "quantile" if (share := question.quantile) is not None:
-            return (
-                f"Median of {of}"
-                if share == 0.5
-                else f"Quantile {percent_of_one(share, 0)} of {of}"
-            )
-        case "mean":
-            return f"Mean of {of}"
-        case _:
-            return f"Rate of {of}"
+def _describe_question(results: StudyFacts, where: Where) -> str:
+    measures = {cell.estimate.of for cell in select_at(results.cells, where)}
+    return capitalise(name_statistic(results, measures.pop() if len(measures) == 1 else None))
 
 
 def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
@@ -324,7 +316,7 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     matching = select_at(results.cells, where)
     if not matching:
         return None
-    scale = scale_of(matching[0].estimate.of, results.question.kind)
+    scale = scale_of(matching[0].estimate.of, results.question)
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
@@ -336,8 +328,10 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     for row in rows:
         cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
         values.append(tuple(scale.of(c.estimate.value) if c else None for c in cells))
-        notes.append(tuple(_describe_estimate(value_words(row), c) if c else "" for c in cells))
-        marks.append(tuple(scale.words(c.estimate.value) if c else "" for c in cells))
+        notes.append(tuple(_describe_estimate(c, scale) if c else "" for c in cells))
+        marks.append(
+            tuple(format_value(c.estimate.value, scale.quantity) if c else "" for c in cells)
+        )
     unit = (
         ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
         if (scale.axis.low is not None)
@@ -346,8 +340,8 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
     return HeatMap(
         "heat",
-        make_title(_describe_question(results), where, results),
-        "The same estimates over two axes.",
+        make_title(_describe_question(results, where), where, results),
+        f"The estimate of each cell, by {down} and {along}.",
         ChartAxis(along),
         ChartAxis(down),
         tuple(map(value_words, columns)),

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.axes import shorten_axis
+from tclearn.studies.captions import describe_coverage, name_point
 from tclearn.studies.overview import lay_out
 from tclearn.studies.results_schema import Curve, StudyFacts
 
@@ -19,7 +19,6 @@ from .study_axes import (
     lines_axis,
     make_title,
     select_at,
-    value_words,
     values_of,
 )
 
@@ -37,7 +36,7 @@ def curve_parts(results: StudyFacts) -> Iterator[Part]:
     lines = lines_axis([each for each in axes if each[0] in methods], "")
     scores = [each for curve in curves for each in (*curve["mean"], *curve["low"], *curve["high"])]
     known = [each for each in _as_shares(scores) if each is not None]
-    y = ChartAxis("score on G", min(known), max(known), percent=True)
+    y = ChartAxis("score on the validation set G", min(known), max(known), percent=True)
     for part in draw_selectable(
         "learning", axes, (lines,), lambda where: _draw(results, where, lines, y)
     ):
@@ -56,12 +55,13 @@ def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) ->
     if not drawn:
         return None
     confidence = percent_of_one(results.question.confidence, 0)
+    coverage = describe_coverage(results, "final_score")
     # A label such as `none` says nothing without the name of its axis.
-    named = {axis: f"{shorten_axis(axis)} {value_words(value)}" for axis, value in where.items()}
+    named = {axis: name_point({axis: value}) for axis, value in where.items()}
     return LineChart(
         "learning",
         make_title("Learning curves", named, results),
-        f"The mean over the seeds, and its {confidence} confidence band.",
+        f"The mean over the seeds, and its {confidence} confidence band. {coverage}".rstrip(),
         ChartAxis("round", whole=True),
         y,
         tuple(drawn),

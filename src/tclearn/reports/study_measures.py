@@ -1,64 +1,38 @@
-"""The display units of a study's measures: shares, milliseconds, kilobytes."""
+"""Puts the measures of a study on the axes of charts."""
 
 from dataclasses import dataclass
 
-from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.measures import MEASURES
-from tclearn.studies.results_schema import StudyFacts
+from tclearn.studies.captions import find_quantity
+from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
+from tclearn.studies.results_schema import QuestionAsked, StudyFacts
 
 from .chart import ChartAxis
 
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """The conversion of a measure to the unit of an axis."""
+    """The axis of a measure in a chart."""
 
-    factor: float
-    """The factor applied to each value."""
+    quantity: Quantity
     axis: ChartAxis
 
     def of(self, value: float | None) -> float | None:
-        """A value on the axis."""
-        return None if value is None else value * self.factor
-
-    def words(self, value: float | None) -> str:
-        """Format a value."""
+        """Convert a stored value to its place on the axis; an axis in percent takes fractions."""
         if value is None:
-            return "-"
-        scaled = value * self.factor
-        return percent_of_one(scaled) if self.axis.percent else f"{scaled:.4g}"
+            return None
+        return value / self.quantity.most if self.axis.percent else value * self.quantity.factor
 
 
-def scale_of(measure: str | None, kind: str) -> Scale:
-    """The scale of a measure, by the kind of question."""
-    definition = MEASURES.get(measure or "")
-    name = words_of(measure)
-    if kind in ("rate", "threshold") or (definition is not None and definition.kind == "status"):
-        return Scale(1.0, ChartAxis(f"rate of {name}", 0.0, 1.02, percent=True))
-    match "" if definition is None else definition.unit:
-        case "us":
-            return Scale(1e-3, ChartAxis(f"{name}, milliseconds"))
-        case "ppm":
-            return Scale(1e-6, ChartAxis(name, percent=True))
-        case "bytes":
-            return Scale(1e-6, ChartAxis(f"{name}, megabytes"))
-        case unit:
-            return Scale(1.0, ChartAxis(f"{name}, {unit}" if unit else name))
-
-
-def words_of(measure: str | None) -> str:
-    """The name of a measure without its unit, which is shown elsewhere."""
-    definition = MEASURES.get(measure or "")
-    unit = "" if definition is None else definition.unit
-    return (measure or "the measure").removesuffix(f"_{unit}").replace("_", " ")
-
-
-def meaning_of(measure: str | None) -> str:
-    """The definition of a measure, as a sentence with a trailing space; empty if unknown."""
-    definition = MEASURES.get(measure or "")
-    return (
-        "" if definition is None else f"{definition.meaning[:1].upper()}{definition.meaning[1:]}. "
-    )
+def scale_of(of: str, question: QuestionAsked) -> Scale:
+    """The scale on which the answers to a question about a measure are drawn."""
+    measure = find_measure(of)
+    quantity = find_quantity(question, of)
+    name = f"rate of {measure.heading}" if measure.kind == "status" else measure.heading
+    if quantity == RATE:
+        return Scale(quantity, ChartAxis(name, 0.0, 1.02, percent=True))
+    if quantity.shown_unit in ("", "%"):
+        return Scale(quantity, ChartAxis(name, percent=bool(quantity.shown_unit)))
+    return Scale(quantity, ChartAxis(f"{name}, in {quantity.shown_unit}"))
 
 
 def other_measures(results: StudyFacts) -> list[str]:
@@ -72,9 +46,9 @@ def other_measures(results: StudyFacts) -> list[str]:
 
 
 def switch_measure(results: StudyFacts, measure: str) -> StudyFacts:
-    """The same results, as if the question were the mean or rate of another measure."""
+    """Restate a study's results as if it had asked for the mean or rate of another measure."""
     kind = "rate" if MEASURES[measure].kind == "status" else "mean"
-    question = results.question.model_copy(update={"kind": kind, "of": measure})
+    question = results.question.model_copy(update={"kind": kind, "of": measure, "status": "held"})
     cells = [
         cell.model_copy(update={"estimate": cell.estimate_measure(measure)})
         for cell in results.cells

@@ -3,22 +3,28 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from tclearn.formatting.humanize import describe_threshold, or_dash, percent_of_one, plural
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 from tclearn.ledger.errors import StoreError
+from tclearn.studies.headline import describe_finding
+from tclearn.studies.measures import find_measure
 from tclearn.studies.overview import has_overview, mean_table, overview_tables
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.store import SUMMARY_FILE, read_json
-from tclearn.studies.tables import ROW_COUNT_MAX, Notation, cell_table, threshold_table
+from tclearn.studies.tables import (
+    ROW_COUNT_MAX,
+    THRESHOLD_LEGEND,
+    cell_table,
+    threshold_table,
+    worst_table,
+)
 
 from .chart import Chart
-from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict
+from .page_parts import Absent, Choice, Page, PageSection, Part, Verdict, unfold_charts
 from .sequence.replications import failure_sections
 from .study_charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .study_curves import curve_parts
-from .study_finding import describe_finding
-from .study_measures import scale_of, words_of
 from .study_thresholds import threshold_parts
 
 CELLS_MAX = 2000
@@ -47,9 +53,11 @@ def study_page(study: StudyResults) -> Page:
     curves = list(rate_parts(results))
     tables = list(overview_tables(results)) if _leads_with_table(results) else []
     # Where scores are compared, tables say what a heat map and dozens of charts would.
-    compares_scores = bool(tables) and scale_of(results.question.of, "mean").axis.percent
+    compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
     estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
     picture = tables.pop(0) if tables else _take_figure(thresholds or curves or estimates)
+    if worst := worst_table(results):
+        tables.insert(0, worst)
     sections = []
     if compares_scores and (learning := tuple(curve_parts(results))):
         words = (
@@ -58,7 +66,9 @@ def study_page(study: StudyResults) -> Page:
         )
         sections.append(PageSection("learning-curves", "Learning curves", words, learning))
     if tables:
-        words = "What the means are compared with."
+        words = (
+            "These tables compare the cells with each other, or with training outside a coalition."
+        )
         sections.append(PageSection("comparisons", "Comparisons", words, tuple(tables)))
     if results.thresholds:
         words = (
@@ -76,11 +86,8 @@ def study_page(study: StudyResults) -> Page:
     if estimates:
         words = "The estimate for each cell, plotted along the axes of the study."
         sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
-    words = "The expectations of the study's author, compared with the results."
-    words += "".join(f" {each}." for each in results.notes)
-    sections.append(
-        PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
-    )
+    if results.expectations or results.notes:
+        sections.append(_make_expectations(results))
     sections += failure_sections(study)
     others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
     if others:
@@ -88,7 +95,10 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("measures", "Other measures", words, others))
     sections.append(
         PageSection(
-            "cells", "Cells", "All points of the parameter grid.", (_tabulate_cells(results),)
+            "cells",
+            "Cells",
+            "A cell is one combination of the axes, and a replication is one of its runs.",
+            (_tabulate_cells(results),),
         )
     )
     return Page(
@@ -101,7 +111,20 @@ def study_page(study: StudyResults) -> Page:
         tuple(sections),
         tuple(_read_provenance(study)),
         picture,
+        extra_charts=_draw_extra_charts(results),
     )
+
+
+def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
+    """The charts that ``--figures`` writes even if the page has tables in their place."""
+    # The files are numbered, and release 0.3.0 counted them without the AUROC.
+    return unfold_charts((*heat_map_parts(results), *other_parts(results, ["test_auroc"])))
+
+
+def _make_expectations(results: StudyFacts) -> PageSection:
+    words = "The expectations of the study's author, compared with the results."
+    words += "".join(f" {each}." for each in results.notes)
+    return PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
 
 
 def _leads_with_table(results: StudyFacts) -> bool:
@@ -128,7 +151,7 @@ def _make_verdict(results: StudyFacts) -> Verdict:
     expected = results.expectations
     met = sum(each.met for each in expected)
     if not expected:
-        return Verdict("unsure", "No expectations", "The study only reports its results.")
+        return Verdict("none", "No expectations", "The study only reports its results.")
     if results.as_expected:
         count = f"{met} of {plural(len(expected), 'expectation')} met"
         first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
@@ -143,7 +166,7 @@ def _make_verdict(results: StudyFacts) -> Verdict:
 def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     question = results.question
     of = question.of
-    yield "question", f"{question.kind} of {words_of(of)}" if of else question.kind
+    yield "question", f"{question.kind} of {of}" if of else question.kind
     yield "fidelity", results.fidelity
     yield "cells", str(len(results.cells))
     yield "replications", str(sum(each.replications for each in results.cells))
@@ -192,16 +215,21 @@ def _tabulate_thresholds(results: StudyFacts) -> Part:
     rows = [
         (
             *row,
-            Span(or_dash(each.located), number=True),
             Span(_format_share(each.located_fraction), number=True),
-            describe_threshold(each.interval, provisional=bool(each.provisional)),
             Span(str(each.replications), number=True),
             each.provisional or each.note,
         )
         for row, each in zip(table.rows, results.thresholds, strict=True)
     ]
-    columns = (*table.columns, "located", "of all", "between", "replications", "note")
-    return Table(columns, rows, key="thresholds", title="Every threshold", filtered=len(rows) > 12)
+    columns = (*table.columns, "tolerated share", "replications", "note")
+    return Table(
+        columns,
+        rows,
+        key="thresholds",
+        title="Every threshold",
+        about=THRESHOLD_LEGEND,
+        filtered=len(rows) > 12,
+    )
 
 
 def _format_share(value: float | None) -> str:
@@ -209,14 +237,9 @@ def _format_share(value: float | None) -> str:
 
 
 def _tabulate_cells(results: StudyFacts) -> Part:
-    count, kind = len(results.cells), results.question.kind
+    count = len(results.cells)
     if not count:
         return Absent("Cells", "none is done")
-    notation = Notation(
-        measure=lambda of: scale_of(of, kind).axis.title,
-        value=lambda number, of: scale_of(of, kind).words(number),
-        right_aligned=True,
-    )
-    table = cell_table(results, CELLS_MAX, notation)
-    about = f"The first {CELLS_MAX} of {count}." if count > CELLS_MAX else ""
-    return replace(table, key="cells", about=about, filtered=True)
+    table = cell_table(results, CELLS_MAX)
+    limit = f" These are the first {CELLS_MAX} of {count} cells." if count > CELLS_MAX else ""
+    return replace(table, key="cells", about=(table.about + limit).strip(), filtered=True)

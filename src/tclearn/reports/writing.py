@@ -11,7 +11,7 @@ from tclearn.simulation.runs.errors import ReportError
 from .console.report import build_page, detect_result_kind
 from .document import render
 from .drawing import write_figures
-from .page_parts import Page, collect_charts, collect_diagrams
+from .page_parts import Page, collect_figures
 
 FigureFormat = Literal["svg", "pdf", "png"]
 
@@ -56,7 +56,7 @@ def write_result_page(
     if figures is not None:
         progress("drawing figures")
         try:
-            drawn = write_figures((*collect_charts(page), *collect_diagrams(page)), figures, form)
+            drawn = write_figures(collect_figures(page), figures, form)
         except OSError as error:
             raise cannot_write(Path(error.filename or figures), error, "--figures") from None
     return WrittenPage(page=page, kind=kind, file=file, size_bytes=size_bytes, figures=drawn)

@@ -112,8 +112,8 @@ def format_label(value: object) -> str:
 
 
 def shorten_axis(axis: str) -> str:
-    """The last key of an axis, for a heading."""
-    return axis.rpartition(".")[2]
+    """The last key of an axis, for a heading; `protocol.name` is headed `protocol`."""
+    return axis.removesuffix(".name").removesuffix(".kind").rpartition(".")[2]
 
 
 def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:

@@ -5,12 +5,14 @@ Replication i has the same seed in every cell, so a difference by seed cancels t
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from statistics import fmean
 from typing import TypeAlias
 
 from .claims import Label
 from .estimates import Rows, difference, summarise_mean
 from .family import Cell
+from .measures import MEASURES
 from .results_schema import WorstCell
 from .statistics import Interval
 
@@ -31,22 +33,32 @@ class Comparisons:
         return () if other is None else self._rows_of(other)
 
     def paired(
-        self, of: str, first: Mapping[str, Label], second: Mapping[str, Label]
+        self,
+        of: str,
+        first: Mapping[str, Label],
+        second: Mapping[str, Label],
+        confidence: float | None = None,
     ) -> Interval | None:
-        """The interval of a measure in one cell minus that in another, given by their axes."""
+        """The interval of a measure in one cell minus that in another, given by their axes.
+
+        Its confidence is the question's, unless another is given.
+        """
         one, other = self._cells[_place(first)], self._cells[_place(second)]
+        if confidence is not None:
+            one = replace(one, question=replace(one.question, confidence=confidence))
         return difference(of, one, self._rows_of(one), self._rows_of(other))[1]
 
     def worst(self, axis: str) -> list[WorstCell]:
-        """The cell with the lowest mean along an axis, for all values of the others; best first.
+        """The cell with the worst mean along an axis, for all values of the others; best first.
 
-        The minimum of noisy means is biased downwards. The cell is therefore chosen on the even
+        The worst of several noisy means is biased. The cell is therefore chosen on the even
         replications, and its mean is that of the odd ones.
         """
         groups: dict[_Place, list[tuple[float, Cell]]] = defaultdict(list)
         for cell in self._cells.values():
             if choosing := [row[cell.question.of] for row in self._measured(cell)[::2]]:
-                groups[_place({**cell.axes, axis: ""})].append((fmean(choosing), cell))
+                merit = MEASURES[cell.question.of].sign * fmean(choosing)
+                groups[_place({**cell.axes, axis: ""})].append((merit, cell))
         worst: list[WorstCell] = []
         for group in groups.values():
             _, cell = min(group, key=lambda each: each[0])
@@ -63,7 +75,7 @@ class Comparisons:
                     "replications": len(held_out),
                 }
             )
-        return sorted(worst, key=lambda each: -(each["value"] or 0))
+        return sorted(worst, key=lambda each: -MEASURES[each["of"]].sign * (each["value"] or 0))
 
     def _measured(self, cell: Cell) -> Rows:
         return [row for row in self._rows_of(cell) if row[cell.question.of] is not None]

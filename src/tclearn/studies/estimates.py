@@ -113,9 +113,11 @@ def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellE
     interval: Interval | None
     match question.kind if question.margin_ppm is None else "mean":
         case "rate" | "threshold":
-            hits = sum(row[question.of] == question.status for row in rows)
-            value: float | None = hits / len(rows) if rows else None
-            interval = bound_rate(question.of, question, rows, hits, sequential=stops_early(family))
+            successes = sum(row[question.of] == question.status for row in rows)
+            value: float | None = successes / len(rows) if rows else None
+            interval = bound_rate(
+                question.of, question, rows, successes, sequential=stops_early(family)
+            )
             theory = predict_cell(cell)
         case "mean":
             mean = summarise_mean(question.of, cell, rows)
@@ -160,19 +162,19 @@ def difference(
 
 
 def bound_rate(
-    of: str, question: Question, rows: Rows, hits: int, *, sequential: bool
+    of: str, question: Question, rows: Rows, successes: int, *, sequential: bool
 ) -> Interval | None:
     """The interval of a cell's rate; None if the runs estimate no rate."""
     if not question.has_rates:
         return None
     count = len(rows)
-    if question.breaks_once and hits == count:
-        hits = count = _count_evidence(rows, of, 0)
-    return estimate_rate_interval(of, question, hits, count, sequential=sequential)
+    if question.breaks_once and successes == count:
+        successes = count = _count_evidence(rows, of, 0)
+    return estimate_rate_interval(of, question, successes, count, sequential=sequential)
 
 
 def estimate_rate_interval(
-    of: str, question: Question, hits: int, count: int, *, sequential: bool
+    of: str, question: Question, successes: int, count: int, *, sequential: bool
 ) -> Interval:
     """Return the interval of a rate: the same wherever it is shown.
 
@@ -181,10 +183,10 @@ def estimate_rate_interval(
     names.
     """
     if sequential:
-        return rate_sequence(hits, count, question.confidence)
+        return rate_sequence(successes, count, question.confidence)
     if of in SAFETY or question.method == "clopper-pearson":
-        return rate_interval(hits, count, question.confidence, "clopper-pearson")
-    return rate_interval(hits, count, question.confidence, "wilson")
+        return rate_interval(successes, count, question.confidence, "clopper-pearson")
+    return rate_interval(successes, count, question.confidence, "wilson")
 
 
 def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellResult:

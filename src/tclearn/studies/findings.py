@@ -5,18 +5,18 @@ from math import isclose
 from typing import Final, Literal
 
 from tclearn.config.units import PPM
-from tclearn.formatting.humanize import describe_threshold, percent_of_one
+from tclearn.formatting.humanize import describe_threshold
 
 from .axes import matches, name_cell
 from .claims import Bound, Expectation, Label, OtherCells, ThresholdClaim
-from .measures import MEASURES
+from .measures import MEASURES, find_measure
+from .measures.notation import format_interval, format_value
 from .results_schema import CellEstimate, CellResult, ExpectationResult, StudyFacts, ThresholdResult
 from .statistics import Interval
 
 SHOWN_MAX: Final = 3
 """The most cells that a sentence names."""
 
-_UNIT_US: Final = 1_000_000
 
 _Where = Mapping[str, Label | tuple[Label, ...]]
 """The values of axes that select cells."""
@@ -138,10 +138,10 @@ def _compute_p_value(cell: CellResult) -> float:
     from scipy.stats import binomtest
 
     count, rate = cell.replications, cell.estimate.theory or 0
-    hits = round((cell.estimate.value or 0) * count)
+    successes = round((cell.estimate.value or 0) * count)
     if rate <= 0 or rate >= 1:
-        return float(hits == round(rate * count))
-    return float(binomtest(hits, count, rate).pvalue)
+        return float(successes == round(rate * count))
+    return float(binomtest(successes, count, rate).pvalue)
 
 
 def _judge_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
@@ -208,7 +208,7 @@ def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> 
             by = (
                 ""
                 if expected.by is None
-                else f" by {_format_value(_scale_bound(expected.by, of), of)}"
+                else f" by {_format_gap(_scale_bound(expected.by, of), of)}"
             )
             words = f"{word} than{_describe_where(other.where)}{by}"
             side: Literal["less", "more"] = "less" if word == "less" else "more"
@@ -263,7 +263,7 @@ def _compare_cells(
             means = results.question.kind == "mean" and of == theirs.of
             if means and not exact and (gap := paired(of, cell.axes, against.axes)):
                 least = -gap.high if side == "less" else gap.low
-                ends = f"{_format_value(gap.low, of)} to {_format_value(gap.high, of)}"
+                ends = format_interval(gap.low, gap.high, find_measure(of).quantity.difference)
                 words = f"paired difference {ends}"
                 yield (
                     least > 0 and least >= _scale_bound(expected.by, of),
@@ -313,10 +313,8 @@ def _format_bracket(threshold: ThresholdResult) -> str:
 
 
 def _scale_bound(bound: Bound | None, of: str) -> float:
-    """A bound in the unit of a measure: of scores it is a fraction, and they are millionths."""
-    measure = MEASURES.get(of)
-    in_ppm = measure is not None and measure.unit == "ppm"
-    return (bound or 0.0) * (PPM if in_ppm else 1)
+    """Convert a bound to the unit of the rows, which have scores in millionths."""
+    return (bound or 0.0) * (PPM if find_measure(of).unit == "ppm" else 1)
 
 
 def _describe_estimate(estimate: CellEstimate, based_on: str) -> str:
@@ -327,23 +325,15 @@ def _describe_estimate(estimate: CellEstimate, based_on: str) -> str:
         return (
             f"{_format_value(estimate.value, of)}, without an interval (too few different values)"
         )
-    return f"{_format_value(estimate.low, of)} to {_format_value(estimate.high, of)}"
+    return format_interval(estimate.low, estimate.high, find_measure(of).quantity)
 
 
 def _format_value(value: Bound | None, of: str | None) -> str:
-    """A value as people read it."""
-    if value is None:
-        return "none"
-    measure = MEASURES.get(of or "")
-    if measure is not None and measure.kind == "status":
-        return percent_of_one(value)
-    match "" if measure is None else measure.unit:
-        case "us":
-            return f"{value / _UNIT_US:.3f} s"
-        case "ppm":
-            return percent_of_one(value / _UNIT_US)
-        case unit:
-            return f"{value:g} {unit}".rstrip()
+    return "none" if value is None else format_value(value, find_measure(of).quantity)
+
+
+def _format_gap(value: float, of: str) -> str:
+    return format_value(value, find_measure(of).quantity.difference)
 
 
 def _summarise_met(findings: Sequence[str]) -> str:

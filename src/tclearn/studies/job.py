@@ -7,7 +7,7 @@ from itertools import takewhile
 
 from .estimates import Rows
 from .family import Cell
-from .stopping import Rule, count_hits
+from .stopping import Rule, count_successes
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,8 +31,8 @@ class Job:
         self.cell = cell
         self.rule = rule
         """When it has enough replications."""
-        self.hits = 0
-        """In how many replications, of those looked at, the measure is what is counted."""
+        self.successes = 0
+        """The examined replications that `count_successes` counts."""
         self.count = 0
         """The number of replications examined."""
         self.done = False
@@ -66,8 +66,8 @@ class Job:
             rows = [json.loads(line) for line in self._results[self._looked]]
             self._looked += 1
             self.count += len(rows)
-            self.hits += count_hits(rows, self.cell.question)
-            self.done = self.rule.enough(self.hits, self.count)
+            self.successes += count_successes(rows, self.cell.question)
+            self.done = self.rule.enough(self.successes, self.count)
 
     def recover(self, stored: Mapping[int, bytes]) -> int:
         """Take what is kept of an earlier run; return the replications of its whole batches."""

@@ -14,10 +14,10 @@ s^2 / J plus the covariance of two seeds, and that depends on the origin of the 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import hypot, inf, sqrt
-from statistics import fmean, pvariance
+from statistics import fmean
 from typing import Any, TypeAlias
 
-from .measures import JACKKNIFE, MEASURES, SAMPLING, upper_bound
+from .measures import JACKKNIFE, MEASURES, SAMPLING, Measure, Quantity
 from .results_schema import Origin, PatientSet
 from .statistics import Interval, mean_interval, t_quantile
 
@@ -52,7 +52,7 @@ def estimate_mean(of: str, rows: Rows, confidence: float) -> Mean:
     """Estimate the mean of a measure from the runs that have a value of it."""
     measured = [row for row in rows if row.get(of) is not None]
     values = [row[of] for row in measured]
-    return _estimate(of, values, [measured], confidence, upper_bound(_strip_site(of)))
+    return _estimate(of, values, [measured], confidence, _define(of).quantity)
 
 
 def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) -> Mean:
@@ -63,14 +63,15 @@ def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) ->
         if one.get(of) is not None and other.get(of) is not None
     ]
     gaps = [one[of] - other[of] for one, other in pairs]
-    return _estimate(of, gaps, list(zip(*pairs, strict=True)), confidence, most=None)
+    sides = list(zip(*pairs, strict=True))
+    return _estimate(of, gaps, sides, confidence, _define(of).quantity.difference)
 
 
 def _estimate(
-    of: str, values: Sequence[float], sides: Sequence[Rows], confidence: float, most: float | None
+    of: str, values: Sequence[float], sides: Sequence[Rows], confidence: float, quantity: Quantity
 ) -> Mean:
     """Estimate the mean of values that come from one cell's runs, or from the pairs of two."""
-    set_name = MEASURES[_strip_site(of)].measured_on
+    set_name = _define(of).measured_on
     sets = [each for rows in sides if (each := describe_set(rows, set_name))]
     origin = sets[0]["origin"] if sets else None
     if len(values) < 2:
@@ -78,11 +79,14 @@ def _estimate(
     value = fmean(values)
     split = [each for each in sets if each["origin"] == "split"]
     reuse = max((each["patients"] / each["other_patients"] for each in split), default=0.0)
+    most = quantity.most if quantity.least == 0 and quantity.most < inf else None
     here = mean_interval(values, confidence, most=most)
     interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else here
     if radius := _bound_patient_error(of, sides, confidence):
-        interval = _widen(interval or Interval(value, value), value, radius, most)
-    return Mean(value, None if origin == "generated" else here, interval, origin)
+        interval = _widen(interval or Interval(value, value), value, radius)
+    if origin == "generated":
+        here = None
+    return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin)
 
 
 def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:
@@ -117,18 +121,25 @@ def _estimate_covariance(table: _Jackknife) -> float:
 
 def _estimate_variance(scores: Sequence[float]) -> float:
     """The jackknife's variance of a score, from its values without each group of patients."""
-    return (len(scores) - 1) * pvariance(scores)
+    middle = fmean(scores)
+    return (len(scores) - 1) * fmean([(each - middle) ** 2 for each in scores])
 
 
-def _widen(interval: Interval, value: float, radius: float, most: float | None) -> Interval | None:
+def _widen(interval: Interval, value: float, radius: float) -> Interval | None:
     """Add an independent error to both sides of an interval; None if the error has no bound."""
     if radius == inf:
         return None
     low = value - hypot(value - interval.low, radius)
     high = value + hypot(interval.high - value, radius)
-    return Interval(low, high) if most is None else Interval(max(0.0, low), min(most, high))
+    return Interval(low, high)
 
 
-def _strip_site(of: str) -> str:
-    """The measure of a column such as `test_score.north`."""
-    return of.partition(".")[0]
+def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
+    if interval is None:
+        return None
+    return Interval(max(interval.low, quantity.least), min(interval.high, quantity.most))
+
+
+def _define(of: str) -> Measure:
+    """The measure of a column, which may be that of a site: `test_score.north`."""
+    return MEASURES[of.partition(".")[0]]

@@ -1,23 +1,21 @@
 """The leading table of a study of means: methods in rows, attacks in columns, mean ± interval."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from math import floor, log10
 from typing import Final
 
-from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.formatting.parts import Span, Table, Text, strip_styles
-from tclearn.simulation.runs.summary_parts.performance import name_metric
 
-from .axes import FAULTY_AXIS, format_label, name_cell, shorten_axis
-from .measures import BESIDE, MEASURES
+from .axes import format_label, shorten_axis
+from .captions import capitalise, describe_means, is_name, name_measure, name_point
+from .measures import BESIDE, Quantity, find_measure
+from .measures.notation import format_compactly
+from .ranking import find_attack_axes, is_poisoned, list_varying_axes
 from .results_schema import CellResult, Estimate, StudyFacts
 
 TERMINAL_WIDTH: Final = 80
 """A wider table is printed in blocks of columns."""
 _GAP: Final = 2
-_UNITS: Final[Mapping[str, tuple[str, float]]] = {"ppm": ("%", 1e-4), "us": ("s", 1e-6)}
-"""The unit in which a table shows a measure, and the factor that converts to it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,25 +48,16 @@ def has_overview(results: StudyFacts) -> bool:
 
 def lay_out(results: StudyFacts) -> Layout:
     """Choose the axes of the rows and of the columns."""
-    varying = [axis.name for axis in results.axes if len(axis.values) > 1]
-    attack = _choose_attack_axis(varying, results.question.worst_over)
+    varying = list_varying_axes(results)
+    attack = (*find_attack_axes(results), varying[-1])[0] if len(varying) > 1 else None
     methods = tuple(name for name in varying if name != attack)
     if attack is None:
         return Layout(methods, None, ("mean",))
     is_attacked: dict[str, bool] = {}
     for cell in results.cells:
         label = format_label(cell.axes[attack])
-        poisoned_count = cell.measures.get("poisoned_count", {}).get("max")
-        is_attacked[label] = is_attacked.get(label, False) or bool(poisoned_count)
+        is_attacked[label] = is_attacked.get(label, False) or is_poisoned(cell)
     return Layout(methods, attack, tuple(sorted(is_attacked, key=is_attacked.__getitem__)))
-
-
-def _choose_attack_axis(varying: Sequence[str], worst_over: str | None) -> str | None:
-    if len(varying) < 2:
-        return None
-    named = [name for name in varying if "attack" in name.lower()]
-    candidates = (worst_over, *named, FAULTY_AXIS, varying[-1])
-    return next(name for name in candidates if name in varying)
 
 
 def overview_tables(results: StudyFacts) -> Iterator[Table]:
@@ -76,18 +65,36 @@ def overview_tables(results: StudyFacts) -> Iterator[Table]:
     of = results.question.of or ""
     yield mean_table(results, of)
     if any(cell.difference for cell in results.cells):
-        differences = _tabulate(results, of, lambda cell: cell.difference)
-        title = f"minus {name_cell(results.question.against)}, paired by seed"
-        yield replace(differences, key="differences", title=title)
+        quantity = find_measure(of).quantity.difference
+        differences = _tabulate(results, quantity, lambda cell: cell.difference)
+        name = (
+            f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
+        )
+        about = "The runs are paired by seed."
+        yield replace(differences, key="differences", title=_entitle(name, quantity), about=about)
     if baselines := _tabulate_baselines(results):
         yield baselines
 
 
 def mean_table(results: StudyFacts, of: str) -> Table:
     """The table of the means of one measure."""
-    table = _tabulate(results, of, lambda cell: _read_mean(cell, of))
-    title = _name_measure(results, of)
-    return replace(table, key=f"mean-{of}", title=title, about=_describe_intervals(results))
+    measure = find_measure(of)
+    table = _tabulate(results, measure.quantity, lambda cell: cell.read_mean(of))
+    has_gaps = any(cell.read_mean(of)["value"] is None for cell in results.cells)
+    sentences = (
+        measure.detail,
+        f"{capitalise(measure.better)} is better." if measure.better else "",
+        describe_means(results, of),
+        "A dash means that no run had anything to measure." if has_gaps else "",
+    )
+    title = _entitle(name_measure(results, of), measure.quantity)
+    return replace(table, key=f"mean-{of}", title=title, about=" ".join(filter(None, sentences)))
+
+
+def _entitle(name: str, quantity: Quantity) -> str:
+    """The title of a table, with the unit that its entries leave out."""
+    has_unit = quantity.shown_unit and not quantity.is_rate
+    return capitalise(f"{name}, in {quantity.shown_unit}" if has_unit else name)
 
 
 def split_columns(table: Table) -> Iterator[Table]:
@@ -106,13 +113,15 @@ def split_columns(table: Table) -> Iterator[Table]:
         yield Table([table.columns[at] for at in block], rows)
 
 
-def _tabulate(results: StudyFacts, of: str, read: Callable[[CellResult], Estimate | None]) -> Table:
+def _tabulate(
+    results: StudyFacts, quantity: Quantity, read: Callable[[CellResult], Estimate | None]
+) -> Table:
     layout = lay_out(results)
     by_row: dict[tuple[str, ...], dict[str, Estimate | None]] = {}
     for cell in results.cells:
         by_row.setdefault(layout.row_of(cell), {})[layout.column_of(cell)] = read(cell)
     rows: list[list[Text]] = [
-        [*labels, *(_format_estimate(estimates.get(column), of) for column in layout.columns)]
+        [*labels, *(_format_estimate(estimates.get(column), quantity) for column in layout.columns)]
         for labels, estimates in by_row.items()
     ]
     headings = [_name_column(layout.attack, label) for label in layout.columns]
@@ -125,17 +134,17 @@ def _name_column(axis: str | None, label: str) -> str:
         return label
     if label == "none":
         return f"no {shorten_axis(axis)}"
-    is_word = label[:1].isalpha() and label not in ("true", "false")
-    return label if is_word else f"{shorten_axis(axis)} {label}"
+    return label if is_name(label) else f"{shorten_axis(axis)} {label}"
 
 
 def _tabulate_baselines(results: StudyFacts) -> Table | None:
     """The baselines that were trained, with rows only for the axes on which they depend."""
     of = results.question.of or ""
+    quantity = find_measure(of).quantity
     headings = {
         name: heading
         for name, heading in BESIDE.get(of, {}).items()
-        if any(_read_mean(cell, name)["value"] is not None for cell in results.cells)
+        if any(cell.read_mean(name)["value"] is not None for cell in results.cells)
     }
     if not headings:
         return None
@@ -143,7 +152,7 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
     def group(axes: Sequence[str]) -> dict[tuple[str, ...], set[tuple[Span, ...]]]:
         groups: dict[tuple[str, ...], set[tuple[Span, ...]]] = {}
         for cell in results.cells:
-            scores = tuple(_format_estimate(_read_mean(cell, name), of) for name in headings)
+            scores = tuple(_format_estimate(cell.read_mean(name), quantity) for name in headings)
             groups.setdefault(_label_cell(cell, axes), set()).add(scores)
         return groups
 
@@ -154,57 +163,14 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
             axes = others
     rows: list[list[Text]] = [[*labels, *scores.pop()] for labels, scores in group(axes).items()]
     columns = [*map(shorten_axis, axes), *headings.values()]
-    return Table(columns, rows, key="baselines", title="baselines, without a coalition")
+    title = _entitle("score of the baselines on the test set T", quantity)
+    about = "The baselines train without a coalition. G is the shared validation set."
+    return Table(columns, rows, key="baselines", title=title, about=about)
 
 
 def _label_cell(cell: CellResult, axes: Sequence[str]) -> tuple[str, ...]:
     return tuple(format_label(cell.axes[name]) for name in axes)
 
 
-def _read_mean(cell: CellResult, of: str) -> Estimate:
-    mean = cell.estimate if of == cell.estimate.of else cell.estimate_measure(of)
-    return {"value": mean.value, "low": mean.low, "high": mean.high}
-
-
-def _find_unit(of: str) -> tuple[str, float]:
-    unit = MEASURES[of].unit if of in MEASURES else ""
-    return _UNITS.get(unit, (unit, 1.0))
-
-
-def _format_estimate(estimate: Estimate | None, of: str) -> Span:
-    """A mean ± the longer side of its interval, so that the printed range covers the interval."""
-    if estimate is None or estimate["value"] is None:
-        return Span("-", number=True)
-    unit, factor = _find_unit(of)
-    value = estimate["value"]
-    decimals = 1 if unit == "%" else _count_decimals(value * factor)
-    text = f"{value * factor:z,.{decimals}f}"
-    if estimate["low"] is not None and estimate["high"] is not None:
-        side = max(value - estimate["low"], estimate["high"] - value)
-        text += f" ± {side * factor:,.{decimals}f}"
-    return Span(text, number=True)
-
-
-def _count_decimals(value: float) -> int:
-    """The decimals that give four significant digits."""
-    return max(0, 3 - floor(log10(abs(value)))) if value else 0
-
-
-def _name_measure(results: StudyFacts, of: str) -> str:
-    meaning = MEASURES[of].meaning if of in MEASURES else ""
-    metric, *others = {cell.metric for cell in results.cells}
-    if of == "test_score" and metric is not None and not others:
-        meaning = f"{name_metric(metric)} of the final model on the test set T"
-    unit, _ = _find_unit(of)
-    name = f"{of} in {unit}" if unit else of
-    return f"{name}: {meaning}" if meaning else name
-
-
-def _describe_intervals(results: StudyFacts) -> str:
-    counts = sorted({cell.replications for cell in results.cells})
-    seeds = plural(counts[-1], "seed")
-    if len(counts) > 1:
-        seeds = f"{counts[0]} to {seeds}"
-    if all(cell.estimate.low is None for cell in results.cells):
-        return f"mean of {seeds}, without an interval"
-    return f"mean ± {percent_of_one(results.question.confidence, 0)} confidence interval, {seeds}"
+def _format_estimate(estimate: Estimate | None, quantity: Quantity) -> Span:
+    return Span("-" if estimate is None else format_compactly(estimate, quantity), number=True)

@@ -18,11 +18,12 @@ from .scheduler import Progress, execute_plan
 from .stopping import choose_stopping_rule
 from .store import StudyDirectory
 from .summary import summarise_rows
+from .work import Source
 
 QUICK_PASSES: Final = (1, 2)
 """The most runs of a probe in each pass of a quick study."""
 PASSES: Final = (*QUICK_PASSES, 16)
-"""The same before the last pass of a whole study."""
+"""The most runs of a probe in each early pass of a whole study."""
 
 
 def list_passes(plan: StudyPlan, *, quick: bool) -> tuple[int, ...]:
@@ -43,6 +44,7 @@ def run_pass(
     runs_max: int,
 ) -> StudyFacts | None:
     """Locate every threshold with at most `runs_max` runs of a probe; None if it was stopped."""
+    progress.begin_pass(runs_max)
     collector = _Collector(progress)
     if not execute_plan(plan, directory, identity, engine, collector, stop, runs_max):
         return None
@@ -50,14 +52,17 @@ def run_pass(
 
 
 class _Collector(Progress):
-    """Keeps the rows of each probe. The last pass counts them for the progress bar."""
+    """Keeps the rows of each probe of an early pass, and passes its progress on."""
 
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
         self.rows: dict[str, Rows] = {}
 
     def replications(self, cell: Cell, count: int) -> None:
-        self._progress.replications(cell, 0)
+        self._progress.replications(cell, count)
+
+    def source(self, source: Source) -> None:
+        self._progress.source(source)
 
     def cell(self, job: Job) -> None:
         self.rows[job.cell.id] = job.rows()

@@ -33,7 +33,7 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         near = suggest_known(section.of, measures_of(fidelity))
         raise MisfitError(of, f"{what}: '{section.of}'; {near}")
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
-    is_score = measure.unit == "ppm" and section.of != "trigger_rate"
+    is_score = measure.unit == "ppm" and measure.better == "higher"
     if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
         _check_margin(section, is_score=is_score)
     elif measure.kind != wanted and section.kind != "difference":

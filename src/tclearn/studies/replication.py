@@ -4,32 +4,20 @@ A row contains no wall time, path or signature. With equal versions it is byte-i
 process.
 """
 
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from tclearn.config.faults import hospital_of
 from tclearn.config.scenario import Scenario
-from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.directory import MemoryRun
-from tclearn.simulation.engine.findings import Finding, Status
 from tclearn.simulation.engine.protocols import protocol_kind
 
-from .incentives import PRICED
-from .judgement import judge_decisions
-from .measures import Row, measures_of
+from .measures import MEASURES, Row
+from .trial_readings import TrialReadings
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.bootstrap import Coalition
     from tclearn.simulation.coalition.outcome import Outcome
-
-_CONSISTENT: Final = (
-    Property.CONSISTENCY,
-    Property.SINGLE_DECISION,
-    Property.COMMIT_AFTER_PREPARE,
-)
-"""The properties that one honest hospital can violate alone."""
 
 
 def protocol_row(trial: Trial) -> Row:
@@ -39,41 +27,9 @@ def protocol_row(trial: Trial) -> Row:
 
 def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
     """The measures of a trial, in the order of `measures.MEASURES`."""
-    first_us, two_thirds_us, latency_us = _latencies(trial, outcome)
-    findings = outcome.findings
-    return {
-        "agreement": findings[Property.AGREEMENT].status.value,
-        "validity": findings[Property.VALIDITY].status.value,
-        "termination": findings[Property.TERMINATION].status.value,
-        "judgement": judge_decisions(trial, outcome).value,
-        "consistency": _all_held(findings[each] for each in _CONSISTENT).value,
-        "accountability": _accountability(outcome).value,
-        "latency_us": latency_us,
-        "first_us": first_us,
-        "two_thirds_us": two_thirds_us,
-        "messages": outcome.message_count,
-        "bytes": outcome.size_bytes,
-        "lost": outcome.lost_count,
-        "events": outcome.event_count,
-        "end_us": outcome.end_us,
-        "culprits": len(outcome.culprits),
-        "wrongly_convicted": len(outcome.wrongly_convicted),
-        **dict.fromkeys(PRICED),  # a cell with incentives fills these in
-        **protocol_kind(trial.protocol).properties.report(outcome.marks),
-    }
-
-
-def _all_held(findings: Iterable[Finding]) -> Status:
-    """Violated if one is; else what the others are."""
-    statuses = {each.status for each in findings}
-    if Status.VIOLATED in statuses:
-        return Status.VIOLATED
-    return Status.HELD if Status.HELD in statuses else Status.UNDECIDED
-
-
-def _accountability(outcome: TrialOutcome) -> Status:
-    blamed = {who for _, blame in outcome.forks if blame is not None for who in blame.culprits}
-    return Status.VIOLATED if (outcome.culprits | blamed) - outcome.lying else Status.HELD
+    readings = TrialReadings(trial, outcome)
+    row = {name: each.protocol(readings) for name, each in MEASURES.items() if each.protocol}
+    return {**row, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
 
 
 def full_row(scenario: Scenario) -> Row:
@@ -87,11 +43,11 @@ def full_row(scenario: Scenario) -> Row:
         SimulationError: A split cannot be computed.
         StoreError: The directory cannot be made or written.
     """
-    from .outcomes import measure_details, measure_run
+    from .outcomes import measure_run
 
     coalition = found_coalition(scenario)
     outcome = _simulate(scenario, coalition)
-    return {**measure_run(outcome), **measure_details(scenario, outcome, coalition)}
+    return measure_run(scenario, outcome, coalition, "full")
 
 
 def learning_row(scenario: Scenario) -> Row:
@@ -103,13 +59,11 @@ def learning_row(scenario: Scenario) -> Row:
     """
     from tclearn.simulation.coalition.fl_only import learn
 
-    from .outcomes import measure_details, measure_run
+    from .outcomes import measure_run
 
     coalition = found_coalition(scenario)
     outcome = learn(scenario, coalition)
-    row = measure_run(outcome)
-    measures = {name: row[name] for name in measures_of("learning")}
-    return {**measures, **measure_details(scenario, outcome, coalition)}
+    return measure_run(scenario, outcome, coalition, "learning")
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":
@@ -139,33 +93,3 @@ def found_coalition(scenario: Scenario) -> "Coalition":
     coalition = bootstrap(scenario)
     try_own_code(scenario, coalition.plan, coalition.cohort)
     return coalition
-
-
-def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | None, int | None]:
-    """The mean duration of a slot from its first opening; None where the event never came.
-
-    The three times end when the first correct hospital has decided, when more than two thirds of
-    all hospitals have, and when the last one that termination requires has.
-    """
-    correct = [each for each in trial.instances if hospital_of(each) not in outcome.faulty]
-    two_thirds = 2 * len(trial.hospitals) // 3
-    slots: list[list[int]] = []
-    for index in range(trial.slots):
-        decided = [outcome.decisions[each][index : index + 1] for each in correct]
-        all_decisions = [decision for each in decided for decision in each]
-        if not all_decisions:
-            return None, None, None
-        start_us = min(each.opened_us for each in all_decisions)
-        slots.append(sorted(each.time_us - start_us for each in all_decisions))
-    held = outcome.findings[Property.TERMINATION].status is Status.HELD
-    enough = all(len(times) > two_thirds for times in slots)
-    return (
-        _mean(times[0] for times in slots),
-        _mean(times[two_thirds] for times in slots) if enough else None,
-        _mean(times[-1] for times in slots) if held else None,
-    )
-
-
-def _mean(times: Iterable[int]) -> int:
-    taken = tuple(times)
-    return sum(taken) // len(taken)

@@ -12,7 +12,7 @@ from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
-from .measures import NESTED
+from .measures import NESTED, convert_units
 from .results_schema import CellResult, StudyFacts, parse_study_facts
 from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
@@ -117,7 +117,8 @@ class StudyResults(Displayable):
     def replications(self) -> "pd.DataFrame":
         """One row per replication.
 
-        The axes of its cell, ``cell``, ``replication``, ``seed``, and every measure.
+        The axes of its cell, ``cell``, ``replication``, ``seed``, and every measure. Scores
+        are also there as fractions (``test_score_fraction``), and times in seconds (``latency_s``).
 
         Raises:
             ReportError: A cell is missing or damaged.
@@ -130,7 +131,9 @@ class StudyResults(Displayable):
         """Yield the rows of `replications`, as dictionaries."""
         for cell in self.facts.cells:
             for row in self.read_rows(cell):
-                yield {key: value for key, value in row.items() if key not in NESTED}
+                yield {
+                    key: each for key, each in row.items() if key in cell.axes or key not in NESTED
+                }
 
     @property
     def replicas(self) -> "pd.DataFrame":
@@ -159,11 +162,18 @@ class StudyResults(Displayable):
             raise ReportError(
                 f"{path} is damaged; remove it, and tclearn study --resume repairs it"
             )
-        for row in rows:
+        for stored in rows:
+            # An axis may be called `sampling`, and then keeps that column.
+            row = {
+                key: each
+                for key, each in stored.items()
+                if key not in NESTED or key not in cell.axes
+            }
             axes = {
                 f"axis.{name}" if name in row else name: label for name, label in cell.axes.items()
             }
-            yield {"cell": cell.id, **axes, **row}
+            converted = {key: each for key, each in convert_units(row).items() if key not in axes}
+            yield {"cell": cell.id, **axes, **row, **converted}
 
 
 def _frame(rows: list[dict[str, Any]]) -> "pd.DataFrame":

@@ -67,6 +67,11 @@ class CellEstimate(_Shape):
     high: _Number | None
     theory: _Number | None = None
 
+    @property
+    def numbers(self) -> Estimate:
+        """The value and its interval."""
+        return {"value": self.value, "low": self.low, "high": self.high}
+
 
 class MeasureSummary(TypedDict, total=False):
     """A measure in one cell: the counts of a status, or the mean and quantiles of a number."""
@@ -134,6 +139,10 @@ class CellResult(_Shape):
     sets: dict[str, PatientSet] = {}
     """G and T, whose origin decides what the intervals of scores cover; only with training."""
 
+    def read_mean(self, of: str) -> Estimate:
+        """Return the mean of any measure, in a study that asks for means."""
+        return (self.estimate if of == self.estimate.of else self.estimate_measure(of)).numbers
+
     def estimate_measure(self, of: str) -> CellEstimate:
         """Return the mean of a number, or the rate at which a status holds."""
         summary = self.measures.get(of, MeasureSummary())
@@ -144,7 +153,7 @@ class CellResult(_Shape):
 
 
 class WorstCell(TypedDict):
-    """The cell with the lowest mean along one axis, measured on held-out seeds."""
+    """The cell with the worst mean along one axis, measured on held-out seeds."""
 
     axes: dict[str, _Point]
     of: str
@@ -278,6 +287,8 @@ class StudyFacts(_Shape):
     """How few runs the results of an early pass rest on; None after the last pass."""
     notes: list[str] = []
     """Remarks on users' protocols that refute nothing."""
+    outranked: list[str] | None = None
+    """The id of the worst cell of each method that did worse than the best one, beyond doubt."""
 
     @property
     def refuted(self) -> bool:

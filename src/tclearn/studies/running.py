@@ -152,6 +152,7 @@ def run_study(
                 progress.provisional(facts)
             if stops_early:
                 return results
+            progress.begin_pass(None)
             if not execute_plan(*work):
                 raise StudyInterruptedError(advice)
             results = _write_results(directory, summarise(planned, directory, identity))

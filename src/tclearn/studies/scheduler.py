@@ -26,6 +26,9 @@ from .work import Source, list_sources, start_job
 class Progress:
     """Receives the progress of a study. This base class ignores it."""
 
+    def begin_pass(self, runs_max: int | None) -> None:
+        """A pass over all cells begins, with this limit on their runs; None for the last pass."""
+
     def replications(self, cell: Cell, count: int) -> None:
         """So many replications of a cell were computed, or found in the directory."""
 
@@ -33,7 +36,7 @@ class Progress:
         """A cell is done."""
 
     def source(self, source: Source) -> None:
-        """What was to be found out is."""
+        """A search for a threshold has ended, or all cells of a family are done."""
 
     def provisional(self, facts: StudyFacts) -> None:
         """An early pass has ended with these results."""

@@ -22,8 +22,8 @@ class FixedCountStop:
     most: int
     """Equal to `least`."""
 
-    def enough(self, hits: int, count: int) -> bool:
-        """Whether all are there."""
+    def enough(self, successes: int, count: int) -> bool:
+        """Whether all replications are done."""
         return count >= self.most
 
 
@@ -38,13 +38,13 @@ class PrecisionStop:
     precision: float
     """Half the width of the interval."""
     confidence: float
-    """Of the interval."""
+    """The confidence of the interval."""
 
-    def enough(self, hits: int, count: int) -> bool:
+    def enough(self, successes: int, count: int) -> bool:
         """Whether the interval is narrow enough, or there are no more replications."""
         if count >= self.most:
             return True
-        width = rate_sequence(hits, count, self.confidence).width
+        width = rate_sequence(successes, count, self.confidence).width
         return count >= self.least and width <= 2 * self.precision
 
 
@@ -61,9 +61,9 @@ class SequentialTestStop:
     error: float
     """The chance of a wrong answer."""
 
-    def enough(self, hits: int, count: int) -> bool:
-        """Whether it is known, or there are no more replications."""
-        return count >= self.most or decide(hits, count, self.level, self.error) is not None
+    def enough(self, successes: int, count: int) -> bool:
+        """Whether the side of the level is known, or there are no more replications."""
+        return count >= self.most or decide(successes, count, self.level, self.error) is not None
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +71,13 @@ class FirstViolationStop:
     """Until the first violation, or so many without one."""
 
     least: int
-    """So many are needed, unless one is violated."""
+    """The replications that are needed if none has a violation."""
     most: int
     """Equal to `least`."""
 
-    def enough(self, hits: int, count: int) -> bool:
+    def enough(self, successes: int, count: int) -> bool:
         """Whether there is a violation, or there are no more replications."""
-        return hits > 0 or count >= self.most
+        return successes < count or count >= self.most
 
 
 Rule: TypeAlias = FixedCountStop | PrecisionStop | SequentialTestStop | FirstViolationStop
@@ -107,15 +107,15 @@ def choose_stopping_rule(family: Family) -> Rule:
     return FixedCountStop(count, count)
 
 
-def count_hits(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
-    """How many replications have the counted status, or failed where one failure decides."""
+def count_successes(rows: Sequence[Mapping[str, Any]], question: Question) -> int:
+    """Count the runs with the asked status; where one failure decides, those that did not fail."""
     if question.breaks_once:
-        return sum(question.fails(row[question.of]) for row in rows)
+        return sum(not question.fails(row[question.of]) for row in rows)
     return sum(row[question.of] == question.status for row in rows)
 
 
 def limit_rule(rule: Rule, runs_max: int) -> Rule:
-    """The same rule with at most so many replications."""
+    """Limit a stopping rule to `runs_max` replications."""
     count = min(rule.least, rule.most, runs_max)
     return (
         FirstViolationStop(count, count)
@@ -124,13 +124,15 @@ def limit_rule(rule: Rule, runs_max: int) -> Rule:
     )
 
 
-def decision(family: Family, hits: int, count: int, *, tentative: bool = False) -> Decision | None:
+def decision(
+    family: Family, successes: int, count: int, *, tentative: bool = False
+) -> Decision | None:
     """Whether the measure holds in a cell or is broken; None if the replications do not tell.
 
     A `tentative` decision follows the observed rate, however few the replications are.
     """
     if family.question.breaks_once:
-        return "broken" if hits else "held"
+        return "broken" if successes < count else "held"
     if tentative:
-        return "held" if hits > family.question.level * count else "broken"
-    return decide(hits, count, family.question.level, family.error)
+        return "held" if successes > family.question.level * count else "broken"
+    return decide(successes, count, family.question.level, family.error)

@@ -14,6 +14,7 @@ from .guarantees import Breach, find_breaches, report_breaches
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
 from .plan import StudyPlan
+from .ranking import find_outranked
 from .results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from .store import StudyDirectory
 from .thresholds import count_probe, threshold_result
@@ -77,6 +78,8 @@ def summarise_rows(
         cells=cells,
         thresholds=thresholds,
     )
+    if (outranked := find_outranked(measured, compared.paired)) is not None:
+        measured = measured.model_copy(update={"outranked": outranked})
     if notes := tallies.notes():
         measured = measured.model_copy(update={"notes": notes})
     if runs_max is not None:

@@ -1,11 +1,11 @@
 """The results of a study as tables and lines."""
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from textwrap import wrap
 
 from tclearn.config.permission import code_is_allowed
-from tclearn.formatting.humanize import or_dash, percent_of_one
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import (
     Part,
     Span,
@@ -20,10 +20,13 @@ from tclearn.formatting.parts import (
 )
 from tclearn.formatting.shell import command_line, quote_word
 
-from .axes import format_label, name_cell, shorten_axis
-from .measures import BESIDE, MEASURES, SAFETY
-from .overview import has_overview, overview_tables, split_columns
-from .results_schema import Estimate, QuestionAsked, StudyFacts, ThresholdResult
+from .axes import format_label, shorten_axis
+from .captions import capitalise, find_quantity, name_measure, name_point, name_statistic
+from .headline import describe_finding
+from .measures import BESIDE, SAFETY, find_measure
+from .measures.notation import format_estimate, format_value
+from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
+from .results_schema import StudyFacts, ThresholdResult
 from .store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
 from .thresholds import limit_words
 
@@ -38,33 +41,31 @@ _GUIDED = {
 }
 """The headings of the guided search's coverage."""
 
+THRESHOLD_LEGEND = (
+    "'holds' is the most faulty hospitals that were tolerated, and 'breaks' the fewest that were "
+    "not. 'theory' predicts both numbers from the quorum sets."
+)
+
 ROW_COUNT_MAX = 200
 """The most rows that are printed; the results have all."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Notation:
-    """How a table writes measures: the page uses the units of its charts."""
-
-    measure: Callable[[str], str]
-    """Names a measure."""
-    value: Callable[[float | None, str], str]
-    """Formats a value of the named measure."""
-    right_aligned: bool
-
-
 def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
-    """Yield the thresholds or estimates, the expectations, and where the files are."""
+    """Yield the finding, the thresholds or estimates, the expectations, and where the files are."""
+    if finding := describe_finding(results):
+        yield from (*wrap_prose(finding), "")
     leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
     if leads_with_overview:
         yield from _show_overview(results)
-    if results.worst and (axis := results.question.worst_over):
-        worst = _tabulate_worst(results, axis)
-        yield from ("", worst) if leads_with_overview else (worst, "")
+    if worst := worst_table(results):
+        titled = *_show_caption(worst), "", worst
+        yield from ("", *titled) if leads_with_overview else (*titled, "")
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
+        yield from map(dim, wrap_prose(THRESHOLD_LEGEND))
     elif not leads_with_overview:
-        yield cell_table(results, ROW_COUNT_MAX, _TERMINAL)
+        cells = cell_table(results, ROW_COUNT_MAX)
+        yield from (*_show_caption(cells), "", cells)
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
     if results.provisional:
@@ -97,7 +98,8 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         is_open = not (results.as_expected or results.refuted)
         yield unsure("undecided") if is_open else expectation(results.as_expected)
     replications = sum(cell.replications for cell in results.cells)
-    yield f"computed    {replications} replications in {len(results.cells)} cells"
+    cell_count = plural(len(results.cells), "cell")
+    yield f"computed    {plural(replications, 'replication')} in {cell_count}"
     yield f"results     {quote_word(str(directory / 'results.json'))}"
     if leads_with_overview and (directory / MARKDOWN_FILE).exists():  # old studies have none
         yield f"tables      {quote_word(str(directory / MARKDOWN_FILE))}, {LATEX_FILE}, {CSV_FILE}"
@@ -108,11 +110,21 @@ def _show_overview(results: StudyFacts) -> Iterator[Part]:
     for number, table in enumerate(overview_tables(results)):
         if number:
             yield ""
-        yield bold(table.title)
-        if table.about:
-            yield dim(table.about)
+        yield from _show_caption(table)
         for block in split_columns(table):
             yield from ("", block)
+
+
+def _show_caption(table: Table) -> Iterator[Text]:
+    yield from map(bold, wrap_prose(table.title))
+    yield from map(dim, wrap_prose(table.about))
+
+
+def wrap_prose(text: str) -> list[str]:
+    """Break sentences into lines as wide as the tables, but never between a number and its %."""
+    glued = "\N{NO-BREAK SPACE}%"
+    lines = wrap(text.replace(" %", glued), TERMINAL_WIDTH, break_on_hyphens=False)
+    return [line.replace(glued, " %") for line in lines]
 
 
 def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
@@ -125,7 +137,7 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
     ]
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
         words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
-        often = f"{counts['count']} of {counts['replications']} runs"
+        often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
         yield bad(of), f" violated in {often}: {command_line(words)}"
     if len(violated) > VIOLATION_COUNT_MAX:
         yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
@@ -147,8 +159,8 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         )
         for each in results.thresholds[:rows_max]
     ]
-    axes = [*map(shorten_axis, names), *(["n"] if sized else [])]
-    return Table([*axes, "of", "holds", "breaks", "theory", ""], rows)
+    axes = [*map(shorten_axis, names), *(["hospitals"] if sized else [])]
+    return Table([*axes, "property", "holds", "breaks", "theory", ""], rows)
 
 
 def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
@@ -199,22 +211,31 @@ def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
         explore = command_line(
             ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
         )
-        yield f"search on   {show} > cell.yaml; {explore}"
+        yield f"search on   {show} > cell.yaml"
+        yield f"and then    {explore}"
 
 
-def _tabulate_worst(results: StudyFacts, axis: str) -> Table:
-    """The worst value over one axis, which an attacker would choose."""
-    names = [each.name for each in results.axes if each.name != axis]
+def worst_table(results: StudyFacts) -> Table | None:
+    """The worst value on the axis `worst_over`, which an attacker would choose; None without it."""
+    axis = results.question.worst_over
+    if axis is None or not results.worst:
+        return None
+    names = [each.name for each in results.axes if each.name != axis and len(each.values) > 1]
     rows = [
         (
             *(format_label(each["axes"].get(name)) for name in (*names, axis)),
-            _format_value(each["value"], each["of"]),
-            _format_interval(each["low"], each["high"], each["of"], _TERMINAL),
+            Span(format_estimate(each, find_measure(each["of"]).quantity), number=True),
         )
         for each in results.worst[:ROW_COUNT_MAX]
     ]
-    heads = (f"worst {axis}", results.question.of or "value", "interval, on held-out seeds")
-    return Table([*map(shorten_axis, names), *heads], rows)
+    confidence = percent_of_one(results.question.confidence, 0)
+    return Table(
+        [*map(shorten_axis, names), f"worst {axis}", f"mean ({confidence} interval)"],
+        rows,
+        key="worst",
+        title=capitalise(f"{name_measure(results, results.question.of)}, at worst"),
+        about="Half of the seeds chose the worst case, and the other half measured it.",
+    )
 
 
 def _describe_limit(threshold: ThresholdResult) -> str:
@@ -228,8 +249,9 @@ def _describe_limit(threshold: ThresholdResult) -> str:
 
 def _describe_drops(threshold: ThresholdResult) -> str:
     """The mean drop of a score on both sides of its threshold."""
+    quantity = find_measure(threshold.of).quantity.difference
     drops = [
-        f"{_format_value(probe['drop']['value'], threshold.of)} with {probe['faulty']}"
+        f"{format_value(probe['drop']['value'], quantity)} with {probe['faulty']}"
         for probe in threshold.probes
         if "drop" in probe and probe["faulty"] and probe["faulty"] in threshold.interval
     ]
@@ -245,19 +267,19 @@ def _format_theory(held: int | None, broken: int | None) -> str:
 def _describe_agreement(threshold: ThresholdResult) -> Text:
     bound = _describe_limit(threshold)
     if not threshold.decided and threshold.agrees is None:
-        verdict = unsure(threshold.note)
+        result = unsure(threshold.note)
     elif threshold.agrees is None and threshold.provisional and threshold.theory_interval:
-        verdict = unsure("search unfinished")
+        return unsure("search unfinished")
     elif threshold.agrees is None:
         return bound or _describe_drops(threshold)
     elif not threshold.agrees:
         return bad("differs"), f"; {threshold.note}" if threshold.note else ""
     else:
-        verdict = good("agrees")
-    return verdict, f"; {bound}" if bound else ""
+        result = good("agrees")
+    return result, f"; {bound}" if bound else ""
 
 
-def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
+def cell_table(results: StudyFacts, rows_max: int) -> Table:
     """The estimate of each cell, for the terminal and the page."""
     names = [axis.name for axis in results.axes]
     question, cells = results.question, results.cells
@@ -269,72 +291,28 @@ def cell_table(results: StudyFacts, rows_max: int, notation: Notation) -> Table:
         if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
         and any(cell.measures[of]["mean"] is not None for cell in cells)
     }
-    columns = [*map(shorten_axis, names), "of", _name_estimate(question)]
-    columns.append(f"{percent_of_one(question.confidence, 0)} interval")
-    columns += [f"minus {name_cell(question.against)}, paired"] if is_paired else []
+    confidence = percent_of_one(question.confidence, 0)
+    columns = [*map(shorten_axis, names), *([] if question.of else ["measure"])]
+    columns.append(f"estimate ({confidence} interval)")
+    columns += [f"minus {name_point(question.against)}, paired"] if is_paired else []
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
     rows: list[Sequence[Text]] = []
     for cell in cells[:rows_max]:
-        estimate, of = cell.estimate, cell.estimate.of
-        numbers = [
-            notation.value(estimate.value, of),
-            _format_interval(estimate.low, estimate.high, of, notation),
-        ]
+        estimate = cell.estimate
+        measure = find_measure(estimate.of)
+        quantity = find_quantity(question, estimate.of)
+        labels = [format_label(cell.axes[name]) for name in names]
+        labels += [] if question.of else [measure.heading]
+        numbers = [format_estimate(estimate.numbers, quantity)]
         if is_paired:
-            numbers.append(_format_difference(cell.difference, of, notation))
-        numbers += [notation.value(cell.measures[each]["mean"], each) for each in baselines]
+            gap = cell.difference
+            numbers.append(format_estimate(gap, quantity.difference) if gap else "")
+        numbers += [format_value(cell.measures[of]["mean"], measure.quantity) for of in baselines]
         if has_theory:
-            numbers.append("" if estimate.theory is None else notation.value(estimate.theory, of))
-        rows.append(
-            [
-                *(format_label(cell.axes[name]) for name in names),
-                notation.measure(of),
-                *(Span(each, number=True) if notation.right_aligned else each for each in numbers),
-                Span(str(cell.replications), number=True),
-            ]
-        )
-    return Table(columns, rows)
-
-
-def _name_estimate(question: QuestionAsked) -> str:
-    match question.kind if question.margin is None else "mean":
-        case "rate" | "threshold":
-            return f"rate of {question.status}"
-        case "difference":
-            return f"more than {name_cell(question.against)}"
-        case "quantile" if question.quantile is not None:
-            return f"{percent_of_one(question.quantile, 0)} quantile"
-        case kind:
-            return kind
-
-
-def _format_interval(low: float | None, high: float | None, of: str, notation: Notation) -> str:
-    if low is None and high is None:
-        return "-"
-    return f"{notation.value(low, of)} to {notation.value(high, of)}"
-
-
-def _format_difference(gap: Estimate | None, of: str, notation: Notation) -> str:
-    if gap is None:
-        return ""
-    interval = _format_interval(gap["low"], gap["high"], of, notation)
-    return f"{notation.value(gap['value'], of)} ({interval})"
-
-
-def _format_value(number: float | None, of: str) -> str:
-    """A value of a measure as people read it: rates in per cent, times in seconds."""
-    if number is None:
-        return "-"
-    measure = MEASURES.get(of)
-    if measure is not None and measure.kind == "status":
-        return percent_of_one(number)
-    match "" if measure is None else measure.unit:
-        case "us":
-            return f"{number / 1e6:.3f} s"
-        case "ppm":
-            return percent_of_one(number / 1e6)
-        case unit:
-            return f"{number:,.6g} {unit}".rstrip()
-
-
-_TERMINAL = Notation(measure=str, value=_format_value, right_aligned=False)
+            numbers.append(
+                "" if estimate.theory is None else format_value(estimate.theory, quantity)
+            )
+        numbers.append(str(cell.replications))
+        rows.append([*labels, *(Span(each, number=True) for each in numbers)])
+    title = capitalise(name_statistic(results, question.of))
+    return Table(columns, rows, title=title, about=find_measure(question.of).detail)

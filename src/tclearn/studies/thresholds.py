@@ -13,7 +13,7 @@ from .family import Family
 from .measures import SAFETY
 from .results_schema import AttackCounts, ProbeResult, ThresholdResult
 from .statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
-from .stopping import count_hits, decision
+from .stopping import count_successes, decision
 from .theory import family_theory, predict_cell, verdicts_hide_forks
 
 TERMINATION_RATE: Final = 0.99
@@ -30,8 +30,8 @@ LIMIT_SHOWN_MAX: Final = 0.1
 class ProbeCounts:
     """The counts of one cell, for a threshold."""
 
-    hits: int
-    """Replications in which the property holds; where one failure decides, the failures."""
+    successes: int
+    """Replications in which the property holds, or at least did not fail."""
     count: int
     """All replications."""
     first: int | None = None
@@ -47,25 +47,29 @@ class ProbeCounts:
     at_most: float | None = None
     """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
 
+    @property
+    def failures(self) -> int:
+        """The replications that are no successes."""
+        return self.count - self.successes
+
 
 def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
     question, of = family.question, family.question.of
-    hits = count_hits(rows, question)
-    held = len(rows) - hits if question.breaks_once else hits
+    successes = count_successes(rows, question)
     violated = [row for row in rows if question.fails(row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
     attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
     violations = Counter(row["adversary"] for row in violated if "adversary" in row)
     return ProbeCounts(
-        hits=hits,
+        successes=successes,
         count=len(rows),
         first=violated[0]["replication"] if violated else None,
         tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
         distinct=distinct_runs(rows, of) if question.breaks_once else None,
         guided=max(searches, key=lambda each: each["runs"], default=None),
-        interval=bound_rate(of, question, rows, held, sequential=stops_early(family)),
-        at_most=bound_failures(of, question, rows, hits) if question.breaks_once else None,
+        interval=bound_rate(of, question, rows, successes, sequential=stops_early(family)),
+        at_most=bound_failures(of, question, rows, len(violated)) if question.breaks_once else None,
     )
 
 
@@ -77,7 +81,7 @@ def threshold_result(
     decisions: dict[int, Decision] = {}
     undecided = []
     for faulty, probe in sorted(probes.items()):
-        outcome = decision(family, probe.hits, probe.count, tentative=tentative)
+        outcome = decision(family, probe.successes, probe.count, tentative=tentative)
         if outcome is None:
             undecided.append(faulty)
         else:
@@ -158,7 +162,7 @@ def _summarise_probe(
     family: Family, faulty: int, counts: ProbeCounts, tried: Mapping[str, AttackCounts]
 ) -> ProbeResult:
     question = family.question
-    held = counts.count - counts.hits if question.breaks_once else counts.hits
+    held = counts.successes
     interval = counts.interval
     probe: ProbeResult = {
         "faulty": faulty,
@@ -174,7 +178,7 @@ def _summarise_probe(
         probe["potent"] = sum(potent)
     return {
         **probe,
-        "violations": counts.hits,
+        "violations": counts.failures,
         "at_most": counts.at_most,
         "first": counts.first,
         "distinct": counts.distinct,
@@ -264,7 +268,7 @@ def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> 
         return False
     for faulty, probe in probes.items():
         rate = predict_cell(family.cell(faulty))
-        if rate is None or (rate == 1 if probe.hits else rate**probe.count < family.error):
+        if rate is None or (rate == 1 if probe.failures else rate**probe.count < family.error):
             return False
     return True
 

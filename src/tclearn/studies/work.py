@@ -67,7 +67,7 @@ class Search:
 
     def learn(self, job: Job) -> None:
         """Take a cell that is done."""
-        outcome = decision(self.family, job.hits, job.count)
+        outcome = decision(self.family, job.successes, job.count)
         if outcome is None:
             self.undecided = True
         else:
@@ -92,7 +92,7 @@ class SafetyThresholdSearch:
 
     def learn(self, job: Job) -> None:
         """Take a cell that is done."""
-        self.known[len(self.known)] = "broken" if job.hits else "held"
+        self.known[len(self.known)] = "broken" if job.successes < job.count else "held"
 
 
 @dataclass(slots=True)
@@ -119,7 +119,7 @@ class EarlySearch:
 
     def learn(self, job: Job) -> None:
         """Take a cell that is done."""
-        outcome = decision(self.family, job.hits, job.count, tentative=True)
+        outcome = decision(self.family, job.successes, job.count, tentative=True)
         assert outcome is not None  # noqa: S101 (a tentative decision is always made)
         self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome
 

@@ -1,0 +1,47 @@
+"""Generates the reference page of the measures of a study from their definitions."""
+
+from math import inf
+
+from tclearn.studies.captions import capitalise
+from tclearn.studies.measures import Measure
+from tclearn.studies.measures.table import TOPICS
+
+INTRODUCTION = """# Measures
+
+Each replication of a [study](studies.md) has the measures of its fidelity. Their names are the
+values of `question.of`, and columns of `results.csv`. `make docs` generates this page.
+
+A status is `held`, `violated` or `undecided`, and a study shows the share of runs in which it held.
+A number is empty in a run that has nothing to measure. The set on which a score is measured decides
+its [interval](studies.md#intervals-of-scores). Costs are totals of all hospitals, unless their
+meaning says otherwise.
+"""
+COLUMNS = "name", "meaning", "stored as", "shown range", "better", "set", "fidelities"
+UNITS = {"ppm": "millionths", "us": "microseconds", "bytes": "bytes"}
+
+
+def page() -> str:
+    """Return the page in Markdown."""
+    lines = [INTRODUCTION]
+    for topic, measures in TOPICS.items():
+        lines += [f"## {topic}", "", f"| {' | '.join(COLUMNS)} |", "|---" * len(COLUMNS) + "|"]
+        lines += [*(_write_row(name, each) for name, each in measures.items()), ""]
+    return "\n".join(lines)
+
+
+def _write_row(name: str, measure: Measure) -> str:
+    quantity = measure.quantity
+    is_status = measure.kind == "status"
+    unit = UNITS.get(measure.unit, "fraction" if quantity.is_rate else "number")
+    least, most = quantity.least * quantity.factor, quantity.most * quantity.factor
+    limits = f"from {least:g}" if most == inf else f"{least:g} to {most:g}"
+    cells = (
+        f"`{name}`",
+        measure.detail if is_status else f"{capitalise(measure.meaning).removesuffix('.')}.",
+        "status" if is_status else unit,
+        f"{limits} {quantity.shown_unit}".rstrip(),
+        measure.better or "neither",
+        measure.measured_on or "",
+        ", ".join(sorted(measure.fidelities, reverse=True)),
+    )
+    return f"| {' | '.join(cells)} |"

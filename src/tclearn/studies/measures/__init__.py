@@ -1,0 +1,40 @@
+"""The measures of a replication. `table` defines each once, and `notation` writes its values."""
+
+from .definition import NUMBER, RATE, SCORE, Fidelity, Measure, Quantity
+from .rows import (
+    CURVE,
+    JACKKNIFE,
+    METRIC,
+    NESTED,
+    RECALLS,
+    SAMPLING,
+    SITE_PATIENTS,
+    Row,
+    Value,
+    convert_units,
+)
+from .table import BESIDE, MEASURES, SAFETY, find_measure, measures_of
+
+__all__ = [
+    "BESIDE",
+    "CURVE",
+    "JACKKNIFE",
+    "MEASURES",
+    "METRIC",
+    "NESTED",
+    "NUMBER",
+    "RATE",
+    "RECALLS",
+    "SAFETY",
+    "SAMPLING",
+    "SCORE",
+    "SITE_PATIENTS",
+    "Fidelity",
+    "Measure",
+    "Quantity",
+    "Row",
+    "Value",
+    "convert_units",
+    "find_measure",
+    "measures_of",
+]

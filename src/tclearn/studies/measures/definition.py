@@ -1,0 +1,103 @@
+"""What defines a measure: its computation, unit, range, direction, patients and words."""
+
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass, replace
+from math import inf
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+
+from tclearn.config.units import PPM
+
+if TYPE_CHECKING:
+    from ..run_readings import RunReadings
+    from ..trial_readings import TrialReadings
+
+Fidelity = Literal["protocol", "learning", "full"]
+"""Agreement alone, learning alone, or everything: training, cryptography, ledger."""
+
+Direction: TypeAlias = Literal["higher", "lower"]
+OfRun: TypeAlias = Callable[["RunReadings"], float | str | None]
+OfTrial: TypeAlias = Callable[["TrialReadings"], float | str | None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Quantity:
+    """The unit and the range that several measures share."""
+
+    stored_unit: str = ""
+    """The unit in the files of a study; empty for plain numbers."""
+    shown_unit: str = ""
+    """The unit in tables, sentences and charts."""
+    factor: float = 1.0
+    """Converts a stored value to the shown unit."""
+    least: float = 0
+    """The lowest stored value."""
+    most: float = inf
+    """The highest stored value."""
+    is_rate: bool = False
+    """Whether it is a share of few runs or updates, whose interval is seldom symmetric."""
+
+    @property
+    def difference(self) -> "Quantity":
+        """The quantity of one value minus another; percentages differ by points."""
+        unit = "points" if self.shown_unit == "%" else self.shown_unit
+        width = self.most - self.least
+        return replace(self, shown_unit=unit, least=-width, most=width)
+
+
+NUMBER: Final = Quantity()
+RATE: Final = Quantity(shown_unit="%", factor=100, most=1.0, is_rate=True)
+SCORE: Final = Quantity(stored_unit="ppm", shown_unit="%", factor=1e-4, most=PPM)
+TIME: Final = Quantity(stored_unit="us", shown_unit="ms", factor=1e-3)
+SIZE: Final = Quantity(stored_unit="bytes", shown_unit="MB", factor=1e-6)
+
+
+@dataclass(frozen=True, slots=True)
+class Measure:
+    """One result of each replication of a study."""
+
+    heading: str
+    """A name that is understood alone, above a table or along the axis of a chart."""
+    quantity: Quantity
+    """Its unit and range; for a status, those of the rate at which it holds."""
+    better: Direction | None
+    """Which values are better for the coalition; None if neither are."""
+    _: KW_ONLY
+    detail: str = ""
+    """Whole sentences that say what the heading leaves open."""
+    kind: Literal["status", "number"] = "number"
+    """Whether it is held, violated or undecided, or a number (null where there is none)."""
+    measured_on: Literal["T", "G"] | None = None
+    """The set of patients that it scores, whose origin decides its interval."""
+    has_jackknife: bool = False
+    """Whether its interval covers other patients if that set is given."""
+    protocol: OfTrial | None = None
+    """Computes it from a run of agreement alone."""
+    learning: OfRun | None = None
+    """Computes it from any run with training."""
+    full: OfRun | None = None
+    """Computes it from a full run, if training alone does not give it."""
+
+    @property
+    def unit(self) -> str:
+        """The unit of the stored values; empty for counts, rates and statuses."""
+        return self.quantity.stored_unit
+
+    @property
+    def sign(self) -> int:
+        """The factor that makes a better value the larger one: -1 if lower is better, else 1."""
+        return -1 if self.better == "lower" else 1
+
+    @property
+    def meaning(self) -> str:
+        """The heading and the detail, in one line."""
+        return f"{self.heading}. {self.detail}" if self.detail else self.heading
+
+    @property
+    def fidelities(self) -> frozenset[Fidelity]:
+        """The fidelities that compute the measure."""
+        computations: dict[Fidelity, object] = {
+            "protocol": self.protocol,
+            "learning": self.learning,
+            "full": self.learning or self.full,
+        }
+        return frozenset(name for name, compute in computations.items() if compute)

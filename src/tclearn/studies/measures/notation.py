@@ -1,0 +1,82 @@
+"""Writes the values of measures for people. Tables, sentences, charts and LaTeX all use this."""
+
+from math import floor, isfinite, log10
+from typing import Final
+
+from ..results_schema import Estimate
+from .definition import Quantity
+
+_DECIMALS_MAX: Final = 6
+_SIGNIFICANT_DIGITS: Final = 4
+_WIDE_POINTS: Final = 10
+"""A rate with a wider interval is written without decimals."""
+
+
+def format_value(value: float | None, quantity: Quantity) -> str:
+    """Write a value with its unit: `97.1 %`, `412.5 ms`."""
+    return format_estimate({"value": value, "low": None, "high": None}, quantity)
+
+
+def format_estimate(estimate: Estimate, quantity: Quantity) -> str:
+    """Write a value with its unit and its interval: `0 % (0 to 52)`."""
+    if estimate["value"] is None:
+        return "-"
+    value, low, high = _write_numbers(estimate, quantity)
+    text = f"{value} {quantity.shown_unit}".rstrip()
+    return text if estimate["low"] is estimate["high"] is None else f"{text} ({low} to {high})"
+
+
+def format_interval(low: float | None, high: float | None, quantity: Quantity) -> str:
+    """Write an interval with its unit: `95.2 to 99.8 %`."""
+    _, first, last = _write_numbers({"value": low, "low": low, "high": high}, quantity)
+    return f"{first} to {last} {quantity.shown_unit}".rstrip()
+
+
+def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
+    """Write an entry of a table whose title has the unit: `97.1 ± 1.2`, but a rate in full.
+
+    If the range of the measure cuts one side of the interval short, the other side is written.
+    """
+    value, low, high = estimate["value"], estimate["low"], estimate["high"]
+    if value is None or quantity.is_rate:
+        return format_estimate(estimate, quantity)
+    decimals = _count_decimals(estimate, quantity)
+    text = _write(value, quantity, decimals)
+    if low is None or high is None:
+        return text
+    return f"{text} ± {_write(max(value - low, high - value), quantity, decimals)}"
+
+
+def _write_numbers(estimate: Estimate, quantity: Quantity) -> list[str]:
+    decimals = _count_decimals(estimate, quantity)
+    numbers = estimate["value"], estimate["low"], estimate["high"]
+    return [_write(each, quantity, decimals) for each in numbers]
+
+
+def _write(number: float | None, quantity: Quantity, decimals: int) -> str:
+    if number is None:
+        return "∞"  # the end of a quantile's interval, where some runs never got there
+    shown = number * quantity.factor
+    if quantity.is_rate and 0 < round(shown, _DECIMALS_MAX) < 100:
+        # "100 %" must mean always, and "0 %" never.
+        while round(shown, decimals) in (0, 100):
+            decimals += 1
+    return f"{shown:z,.{decimals}f}"
+
+
+def _count_decimals(estimate: Estimate, quantity: Quantity) -> int:
+    """The decimals that an estimate deserves: fewer if its interval is wide."""
+    low, high = estimate["low"], estimate["high"]
+    width = 0 if low is None or high is None else (high - low) * quantity.factor
+    if quantity.shown_unit in ("%", "points"):
+        return 0 if quantity.is_rate and width >= _WIDE_POINTS else 1
+    shown = (estimate["value"] or 0) * quantity.factor
+    if width:
+        return min(_DECIMALS_MAX, _find_decimals(width / 2, digits=2))
+    decimals = _find_decimals(shown, _SIGNIFICANT_DIGITS)
+    return len(f"{shown:.{decimals}f}".partition(".")[2].rstrip("0"))
+
+
+def _find_decimals(number: float, digits: int) -> int:
+    """The decimals that give a number so many significant digits."""
+    return max(0, digits - 1 - floor(log10(abs(number)))) if number and isfinite(number) else 0

@@ -1,0 +1,44 @@
+"""The row of a replication: its measures, and the keys of its further details."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from tclearn.config.units import PPM
+
+from .table import MEASURES
+
+Value = int | float | str | list[int] | Mapping[str, object] | None
+"""A value in a row: a number, a status or name, the learning curve, or null."""
+
+METRIC: Final = "test_metric"
+"""The key under which a row names the metric of `test_score`."""
+CURVE: Final = "scores_by_round"
+"""The key of a row's learning curve: the score on G at the start and after each round."""
+SAMPLING: Final = "sampling"
+"""The key under which a row has the origin and the size of G and T."""
+JACKKNIFE: Final = "jackknife"
+"""The key of a row's scores without each group of patients, if T is given."""
+RECALLS: Final = "recalls"
+"""The key of a row's recall on T for each class."""
+SITE_PATIENTS: Final = "site_patients"
+"""The key of a row's number of patients in T for each site."""
+NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS})
+"""The keys of a row whose values do not fit in a cell of a table."""
+
+Row = Mapping[str, Value]
+"""The measures of one replication, in the order of `MEASURES`, and then further details."""
+
+
+def convert_units(row: Mapping[str, Any]) -> dict[str, float | None]:
+    """Return a row's scores as fractions and its times in seconds, named as in a run's frames.
+
+    Examples are `test_score_fraction`, `test_score_fraction.north` for a site, and `latency_s`.
+    """
+    converted = {}
+    for key, value in row.items():
+        name, dot, site = key.partition(".")
+        unit = MEASURES[name].unit if name in MEASURES else ""
+        if unit in ("ppm", "us"):
+            column = f"{name}_fraction" if unit == "ppm" else f"{name.removesuffix('_us')}_s"
+            converted[column + dot + site] = value / PPM if isinstance(value, int | float) else None
+    return converted

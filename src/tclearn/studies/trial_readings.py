@@ -1,0 +1,76 @@
+"""What several measures read from a run of agreement alone."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from tclearn.config.faults import hospital_of
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import TrialOutcome
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.findings import Finding, Status
+
+from .judgement import judge_decisions
+
+_CONSISTENT: Final = (
+    Property.CONSISTENCY,
+    Property.SINGLE_DECISION,
+    Property.COMMIT_AFTER_PREPARE,
+)
+"""The properties that one honest hospital can violate alone."""
+
+
+class TrialReadings:
+    """The outcome of a trial, with the statuses and latencies that are derived from it."""
+
+    def __init__(self, trial: Trial, outcome: TrialOutcome) -> None:
+        self.outcome = outcome
+        self.first_us, self.two_thirds_us, self.last_us = _latencies(trial, outcome)
+        self.statuses = {
+            **{name.value: each.status.value for name, each in outcome.findings.items()},
+            "judgement": judge_decisions(trial, outcome).value,
+            "consistency": _all_held(outcome.findings[each] for each in _CONSISTENT).value,
+            "accountability": _accountability(outcome).value,
+        }
+
+
+def _all_held(findings: Iterable[Finding]) -> Status:
+    """The joint status of some properties: violated if one is, otherwise held if one is."""
+    statuses = {each.status for each in findings}
+    if Status.VIOLATED in statuses:
+        return Status.VIOLATED
+    return Status.HELD if Status.HELD in statuses else Status.UNDECIDED
+
+
+def _accountability(outcome: TrialOutcome) -> Status:
+    blamed = {who for _, blame in outcome.forks if blame is not None for who in blame.culprits}
+    return Status.VIOLATED if (outcome.culprits | blamed) - outcome.lying else Status.HELD
+
+
+def _latencies(trial: Trial, outcome: TrialOutcome) -> tuple[int | None, int | None, int | None]:
+    """The mean duration of a slot from its first opening; None where the event never came.
+
+    The three times end when the first correct hospital has decided, when more than two thirds of
+    all hospitals have, and when the last one that termination requires has.
+    """
+    correct = [each for each in trial.instances if hospital_of(each) not in outcome.faulty]
+    two_thirds = 2 * len(trial.hospitals) // 3
+    slots: list[list[int]] = []
+    for index in range(trial.slots):
+        decided = [outcome.decisions[each][index : index + 1] for each in correct]
+        all_decisions = [decision for each in decided for decision in each]
+        if not all_decisions:
+            return None, None, None
+        start_us = min(each.opened_us for each in all_decisions)
+        slots.append(sorted(each.time_us - start_us for each in all_decisions))
+    held = outcome.findings[Property.TERMINATION].status is Status.HELD
+    enough = all(len(times) > two_thirds for times in slots)
+    return (
+        _mean(times[0] for times in slots),
+        _mean(times[two_thirds] for times in slots) if enough else None,
+        _mean(times[-1] for times in slots) if held else None,
+    )
+
+
+def _mean(times: Iterable[int]) -> int:
+    taken = tuple(times)
+    return sum(taken) // len(taken)

@@ -1,0 +1,31 @@
+"""The progress of a study moves in every pass, also without a terminal."""
+
+import re
+
+import pytest
+
+from tclearn.cli import bar
+from tclearn.cli.study_progress import StudyProgress
+from tclearn.studies.running import run_study
+from tests.support.studies import SMALL, Here, planned
+
+
+@pytest.fixture
+def first_pass(tmp_path, monkeypatch):
+    """The replications and the percentage in each line about the first pass."""
+    said = []
+    monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
+    monkeypatch.setattr(bar, "write_stderr", said.append)
+    plan = planned(SMALL, "sweep.hospitals=[4]")
+    with bar.progress_bar() as shown:
+        progress = StudyProgress(plan, shown, quick=True)
+        run_study(plan, tmp_path / "out", quick=True, engine=Here(), progress=progress)
+    return re.findall(r"pass 1 of 2, (\d+) replications?, (\d+) %", "\n".join(said))
+
+
+def test_an_early_pass_counts_its_replications(first_pass):
+    assert len({count for count, _ in first_pass}) > 3
+
+
+def test_an_early_pass_ends_at_a_hundred_percent(first_pass):
+    assert first_pass[-1][1] == "100"
