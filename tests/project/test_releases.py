@@ -251,6 +251,12 @@ def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
     assert {line: status for line, status in now.items() if then.get(line, status) != status} == {}
 
 
+def test_the_figures_of_the_early_releases_are_still_written(written_today):
+    lines = (HERE / "early_figures.txt").read_text("utf-8").splitlines()
+    _, _, names = written_today
+    assert {each for each in lines if not each.startswith("#")} - names == set()
+
+
 def test_every_public_name_of_a_release_exists(stored, written_today):
     public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
     imports = [line.split()[1] for line in public if line.startswith("import ")]

@@ -75,7 +75,8 @@ class Session:
 
 
 def stored_names() -> Iterator[str]:
-    """Places of files in runs and studies, CSV columns, and the keys of their JSON files."""
+    """Places of figures and of files in runs and studies, CSV columns, and keys of JSON files."""
+    yield from (f"file {path.as_posix()}" for path in Path("figures").glob("*/*"))
     files = [
         *Path("runs").glob("*/**/*"),
         *Path("studies").glob("*/**/*"),
