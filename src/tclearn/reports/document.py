@@ -33,12 +33,12 @@ HALF_PX: Final = 380
 WIDE_PX: Final = 1040
 """The width of a chart that has a row of its own; it is drawn again for a phone."""
 HALF_PLACES_MAX: Final = 24
-"""A chart with more columns has a row of its own."""
+"""The most columns of a chart that shares its row with another."""
 _SIGNS: Final = {"good": "✓", "bad": "✕", "unsure": "?", "warning": "!"}
 
 
 def render(page: Page) -> str:
-    """The page as HTML.
+    """Return a page as one HTML document.
 
     Raises:
         ReportError: Vl-convert is not installed.
@@ -94,7 +94,7 @@ def _collect_scripts(page: Page) -> tuple[tuple[str, ...], Mapping[str, Any]]:
 
 
 def _data(key: str, value: Any) -> Markup:
-    """JSON, escaped so that no string can close the script element."""
+    """Embed a value as JSON in a script element, escaped so that no string can close it."""
     text = json.dumps(value, separators=(",", ":"), allow_nan=False, ensure_ascii=False)
     for character in "<>&\u2028\u2029":
         text = text.replace(character, f"\\u{ord(character):04x}")
@@ -102,7 +102,7 @@ def _data(key: str, value: Any) -> Markup:
 
 
 def _file(name: str) -> str:
-    """A file that comes with this package."""
+    """Read a script or style sheet from the folder ``page`` of this package."""
     return files(__package__).joinpath("page", name).read_text("utf-8")
 
 

@@ -1,4 +1,4 @@
-"""A page as a value: a verdict first, then sections of charts, tables and diagrams."""
+"""A page as a value: a headline first, then sections of charts, tables and diagrams."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ STATED: Final = "stated by the run"
 
 
 def mark_stated(words: str) -> str:
-    """Words about such values, with their mark."""
+    """Mark a text as stated by the run, which means that the page's audit has not checked it."""
     return f"{words} ({STATED})"
 
 
@@ -28,9 +28,9 @@ class Verdict:
     state: Literal["good", "bad", "unsure", "warning", "none"]
     """As expected, not as expected, undecided, a warning about the page, or nothing to show."""
     words: str
-    """The verdict in a few words."""
+    """The headline in a few words."""
     reason: str
-    """One sentence of explanation."""
+    """One sentence that explains the headline."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class Absent:
     what: str
     """The name of the missing part."""
     why: str
-    """The reason, and a remedy."""
+    """The reason why the part is missing, and a remedy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,11 +48,11 @@ class Choice:
     """Charts that differ in the values of some axes; the reader selects one."""
 
     key: str
-    """Its anchor in the page."""
+    """The anchor of the selector in the page."""
     axes: tuple[tuple[str, tuple[str, ...]], ...]
     """Each selectable axis, with its values."""
     charts: tuple[tuple[tuple[str, ...], Chart], ...]
-    """Each combination of values, with its chart."""
+    """Each combination of the axes' values, with its chart."""
 
 
 Part: TypeAlias = Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree | Gallery
@@ -63,37 +63,37 @@ class PageSection:
     """A part of the page with an entry in the navigation."""
 
     key: str
-    """Its anchor in the page."""
+    """The anchor of the section in the page."""
     title: str
     words: str
-    """Its subject."""
+    """The paragraph that introduces the section."""
     parts: tuple[Part, ...]
     command: str = ""
-    """The command that repeats or extends its results."""
+    """The command that repeats or extends the section's results."""
     is_stated: bool = False
-    """Whether it has values that no ledger holds; it is marked so, as are its charts and tables."""
+    """Whether the section has values that no ledger holds, and is marked as stated by the run."""
 
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A report."""
+    """The content of a report, from which `document.render` makes an HTML page."""
 
     kicker: str
     """The kind of report, shown above its title."""
     title: str
-    """Its subject."""
+    """The main heading, which names the subject of the report."""
     story: str
     """A summary of up to three sentences."""
     description: str
-    """The author's description."""
+    """The paragraph under the summary, such as the description of the scenario or study."""
     verdict: Verdict | None
-    """None for a page that judges nothing."""
+    """The headline with the result; None for a page that judges nothing."""
     facts: tuple[tuple[str, str], ...]
     """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
-    """The rest, in order."""
+    """The sections below the first screen, in order."""
     repeat: tuple[tuple[str, str], ...]
-    """The commands, digests and versions that reproduce it."""
+    """The commands, digests and versions that reproduce the results, each with its label."""
     picture: ChainTree | Chart | Choice | Table | None = None
     """The figure or table of the first screen."""
     extra_charts: tuple[Chart, ...] = ()

@@ -33,7 +33,7 @@ from .study_measures import Scale, other_measures, scale_of, switch_measure
 from .study_thresholds import theory_name
 
 _COUNT_MAX: Final = 1000
-"""Above this, an integer axis has ticks at round numbers only."""
+"""The value from which an integer axis has ticks at round numbers only."""
 _RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
 
 

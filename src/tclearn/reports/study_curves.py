@@ -23,7 +23,7 @@ from .study_axes import (
 )
 
 PANELS_MAX: Final = 4
-"""Up to so many charts stand side by side; of more, the reader chooses one."""
+"""The most charts of learning curves that stand side by side; more get a selector."""
 
 
 def curve_parts(results: StudyFacts) -> Iterator[Part]:

@@ -210,7 +210,7 @@ def _tabulate_expectations(results: StudyFacts) -> Part:
 
 
 def _tabulate_thresholds(results: StudyFacts) -> Part:
-    """The table of the terminal, with the details that a page has room for."""
+    """Extend the terminal's table of thresholds by the details that a page has room for."""
     table = threshold_table(results)
     rows = [
         (

@@ -22,7 +22,7 @@ class WrittenPage:
 
     page: Page
     kind: str
-    """``run``, ``study`` or ``threshold``."""
+    """The kind of result on the page: ``run``, ``study`` or ``threshold``."""
     file: Path
     size_bytes: int
     figures: Sequence[Path]

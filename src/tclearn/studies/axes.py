@@ -12,13 +12,13 @@ from tclearn.config.fields import LINE_MAX, describe_value
 from .claims import Label
 
 AXES_MAX: Final = 8
-"""The most axes."""
+"""The most axes that a study may have."""
 
 POINTS_MAX: Final = 1000
 """The most values of one axis."""
 
 FAULTY_AXIS: Final = "faulty"
-"""The axis of how many hospitals are faulty."""
+"""The name of the axis that counts the faulty hospitals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,11 +26,11 @@ class Setting:
     """A value at a path of the scenario or of the study."""
 
     path: str
-    """Dotted."""
+    """The dotted path of the key that is set, such as `protocol.name`."""
     value: Any
-    """As in the file."""
+    """The value that is set, as the study file gives it."""
     origin: YamlPath
-    """Its place in the file."""
+    """The place of the setting in the study file, for error messages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,9 +38,9 @@ class Point:
     """One value of an axis."""
 
     label: Label
-    """The value as results and messages show it."""
+    """The name of this value of the axis in results and messages."""
     settings: tuple[Setting, ...]
-    """The keys that it sets."""
+    """The keys that this value of the axis sets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,13 +48,13 @@ class Axis:
     """A parameter that differs between cells."""
 
     name: str
-    """A path of the scenario, or a name of the author's."""
+    """The name of the axis: a dotted path of the scenario, or a name that the author chose."""
     points: tuple[Point, ...]
-    """Its values, in order."""
+    """The values of the axis, in the order of the file."""
 
     @property
     def labels(self) -> tuple[Label, ...]:
-        """The names of its values."""
+        """The labels of the axis's values, in order."""
         return tuple(point.label for point in self.points)
 
 
@@ -64,8 +64,8 @@ def read_axes(
     """Return the axes of a study, in the order of the file.
 
     Args:
-        sweep: The axes, with the paths of files absolute.
-        written: The same as their author wrote them, which is what cells are called by.
+        sweep: The section `sweep`, with absolute paths of files.
+        written: That section as its author wrote it, from which the cells get their labels.
     """
     named = sweep if written is None else written
     return tuple(
@@ -89,12 +89,12 @@ def _list_points(
 
 
 def combinations(axes: Sequence[Axis]) -> Iterator[tuple[Point, ...]]:
-    """Yield one value of each axis, the last axis fastest."""
+    """Yield every combination of the axes' values; the last axis varies fastest."""
     yield from product(*(axis.points for axis in axes))
 
 
 def count_of(axes: Sequence[Axis]) -> int:
-    """The number of combinations."""
+    """Count the combinations of the axes' values."""
     count = 1
     for axis in axes:
         count *= len(axis.points)
@@ -117,7 +117,7 @@ def shorten_axis(axis: str) -> str:
 
 
 def matches(axes: Mapping[str, Any], where: Mapping[str, Any]) -> bool:
-    """Whether a cell is one of those that are meant."""
+    """Whether a cell's `axes` have the value, or one of the values, that `where` asks of each."""
     return all(
         _is_same(axes.get(axis), wanted)
         if not isinstance(wanted, tuple)

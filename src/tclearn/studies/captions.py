@@ -19,7 +19,7 @@ _COVERED: Final[Mapping[Origin, str]] = {
 
 
 def capitalise(words: str) -> str:
-    """Raise the first letter, and keep capitals such as G and AUROC."""
+    """Capitalise the first letter, and keep other capitals such as G and AUROC."""
     return words[:1].upper() + words[1:]
 
 

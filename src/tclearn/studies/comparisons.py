@@ -27,7 +27,7 @@ class Comparisons:
         self._rows_of = rows_of
 
     def reference(self, cell: Cell) -> Rows:
-        """The replications of the cell that the question compares a cell with; none if none."""
+        """Return the replications of a cell's reference cell; empty if the question names none."""
         against = cell.question.against
         other = self._cells.get(_place({**cell.axes, **against})) if against else None
         return () if other is None else self._rows_of(other)

@@ -20,17 +20,15 @@ from .statistics import (
 from .theory import predict_cell
 
 NAMED_MAX = 3
-"""The most violations of a cell that are named; the cell has them all."""
+"""The most violating replications that a cell's result names; its file has all."""
 
 
 def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
-    """Return every measure of a cell.
+    """Summarise every measure over the replications of a cell.
 
-    Of a status: its counts, and the interval of how often it is held. Of a number: mean, interval
-    and quantiles.
-
-    A number that is missing in a replication counts in none of them but as infinite in the
-    quantiles: what never came is late.
+    A status gets its counts, and the interval of the rate at which it held. A number gets its mean,
+    interval and quantiles. A missing number is left out of the mean. It counts as infinite in the
+    quantiles, because an event that never happened is later than all others.
     """
     summaries: dict[str, MeasureSummary] = {}
     for name in rows[0] if rows else ():
@@ -53,7 +51,7 @@ def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str,
 
 
 def count_violations(rows: Rows, question: Question) -> dict[str, Violations]:
-    """Of each property of safety that was violated, or that is asked for: how often, and where.
+    """Count the violations of each safety property that failed or that the question names.
 
     `at_most` is the upper limit of the violation rate (Clopper and Pearson).
     """
@@ -82,7 +80,7 @@ def distinct_runs(rows: Rows, of: str) -> int:
 
 
 def _count_evidence(rows: Rows, of: str, failures: int) -> int:
-    """The runs that bound a rate. Without a failure, a repeated run adds no evidence."""
+    """Count the runs that bound a rate; without a failure, identical runs count only once."""
     return len(rows) if failures else distinct_runs(rows, of)
 
 
@@ -100,13 +98,13 @@ def stops_early(family: Family) -> bool:
 
 
 def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellEstimate:
-    """Return what the question asks of a cell.
+    """Estimate the rate, mean, quantile or difference that the question asks of a cell.
 
     Args:
-        cell: The cell.
-        family: Its family.
-        rows: Its replications.
-        others: The same replications of the cell that it is compared with, for a difference.
+        cell: The cell to estimate.
+        family: The family of the cell.
+        rows: The replications of the cell.
+        others: For a difference, the replications of the reference cell, with the same seeds.
     """
     question = cell.question
     theory = None
@@ -176,11 +174,11 @@ def bound_rate(
 def estimate_rate_interval(
     of: str, question: Question, successes: int, count: int, *, sequential: bool
 ) -> Interval:
-    """Return the interval of a rate: the same wherever it is shown.
+    """Return the confidence interval of a rate, by the method that fits how it was sampled.
 
-    It is a confidence sequence, which is right whenever it stopped, if the replications stopped
-    early; else Clopper and Pearson's of what safety says, and for all others what the question
-    names.
+    If the replications may stop early, it is a confidence sequence, which is valid whenever they
+    stop. Otherwise a safety property gets the Clopper-Pearson interval, and any other measure gets
+    the interval that the question names.
     """
     if sequential:
         return rate_sequence(successes, count, question.confidence)
@@ -190,7 +188,7 @@ def estimate_rate_interval(
 
 
 def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellResult:
-    """Return what is known of a cell; the arguments are those of `estimate`."""
+    """Summarise the replications `rows` of a cell; `others` are those of its reference cell."""
     result = CellResult(
         id=cell.id,
         axes=dict(cell.axes),

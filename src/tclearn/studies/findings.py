@@ -55,7 +55,7 @@ _Judgement = tuple[str, bool | None, str]
 
 
 def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
-    """Every located threshold is the theory's, wherever theory says something."""
+    """Judge whether each selected threshold equals theory's prediction, where there is one."""
     sentence = f"every threshold{_describe_where(where)} matches theory"
     chosen = [each for each in results.thresholds if matches(each.axes, where)]
     compared = [each for each in chosen if each.theory_interval is not None]
@@ -88,7 +88,7 @@ _DOUBT: Final = 0.01
 
 
 def _judge_rates(where: _Where, results: StudyFacts) -> _Judgement:
-    """No observed rate is too unlikely under theory's."""
+    """Judge whether each selected cell's rate is plausible under the rate that theory predicts."""
     return _judge_estimates(
         "rate", where, results, lambda cell, count: _compute_p_value(cell) >= _DOUBT / count
     )
@@ -134,7 +134,7 @@ def _judge_estimates(
 
 
 def _compute_p_value(cell: CellResult) -> float:
-    """How likely replications are as far from theory's rate as these (exact test, two-sided)."""
+    """The p-value of a cell's rate under theory's rate, by an exact two-sided binomial test."""
     from scipy.stats import binomtest
 
     count, rate = cell.replications, cell.estimate.theory or 0
@@ -250,7 +250,7 @@ def _compare_cells(
     side: Literal["less", "more"],
     paired: Paired,
 ) -> Iterator[tuple[bool, str]]:
-    """Compare each cell with those that differ from it as said, and in nothing else."""
+    """Compare each chosen cell with those that differ from it only as `other.where` says."""
     for cell in chosen:
         mine = _select_estimate(cell, expected.of, results)
         for against in results.cells:
@@ -285,7 +285,7 @@ def _compare_cells(
 
 
 def _select_estimate(cell: CellResult, of: str | None, results: StudyFacts) -> CellEstimate:
-    """A measure of a cell, with its interval: as asked, else the rate of held or the mean."""
+    """The estimate of a measure in a cell: the question's, or else its mean or rate of `held`."""
     if of is None:
         return cell.estimate
     is_as_asked = MEASURES[of].kind == "number" or results.question.status == "held"

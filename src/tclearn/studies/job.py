@@ -15,28 +15,28 @@ class Batch:
     """Some replications of a cell, to be computed at once."""
 
     number: int
-    """Its place in the cell, from 0."""
+    """The position of the batch in its cell, from 0."""
     first: int
-    """The first replication."""
+    """The index of the batch's first replication."""
     count: int
     stored_count: int = 0
-    """The first ones of them that are computed already."""
+    """The number of replications at the start of the batch that are already computed."""
 
 
 class Job:
-    """One cell: batches that are computed, and whether they are enough."""
+    """The work on one cell: it hands out batches until their results satisfy a stopping rule."""
 
     def __init__(self, cell: Cell, rule: Rule, size: int, skipped: int | None = None) -> None:
         """Start a cell that is computed in batches of `size`, without the batch `skipped`."""
         self.cell = cell
         self.rule = rule
-        """When it has enough replications."""
+        """The rule that decides when the cell has enough replications."""
         self.successes = 0
         """The examined replications that `count_successes` counts."""
         self.count = 0
         """The number of replications examined."""
         self.done = False
-        """Whether they are enough."""
+        """Whether the cell has enough replications."""
         self._size = size
         self._skipped = skipped
         self._stored: dict[int, tuple[bytes, ...]] = {}
@@ -60,7 +60,7 @@ class Job:
         return batch
 
     def give(self, number: int, lines: tuple[bytes, ...]) -> None:
-        """Take the result of a batch; look at all whose predecessors are there."""
+        """Store the result of a batch, and examine every batch whose predecessors are in."""
         self._results[number] = (*self._stored.pop(number, ()), *lines)
         while not self.done and self._looked in self._results:
             rows = [json.loads(line) for line in self._results[self._looked]]
@@ -70,7 +70,7 @@ class Job:
             self.done = self.rule.enough(self.successes, self.count)
 
     def recover(self, stored: Mapping[int, bytes]) -> int:
-        """Take what is kept of an earlier run; return the replications of its whole batches."""
+        """Reuse the replications of an earlier run; return how many are in complete batches."""
         number = recovered = 0
         while (batch := self._batch(number)) is not None:
             lines = [stored.get(index) for index in range(batch.first, batch.first + batch.count)]
@@ -84,11 +84,11 @@ class Job:
         return recovered
 
     def lines(self) -> tuple[bytes, ...]:
-        """The replications that were looked at, in order; later ones do not count."""
+        """Return the examined replications as lines of JSON, in order."""
         return tuple(line for number in range(self._looked) for line in self._results[number])
 
     def rows(self) -> Rows:
-        """The same replications, parsed."""
+        """Return the examined replications as parsed rows, in order."""
         return [json.loads(line) for line in self.lines()]
 
     def _batch(self, number: int) -> Batch | None:

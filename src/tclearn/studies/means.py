@@ -33,7 +33,7 @@ class Mean:
     """A mean over seeds, or a mean difference of paired seeds, in the unit of the rows."""
 
     value: float | None
-    """None if no seed has a value."""
+    """The estimated mean; None if no seed has a value."""
     here: Interval | None
     """The interval for more seeds on these patients; None if each seed has new patients."""
     interval: Interval | None

@@ -14,13 +14,13 @@ from .ranking import find_attack_axes, is_poisoned, list_varying_axes
 from .results_schema import CellResult, Estimate, StudyFacts
 
 TERMINAL_WIDTH: Final = 80
-"""A wider table is printed in blocks of columns."""
+"""The widest table, in characters, that is printed without splitting its columns into blocks."""
 _GAP: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """The places of the axes in the table."""
+    """The assignment of a study's axes to the rows and columns of its table of means."""
 
     methods: tuple[str, ...]
     """The axes whose values name a row."""

@@ -87,7 +87,7 @@ def _level(section: QuestionSection) -> float:
 
 
 def _check_worst(section: QuestionSection, file: StudyFile) -> None:
-    """Check that there is an axis to choose from, and a score of which less is worse."""
+    """Check that `worst_over` names an axis, and that the question asks for a mean score."""
     axis, path = section.worst_over, ("question", "worst_over")
     if axis is None:
         return
@@ -116,7 +116,7 @@ def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
 
 
 def _check_against(section: QuestionSection, file: StudyFile) -> None:
-    """Check that a difference says from which cells, and that they are there."""
+    """Check that a difference names its reference cells in `against`, and that they exist."""
     path: YamlPath = ("question", "against")
     if section.against is None and section.kind != "difference":
         return
@@ -142,7 +142,7 @@ def _check_against(section: QuestionSection, file: StudyFile) -> None:
 
 
 def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
-    """Check that a portfolio is asked what it can answer."""
+    """Check that a question with adversaries asks for a threshold of safety, without training."""
     path: YamlPath = ("question", "adversaries")
     if not section.adversaries:
         if section.budget is not None:

@@ -18,12 +18,12 @@ Paired: TypeAlias = Callable[
 
 @dataclass(frozen=True, slots=True)
 class Method:
-    """The cells that differ only in their attack."""
+    """One method that a study compares, as the cells that differ only in their attack."""
 
     axes: Mapping[str, Label]
-    """The values that tell it from the other methods."""
+    """The axis values that distinguish this method from the others."""
     cells: Sequence[CellResult]
-    """The cell with the worst mean comes first."""
+    """The cells of the method, the one with the worst mean first."""
 
     @property
     def worst(self) -> CellResult:

@@ -33,9 +33,9 @@ def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
 
 
 def full_row(scenario: Scenario) -> Row:
-    """Run everything, training, cryptography and ledger, and measure it.
+    """Run a scenario with training, cryptography and ledger, and return its measures.
 
-    It runs in memory, and nothing of it is left; one thread computes.
+    The run stays in memory, leaves no files, and computes in one thread.
 
     Raises:
         DataError: The data cannot be read or divided.
@@ -51,7 +51,7 @@ def full_row(scenario: Scenario) -> Row:
 
 
 def learning_row(scenario: Scenario) -> Row:
-    """Run the learning alone, and measure it: what a whole run would say of it.
+    """Run only the learning of a scenario, and return the measures that a full run gives of it.
 
     Raises:
         DataError: The data cannot be read or divided.
@@ -67,7 +67,7 @@ def learning_row(scenario: Scenario) -> Row:
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":
-    """The outcome of a run in memory.
+    """Run a whole scenario in memory, and return its outcome.
 
     Raises:
         DataError: The data cannot be read or divided.

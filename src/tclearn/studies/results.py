@@ -34,9 +34,9 @@ class StudyResults(Displayable):
         self.path = path
         """The study directory."""
         self.summary = summary
-        """``results.json``."""
+        """The content of ``results.json``."""
         self.axes = tuple(str(axis["name"]) for axis in summary["axes"])
-        """The axes, in order."""
+        """The names of the study's axes, in order."""
         self._replications: pd.DataFrame | None = None
 
     @cached_property
@@ -60,16 +60,16 @@ class StudyResults(Displayable):
 
     @property
     def as_expected(self) -> bool:
-        """Whether everything came out that the author expects."""
+        """Whether all expectations of the study's author are met."""
         return self.facts.as_expected
 
     @property
     def cells(self) -> "pd.DataFrame":
-        """One row per cell.
+        """A table with one row per cell.
 
-        Its id, axes and replications; the estimate of the question with its interval and theory
-        (``of``, ``value``, ``low``, ``high``, ``theory``); and of each measure ``<measure>.mean``
-        and so on, or ``<measure>.held`` and so on.
+        The columns are the cell's id, axes and number of replications, and the question's estimate
+        (``of``, ``value``, ``low``, ``high``, ``theory``). Each measure adds columns such as
+        ``<measure>.mean`` or ``<measure>.held``.
         """
         rows = []
         for cell in self.facts.cells:
@@ -87,10 +87,10 @@ class StudyResults(Displayable):
 
     @property
     def thresholds(self) -> "pd.DataFrame":
-        """One row per threshold; none where the question is another.
+        """A table with one row per threshold; empty unless the study asks for thresholds.
 
-        Its axes, ``of``, ``hospitals``, ``located`` and ``located_fraction``, ``held`` and
-        ``broken`` (the interval), ``theory``, ``agrees``, ``decided``, ``provisional`` (why
+        The columns are the axes, ``of``, ``hospitals``, ``located``, ``located_fraction``, ``held``
+        and ``broken`` (the interval), ``theory``, ``agrees``, ``decided``, ``provisional`` (why
         termination is not shown to hold, if it is not), ``note``, ``confidence`` and
         ``replications``.
         """
@@ -105,9 +105,10 @@ class StudyResults(Displayable):
 
     @property
     def probes(self) -> "pd.DataFrame":
-        """One row per probe of a threshold, with the interval of its rate.
+        """A table with one row per probe of a threshold, with the interval of its rate.
 
-        Its axes, ``faulty``, in how many of the ``replications`` it ``held``, ``low``, ``high``.
+        The columns are the axes, ``faulty``, ``replications``, ``held`` (the replications in which
+        the property held), ``low`` and ``high``.
         """
         return _frame(
             [{**each.axes, **probe} for each in self.facts.thresholds for probe in each.probes]
@@ -115,10 +116,10 @@ class StudyResults(Displayable):
 
     @property
     def replications(self) -> "pd.DataFrame":
-        """One row per replication.
+        """A table with one row per replication.
 
-        The axes of its cell, ``cell``, ``replication``, ``seed``, and every measure. Scores
-        are also there as fractions (``test_score_fraction``), and times in seconds (``latency_s``).
+        The columns are the axes, ``cell``, ``replication``, ``seed``, and every measure. Scores are
+        also given as fractions (``test_score_fraction``), and times in seconds (``latency_s``).
 
         Raises:
             ReportError: A cell is missing or damaged.

@@ -29,7 +29,7 @@ def _check_unchanged(number: object, check: ValidatorFunctionWrapHandler) -> obj
 
 
 _Number: TypeAlias = Annotated[float, WrapValidator(_check_unchanged)]
-"""An integer stays an integer, so that the file says 3 messages and not 3.0."""
+"""A number that stays an integer if it is one, so that the file says 3 messages and not 3.0."""
 
 _Bracket: TypeAlias = Annotated[list[int | None], Field(min_length=2, max_length=2)]
 """The last tolerated and the first fatal number of faulty hospitals."""
@@ -97,7 +97,7 @@ class Violations(TypedDict):
     at_most: _Number | None
     """The upper confidence limit of the violation rate; None for a threshold of safety."""
     first: list[int]
-    """The first replications that violated it."""
+    """The numbers of the first few replications that violated the property."""
 
 
 class Curve(TypedDict):
@@ -118,11 +118,11 @@ class PatientSet(TypedDict):
     origin: Origin
     patients: int
     other_patients: int
-    """The patients in all other sets of the run."""
+    """The number of patients in all other sets of the run."""
 
 
 class CellResult(_Shape):
-    """One point of the grid."""
+    """The results of one cell of a study's grid."""
 
     id: str
     axes: dict[str, _Point]
@@ -165,7 +165,10 @@ class WorstCell(TypedDict):
 
 
 class ProbeResult(TypedDict):
-    """One number of faulty hospitals; the optional keys are there if one failure decides."""
+    """The runs with one number of faulty hospitals, in the search for a threshold.
+
+    Most optional keys are present only if a single failure breaks the property.
+    """
 
     faulty: int
     held: int
@@ -223,7 +226,7 @@ class ThresholdResult(_Shape):
 
     @property
     def held_probe(self) -> ProbeResult | None:
-        """The probe at the last tolerated number."""
+        """The probe at the last tolerated number of faulty hospitals."""
         return next((probe for probe in self.probes if probe["faulty"] == self.held), None)
 
 
@@ -234,7 +237,7 @@ class ExpectationResult(_Shape):
     met: bool
     found: str
     undecided: bool = False
-    """It is not met only because the runs were too few to decide it."""
+    """Whether the expectation is unmet only because the runs were too few to decide it."""
 
 
 class QuestionAsked(_Shape):
@@ -284,7 +287,7 @@ class StudyFacts(_Shape):
     cells: list[CellResult]
     thresholds: list[ThresholdResult]
     provisional: str | None = None
-    """How few runs the results of an early pass rest on; None after the last pass."""
+    """A note on how few runs an early pass has made; None after the last pass."""
     notes: list[str] = []
     """Remarks on users' protocols that refute nothing."""
     outranked: list[str] | None = None

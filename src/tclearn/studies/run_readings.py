@@ -21,15 +21,15 @@ class UpdateCounts:
 
     submitted: int
     accepted: int
-    """The updates in an accepted model."""
+    """The number of updates in an accepted model."""
     rejected: int
-    """The updates in a rejected candidate."""
+    """The number of updates in a rejected candidate."""
     left_out: int
-    """The updates in no candidate."""
+    """The number of updates that were in no candidate."""
     over_bound: int
-    """The updates that were longer than the norm bound."""
+    """The number of updates that were longer than the norm bound."""
     longest: float | None
-    """The largest finite norm."""
+    """The largest finite norm of an update."""
 
     def share(self, count: int) -> float | None:
         """A count as a fraction of the submitted updates; None without updates."""

@@ -63,9 +63,9 @@ class StudyRecord:
     identity: str
     """A digest of everything that the results depend on."""
     environment: dict[str, str]
-    """Library versions."""
+    """The versions of the software on which the results depend."""
     started: str
-    """UTC, in ISO 8601."""
+    """The time at which the study started, in UTC and ISO 8601."""
     repeat: str
     """The command that reproduces the study."""
     tasks: list[str] = field(default_factory=list)

@@ -27,29 +27,29 @@ class Progress:
     """Receives the progress of a study. This base class ignores it."""
 
     def begin_pass(self, runs_max: int | None) -> None:
-        """A pass over all cells begins, with this limit on their runs; None for the last pass."""
+        """Note that a pass over all cells begins; `runs_max` is None for the last pass."""
 
     def replications(self, cell: Cell, count: int) -> None:
-        """So many replications of a cell were computed, or found in the directory."""
+        """Note that `count` replications of a cell were computed, or found in the directory."""
 
     def cell(self, job: Job) -> None:
-        """A cell is done."""
+        """Note that the cell of a job has enough replications."""
 
     def source(self, source: Source) -> None:
-        """A search for a threshold has ended, or all cells of a family are done."""
+        """Note that a search for a threshold has ended, or that a single cell is done."""
 
     def provisional(self, facts: StudyFacts) -> None:
-        """An early pass has ended with these results."""
+        """Receive the provisional results of an early pass."""
 
 
 @dataclass(slots=True)
 class _Open:
-    """Something that is being found out."""
+    """A cell or a threshold search that is in progress."""
 
     source: Source
-    """What."""
+    """The cell or search that supplies the jobs."""
     job: Job
-    """The cell that is computed for it."""
+    """The source's current job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,9 +57,9 @@ class _Flight:
     """A batch that is being computed."""
 
     owner: _Open
-    """For what."""
+    """The cell or search in progress to which the batch belongs."""
     job: Job
-    """Of which cell."""
+    """The job that issued the batch."""
     batch: Batch
 
 
@@ -77,11 +77,11 @@ def execute_plan(
     With `runs_max` it is an early pass (`passes`), whose cells stay unfinished.
 
     Returns:
-        Whether all is there; else it was stopped.
+        True if all replications were computed, and False if `stop` ended the work.
 
     Raises:
         StudyError: Workers were lost, have other versions, or could not compute a replication.
-        StoreError: Something cannot be written or read.
+        StoreError: A file of the study cannot be written or read.
     """
     return _Coordinator(plan, directory, identity, progress, runs_max).run(engine, stop)
 
@@ -118,7 +118,7 @@ class _Coordinator:
             self._gather(engine, POLL_S)
 
     def _fill(self, engine: Engine) -> None:
-        """Keep the workers busy: with what is needed first, then with what may be."""
+        """Keep the workers busy, first with batches that are needed, then with speculative ones."""
         capacity = engine.capacity
         for ahead in (False, True):
             while len(self._flights) < capacity:
@@ -132,7 +132,7 @@ class _Coordinator:
         self._flights[future] = _Flight(owner, owner.job, batch)
 
     def _next(self, *, ahead: bool) -> tuple[_Open, Batch] | None:
-        """The next batch: of what is open, else of something new."""
+        """Return the next batch of a job in progress, or else of a new source; None if all wait."""
         for owner in self._open:
             batch = owner.job.take(ahead=ahead)
             if batch is not None:
@@ -145,7 +145,7 @@ class _Coordinator:
         return None
 
     def _opened(self, source: Source) -> _Open | None:
-        """Go on with a source as far as the directory knows it; None if that is to its end."""
+        """Start on a source; None if the stored replications already complete it."""
         job = self._next_job(source)
         if job is None:
             return None
@@ -154,7 +154,7 @@ class _Coordinator:
         return owner
 
     def _next_job(self, source: Source) -> Job | None:
-        """The next job that needs computing; cells that are there are taken as they are."""
+        """Return a source's next job that needs computing, after replaying its stored cells."""
         while (cell := source.next()) is not None:
             job = start_job(source, cell, self._plan.study.batch, self._runs_max)
             done = self._directory.done(cell, self._identity)
@@ -177,7 +177,7 @@ class _Coordinator:
         self._progress.cell(job)
 
     def _gather(self, engine: Engine, timeout_s: float) -> None:
-        """Take what is computed."""
+        """Wait up to `timeout_s` for a batch to finish, and process all that have."""
         done, _ = wait(self._flights, timeout_s, FIRST_COMPLETED)
         # In the order in which they were launched, so that progress reads well.
         for future in [each for each in self._flights if each in done]:
@@ -188,7 +188,7 @@ class _Coordinator:
                 self._take(flight, future.result())
 
     def _keep_finished(self) -> None:
-        """Keep what was computed when it is time to stop."""
+        """Save the batches that have finished, before the study stops."""
         for future, flight in self._flights.items():
             if future.done() and not future.cancelled() and future.exception() is None:
                 self._directory.keep(flight.job.cell, self._identity, future.result().lines)

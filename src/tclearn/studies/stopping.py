@@ -15,12 +15,12 @@ from .statistics import Decision, decide, rate_sequence
 
 @dataclass(frozen=True, slots=True)
 class FixedCountStop:
-    """A number of replications."""
+    """A rule that stops after a fixed number of replications."""
 
     least: int
     """The number of replications."""
     most: int
-    """Equal to `least`."""
+    """The most replications, which for this rule equals `least`."""
 
     def enough(self, successes: int, count: int) -> bool:
         """Whether all replications are done."""
@@ -29,14 +29,14 @@ class FixedCountStop:
 
 @dataclass(frozen=True, slots=True)
 class PrecisionStop:
-    """Until a rate is known precisely enough, at all times at once."""
+    """A rule that stops once the confidence sequence of a rate is narrow enough."""
 
     least: int
     """The fewest replications."""
     most: int
     """The most replications."""
     precision: float
-    """Half the width of the interval."""
+    """The half-width of the interval at which the replications stop."""
     confidence: float
     """The confidence of the interval."""
 
@@ -50,16 +50,16 @@ class PrecisionStop:
 
 @dataclass(frozen=True, slots=True)
 class SequentialTestStop:
-    """Until it is known whether a rate is above a level or below it."""
+    """A rule that stops once a sequential test shows that a rate is above or below a level."""
 
     least: int
-    """The fewest replications that can decide it."""
+    """The fewest replications with which the test can decide."""
     most: int
     """The most replications."""
     level: float
     """The rate that separates held from broken."""
     error: float
-    """The chance of a wrong answer."""
+    """The probability that the test decides wrongly."""
 
     def enough(self, successes: int, count: int) -> bool:
         """Whether the side of the level is known, or there are no more replications."""
@@ -68,12 +68,12 @@ class SequentialTestStop:
 
 @dataclass(frozen=True, slots=True)
 class FirstViolationStop:
-    """Until the first violation, or so many without one."""
+    """A rule that stops at the first violation, or after a fixed number of replications."""
 
     least: int
     """The replications that are needed if none has a violation."""
     most: int
-    """Equal to `least`."""
+    """The most replications, which for this rule equals `least`."""
 
     def enough(self, successes: int, count: int) -> bool:
         """Whether there is a violation, or there are no more replications."""
@@ -81,15 +81,18 @@ class FirstViolationStop:
 
 
 Rule: TypeAlias = FixedCountStop | PrecisionStop | SequentialTestStop | FirstViolationStop
-"""When a cell has enough replications."""
+"""A stopping rule, which decides when a cell has enough replications."""
 
 
 CONTROL_ATTACKS: Final = 12
-"""Attacks without liars, where theory tolerates some: they only show that the protocol runs."""
+"""The number of attacks without liars where theory tolerates some.
+
+They only show that the protocol runs.
+"""
 
 
 def choose_stopping_rule(family: Family) -> Rule:
-    """Return when the cells of a family have enough replications."""
+    """Return the stopping rule for the cells of a family."""
     question, replications = family.question, family.replications
     if isinstance(replications, PrecisionSection):
         return PrecisionStop(

@@ -26,7 +26,7 @@ def _read_rows(directory: StudyDirectory, identity: str, cell: Cell) -> Rows | N
 
 
 def summarise(plan: StudyPlan, directory: StudyDirectory, identity: str) -> StudyFacts:
-    """Return what ``results.json`` says.
+    """Compute the content of ``results.json`` from the finished cells of a study.
 
     Raises:
         StoreError: A cell cannot be read.

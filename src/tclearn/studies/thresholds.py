@@ -17,13 +17,13 @@ from .stopping import count_successes, decision
 from .theory import family_theory, predict_cell, verdicts_hide_forks
 
 TERMINATION_RATE: Final = 0.99
-"""Termination holds if the lower confidence limit of its rate is above this."""
+"""The rate that the lower confidence limit must reach for termination to hold."""
 TERMINATION_RATE_LARGE: Final = 0.95
-"""The same for large coalitions, whose runs are slow."""
+"""The rate of termination that a large coalition must show; it is lower because runs are slow."""
 SMALL_SIZE_MAX: Final = 16
-"""The most hospitals of a coalition that is not large."""
+"""The most hospitals for which `TERMINATION_RATE` applies."""
 LIMIT_SHOWN_MAX: Final = 0.1
-"""A wider limit of a failure rate is in the results, but is not printed."""
+"""The highest upper limit of a failure rate that is printed; the results have all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,9 +31,9 @@ class ProbeCounts:
     """The counts of one cell, for a threshold."""
 
     successes: int
-    """Replications in which the property holds, or at least did not fail."""
+    """The number of replications in which the property held, or at least did not fail."""
     count: int
-    """All replications."""
+    """The number of all replications of the cell."""
     first: int | None = None
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
@@ -41,15 +41,15 @@ class ProbeCounts:
     distinct: int | None = None
     """Where one failure decides: the replications that do not repeat another one."""
     guided: Mapping[str, int] | None = None
-    """The coverage of the longest guided search among them."""
+    """The coverage of the longest guided search among the cell's replications."""
     interval: Interval | None = None
-    """Of the rate at which the property holds; None if the runs estimate no rate."""
+    """The interval of the rate at which the property holds; None if the runs estimate no rate."""
     at_most: float | None = None
     """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
 
     @property
     def failures(self) -> int:
-        """The replications that are no successes."""
+        """The number of replications that did not succeed."""
         return self.count - self.successes
 
 
@@ -203,14 +203,14 @@ def _describe_failures(
 
 
 def limit_words(at_most: float | None, distinct: int | None) -> str:
-    """The upper limit of a failure rate; without one that tells anything, the runs behind it."""
+    """State the upper limit of a failure rate or, if that says little, the distinct runs."""
     if at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None):
         return f"at most {at_most * 100:.2g} %"
     return plural(distinct or 0, "distinct run")
 
 
 def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:
-    """By adversary of the portfolio: how many attacks there were, and how many violated it."""
+    """Sum the attacks and the violations of each adversary over all probes."""
     totals: dict[str, AttackCounts] = {}
     for probe in probes:
         for name, (violations, count) in probe.tried.items():
@@ -241,12 +241,12 @@ def _find_bracket(
 
 
 def _matters(undecided: int, bounds: ThresholdBracket) -> bool:
-    """Whether a threshold may lie at a number that was not decided: not beyond one that breaks."""
+    """Whether an undecided number of faulty hospitals lies below the first one that breaks."""
     return bounds.broken is None or undecided < bounds.broken
 
 
 def _agree(measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
-    """Whether theory's threshold lies where the study's does: with steps, in between."""
+    """Whether theory's threshold lies within the measured bracket, which may span several steps."""
     held_below = measured.held is None or (
         expected.held is not None and measured.held <= expected.held
     )

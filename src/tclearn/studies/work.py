@@ -20,13 +20,13 @@ class Source(Protocol):
 
     @property
     def family(self) -> Family:
-        """The family of its cells."""
+        """The family to which the source's cells belong."""
 
     def next(self) -> Cell | None:
-        """The next cell to be done; None when all is found out."""
+        """Return the next cell to compute; None when the source needs no more."""
 
     def learn(self, job: Job) -> None:
-        """Take a cell that is done."""
+        """Record the result of a finished cell."""
 
 
 @dataclass(slots=True)
@@ -38,24 +38,24 @@ class FixedCell:
     _done: bool = False
 
     def next(self) -> Cell | None:
-        """The cell, until it is done."""
+        """Return the one cell of this source; None once it is done."""
         return None if self._done else self.cell
 
     def learn(self, job: Job) -> None:
-        """Take the cell."""
+        """Record that the cell is done."""
         self._done = True
 
 
 @dataclass(slots=True)
 class Search:
-    """A threshold, by bisection."""
+    """A search for a threshold by bisection."""
 
     family: Family
-    """Of which cells."""
+    """The family whose threshold is searched for."""
     known: dict[int, Decision] = field(default_factory=dict)
     """The decisions so far, by the index of the number of faulty hospitals."""
     undecided: bool = False
-    """Whether some number could not be decided with all replications."""
+    """Whether a probe has used all its replications without a decision."""
 
     def next(self) -> Cell | None:
         """The next cell to be done; None when the threshold is located, or cannot be."""
@@ -66,7 +66,7 @@ class Search:
         return self.family.cell(counts[step.faulty]) if isinstance(step, Probe) else None
 
     def learn(self, job: Job) -> None:
-        """Take a cell that is done."""
+        """Record whether the property held or broke in a finished cell, or stayed undecided."""
         outcome = decision(self.family, job.successes, job.count)
         if outcome is None:
             self.undecided = True
@@ -76,10 +76,10 @@ class Search:
 
 @dataclass(slots=True)
 class SafetyThresholdSearch:
-    """With how many faulty hospitals safety is violated first: one number after the other."""
+    """A search that adds faulty hospitals step by step, until safety is violated."""
 
     family: Family
-    """Of which cells."""
+    """The family whose threshold is searched for."""
     known: dict[int, Decision] = field(default_factory=dict)
     """The decisions so far, by the index of the number of faulty hospitals."""
 
@@ -91,13 +91,13 @@ class SafetyThresholdSearch:
         return self.family.cell(counts[len(self.known)])
 
     def learn(self, job: Job) -> None:
-        """Take a cell that is done."""
+        """Record whether a finished cell had a violation."""
         self.known[len(self.known)] = "broken" if job.successes < job.count else "held"
 
 
 @dataclass(slots=True)
 class EarlySearch:
-    """A threshold in an early pass: both sides of theory's, then bisection if they differ."""
+    """The search of an early pass: it tries both sides of theory's threshold, and then bisects."""
 
     family: Family
     known: dict[int, Decision] = field(default_factory=dict)
@@ -118,7 +118,7 @@ class EarlySearch:
         return self.family.cell(counts[step.faulty])
 
     def learn(self, job: Job) -> None:
-        """Take a cell that is done."""
+        """Record a tentative decision from the few runs of a finished cell."""
         outcome = decision(self.family, job.successes, job.count, tentative=True)
         assert outcome is not None  # noqa: S101 (a tentative decision is always made)
         self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome

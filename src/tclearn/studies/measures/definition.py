@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ..trial_readings import TrialReadings
 
 Fidelity = Literal["protocol", "learning", "full"]
-"""Agreement alone, learning alone, or everything: training, cryptography, ledger."""
+"""The parts that a study simulates: agreement alone, learning alone, or everything."""
 
 Direction: TypeAlias = Literal["higher", "lower"]
 OfRun: TypeAlias = Callable[["RunReadings"], float | str | None]
@@ -28,13 +28,13 @@ class Quantity:
     shown_unit: str = ""
     """The unit in tables, sentences and charts."""
     factor: float = 1.0
-    """Converts a stored value to the shown unit."""
+    """The factor that converts a stored value to the shown unit."""
     least: float = 0
     """The lowest stored value."""
     most: float = inf
     """The highest stored value."""
     is_rate: bool = False
-    """Whether it is a share of few runs or updates, whose interval is seldom symmetric."""
+    """Whether a value is a share of few runs or updates, whose interval is seldom symmetric."""
 
     @property
     def difference(self) -> "Quantity":
@@ -58,24 +58,24 @@ class Measure:
     heading: str
     """A name that is understood alone, above a table or along the axis of a chart."""
     quantity: Quantity
-    """Its unit and range; for a status, those of the rate at which it holds."""
+    """The measure's unit and range; for a status, those of the rate at which it holds."""
     better: Direction | None
     """Which values are better for the coalition; None if neither are."""
     _: KW_ONLY
     detail: str = ""
     """Whole sentences that say what the heading leaves open."""
     kind: Literal["status", "number"] = "number"
-    """Whether it is held, violated or undecided, or a number (null where there is none)."""
+    """Whether the measure is a status (held, violated, undecided), or a number that may be null."""
     measured_on: Literal["T", "G"] | None = None
-    """The set of patients that it scores, whose origin decides its interval."""
+    """The set of patients that the measure scores, whose origin decides its interval."""
     has_jackknife: bool = False
-    """Whether its interval covers other patients if that set is given."""
+    """Whether the measure's interval covers other patients even if the data name its set."""
     protocol: OfTrial | None = None
-    """Computes it from a run of agreement alone."""
+    """Computes the measure from a run of agreement alone."""
     learning: OfRun | None = None
-    """Computes it from any run with training."""
+    """Computes the measure from any run with training."""
     full: OfRun | None = None
-    """Computes it from a full run, if training alone does not give it."""
+    """Computes the measure from a full run, if training alone does not give it."""
 
     @property
     def unit(self) -> str:

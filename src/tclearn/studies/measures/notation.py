@@ -9,7 +9,7 @@ from .definition import Quantity
 _DECIMALS_MAX: Final = 6
 _SIGNIFICANT_DIGITS: Final = 4
 _WIDE_POINTS: Final = 10
-"""A rate with a wider interval is written without decimals."""
+"""The width of an interval, in points, from which its rate is written without decimals."""
 
 
 def format_value(value: float | None, quantity: Quantity) -> str:
@@ -78,5 +78,5 @@ def _count_decimals(estimate: Estimate, quantity: Quantity) -> int:
 
 
 def _find_decimals(number: float, digits: int) -> int:
-    """The decimals that give a number so many significant digits."""
+    """The decimals that a number needs to have `digits` significant digits."""
     return max(0, digits - 1 - floor(log10(abs(number)))) if number and isfinite(number) else 0
