@@ -178,6 +178,8 @@ def _value(field: Schema, links: dict[str, str]) -> str:
             return QUANTITIES.get(example.split()[-1], f"text such as `{example}`")
         case {"anyOf": options} | {"oneOf": options}:
             return " or ".join(dict.fromkeys(_value(each, links) for each in options))
+        case {"format": "hospital"}:
+            return "[hospital](scenarios.md#naming-hospitals)"
         case {"const": value}:
             return f"`{value}`"
         case {"enum": values}:

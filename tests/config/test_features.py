@@ -5,10 +5,10 @@ from typing import get_args
 
 import pytest
 
-from tclearn.config.error_messages import list_schemas
 from tclearn.config.errors import ScenarioError
 from tclearn.config.feature_checks import find_features, opponents_of, providers_of
 from tclearn.config.features import FEATURES
+from tclearn.config.grammar import list_schemas
 from tclearn.config.needs import NEEDS, Need
 from tclearn.loading.scenario import grammar, parse, parse_document, validate_document
 from tests.support.covering import (

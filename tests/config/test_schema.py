@@ -154,8 +154,20 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ({"description": 5}, "description: expected text, found 5"),
     ({"description": "a\nb"}, "description: expected one line of printable text"),
     ({"description": "a" * 201}, "description: expected at most 200 characters, found 201"),
-    ({"faults": {}}, "faults: expected a list, found a mapping"),
-    ({"protocol": "majority"}, "protocol: expected a mapping of keys to values, found 'majority'"),
+    (
+        {"faults": {}},
+        (
+            "faults: expected a list, found a mapping"
+            "; begin each entry with '- ', or put them between [ and ]"
+        ),
+    ),
+    (
+        {"protocol": "majority"},
+        (
+            "protocol: expected a mapping of keys to values, found 'majority'"
+            "; write protocol: {name: majority}"
+        ),
+    ),
     (
         {"protocol": {"rule": "two-third"}},
         (
@@ -259,9 +271,18 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [{"kind": "crash", "hospital": "hospital-1"}]},
-        "faults.0.at: missing; the time of the crash",
+        (
+            "faults.0.at: missing; the time of the crash"
+            "; for example: {kind: crash, hospital: 3, at: 1 s, recover: 3 s}"
+        ),
     ),
-    ({"faults": [7]}, "faults.0: expected a mapping of keys to values, found 7"),
+    (
+        {"faults": [7]},
+        (
+            "faults.0: expected a mapping of keys to values, found 7"
+            "; for example: {kind: poison, hospital: [1, 2], attack: sign-flip}"
+        ),
+    ),
     # names
     ({"hospitals": ["a", "b", "a"]}, "hospitals.2: two hospitals are named 'a'"),
     (
@@ -393,7 +414,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         edges(["a", "b", {"distribution": "constant", "valu": "3 ms"}], ["b", "c"]),
-        "network.graph.0.2.value: missing; the delay",
+        "network.graph.0.2.valu: unknown key; did you mean 'value'?",
     ),
     (
         edges(["a", "b", {"distribution": "gamma", "mean": "0 s", "deviation": "1 s"}], ["b", "c"]),
@@ -504,7 +525,10 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": [{"kind": "delay", "hospital": "hospital-1"}]},
-        "faults.0.extra: missing; the additional delay of each message; several delays add up",
+        (
+            "faults.0.extra: missing; the additional delay of each message; several delays add up"
+            "; for example: {kind: delay, hospital: 3, extra: 200 ms}"
+        ),
     ),
     (
         {"faults": [{"kind": "delay", "hospital": "hospital-7", "extra": "1 s"}]},
@@ -536,7 +560,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     (
         {"faults": poison(until_round=4)["faults"] + poison(from_round=4)["faults"]},
-        "faults.1.hospital: 'hospital-1' is poisoned by faults.0 in the same rounds",
+        "faults.1.hospital: 'hospital-1' is already poisoned in the same rounds",
     ),
     (
         {"faults": [{"kind": "twin", "hospital": "hospital-1"}] * 2},

@@ -64,13 +64,13 @@ def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
         (
             "from_round: 2, until_round: 2",
             "from_round: 7",
-            "x.yaml:11: faults.2.from_round: expected a round of the run, at most 3, found 7",
+            "x.yaml:11: faults.1.from_round: expected a round of the run, at most 3, found 7",
         ),
         (
             "from_round: 2, until_round: 2",
             "from_round: 2, heal: 3 s",
             (
-                "x.yaml:11: faults.2.heal: a partition lasts for a time or for rounds, not both; "
+                "x.yaml:11: faults.1.heal: a partition lasts for a time or for rounds, not both; "
                 "remove one"
             ),
         ),
@@ -78,7 +78,7 @@ def test_a_partition_of_rounds_stops_their_messages_both_ways() -> None:
             ", from_round: 2, until_round: 2",
             "",
             (
-                "x.yaml:11: faults.2.heal: missing; give the time at which the partition heals, "
+                "x.yaml:11: faults.1.heal: missing; give the time at which the partition heals, "
                 "or never"
             ),
         ),

@@ -115,7 +115,7 @@ def outputs(lines: list[Command], folder: Path) -> Iterator[tuple[Command, list[
         given = arguments(command)
         if given is not None:
             done = program(*given, cwd=folder, variables={"COLUMNS": str(COLUMN_COUNT)})
-            told = given[0] in ("study", "explore", "threshold")  # they print their progress
+            told = given[0] in ("study", "explore", "threshold", "examples")  # progress or a note
             assert told or done.stderr == "", done.stderr
             status = done.returncode
             yield command, [line.rstrip() for line in done.stdout.splitlines()]

@@ -236,8 +236,16 @@ def _breaks_in_quorum_set(
 
 def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Iterator[Problem]:
     """Check that a hospital is known."""
-    if name not in hospitals:
-        yield path, f"unknown hospital '{sanitise_input(name)}'; {suggest_known(name, hospitals)}"
+    if name in hospitals:
+        return
+    if re.fullmatch(r"-?[0-9]+", name):
+        count = sum("/" not in each for each in hospitals)  # a twin has no number of its own
+        advice = f"the hospitals have the numbers 1 to {count}"
+    elif re.search(r",|^[0-9]+(-|\.\.)[0-9]+$", name):
+        advice = "several hospitals are a list, such as [1, 2, 3]"
+    else:
+        advice = suggest_known(name, hospitals)
+    yield path, f"unknown hospital '{sanitise_input(name)}'; {advice}"
 
 
 def find_repeats(names: Sequence[str]) -> list[int]:

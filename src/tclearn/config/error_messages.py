@@ -1,13 +1,12 @@
 """Turns pydantic's validation errors into messages for the author of a scenario file.
 
 pydantic reports a location in its models. This module converts it into a YAML path, the expected
-and the found value, and a suggestion if a name is close. The grammar is the JSON Schema of the
-models.
+and the found value, and what to write instead.
 """
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Final
 
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
@@ -15,62 +14,49 @@ from pydantic_core import ErrorDetails
 from .checks import Path, Problem
 from .errors import suggestion
 from .fields import describe_value
+from .grammar import Grammar, follow
+from .guesses import advise_on_key, advise_on_list, advise_on_section, advise_on_tag, show_example
 
-Grammar: TypeAlias = Mapping[str, Any]
-"""A JSON Schema."""
+_NO_MAPPING: Final = frozenset({"model_type", "model_attributes_type"})
+"""pydantic's errors for another value in the place of a section."""
 
-
-_MAPPING: Final = frozenset({"properties", "additionalProperties"})
-"""The JSON Schema keywords that mark a mapping."""
+_ADVISED_MAX: Final = 100
+"""The most unknown keys for which the grammar is searched."""
 
 
 def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Problem]:
     """Return the YAML path and the sentence of each error."""
-    for details in error.errors(include_url=False):
-        path, schemas = _follow(details["loc"], grammar)
-        kind = details["type"]
+    errors = error.errors(include_url=False)
+    unknown = [each for each in errors if each["type"] == "extra_forbidden"][:_ADVISED_MAX]
+    advice = {each["loc"]: advise_on_key(each["loc"], each["input"], grammar) for each in unknown}
+    misnamed = {(*loc[:-1], each.meant) for loc, each in advice.items()}
+    for details in errors:
+        kind, loc = details["type"], details["loc"]
+        path, schemas = follow(loc, grammar)
         if kind == "too_short" and len(details["input"]) >= details["ctx"]["min_length"]:
             continue  # pydantic does not count invalid entries, which get their own message
+        if kind == "missing" and loc in misnamed:
+            continue  # the message on the unknown key names this one
         if kind == "extra_forbidden":
-            yield (
-                path,
-                _describe_unknown_key(str(path[-1]), _allowed_keys(path, details["loc"], grammar)),
-            )
-        elif kind == "model_attributes_type" and _is_latency(schemas):
+            yield path, "unknown key" + (advice[loc].text if loc in advice else "")
+        elif kind == "missing":
+            yield path, _describe_missing(schemas) + show_example(loc)
+        elif kind in ("union_tag_invalid", "union_tag_not_found"):
+            yield _describe_wrong_tag(path, details, schemas, grammar)
+        elif kind in _NO_MAPPING and _is_latency(schemas):
             example = "{distribution: constant, value: 200 ms}"
             actual = describe_value(details["input"])
             yield path, f"expected a distribution, such as {example}, found {actual}"
-        elif kind == "missing":
-            yield path, _describe_missing(schemas)
-        elif kind in ("union_tag_invalid", "union_tag_not_found"):
-            yield _describe_wrong_tag(path, details, schemas)
+        elif kind in _NO_MAPPING:
+            yield path, _PHRASES[kind](details) + advise_on_section(path, details["input"], grammar)
+        elif kind == "tuple_type":
+            yield path, _PHRASES[kind](details) + advise_on_list(loc, details["input"])
         else:
             yield path, _PHRASES.get(kind, _use_pydantic_message)(details)
 
 
-def list_schemas(path: Path, grammar: Grammar) -> list[Grammar]:
-    """Return the schema of the field at a YAML path, with all its alternatives."""
-    return _follow(path, grammar)[1]
-
-
-def default_at(path: Path, grammar: Grammar) -> object:
-    """Return the default of the field at a YAML path, or None."""
-    schemas = list_schemas(path, grammar)
-    return next((schema["default"] for schema in schemas if "default" in schema), None)
-
-
 def _is_latency(schemas: list[Grammar]) -> bool:
     return any("distribution" in each.get("properties", ()) for each in schemas)
-
-
-def _describe_unknown_key(key: str, keys: list[str]) -> str:
-    return "unknown key" + (suggestion(key, keys) or f"; known names: {', '.join(keys)}")
-
-
-def _allowed_keys(path: Path, loc: Path, grammar: Grammar) -> list[str]:
-    _, parents = _follow(loc[:-1], grammar)
-    taken = {str(path[-1])}
-    return [key for parent in parents for key in parent.get("properties", ()) if key not in taken]
 
 
 def _describe_missing(schemas: list[Grammar]) -> str:
@@ -82,7 +68,9 @@ def _describe_missing(schemas: list[Grammar]) -> str:
     )
 
 
-def _describe_wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar]) -> Problem:
+def _describe_wrong_tag(
+    path: Path, details: ErrorDetails, schemas: list[Grammar], grammar: Grammar
+) -> Problem:
     """Describe an error in the key that selects the kind of a section."""
     key = details["ctx"]["discriminator"].strip("'")
     tags = [
@@ -92,6 +80,9 @@ def _describe_wrong_tag(path: Path, details: ErrorDetails, schemas: list[Grammar
         for tag in schema["discriminator"]["mapping"]
     ]
     actual = details["input"]
+    if isinstance(actual, dict) and (advice := advise_on_tag(path, key, actual, tags, grammar)):
+        problem = f"unknown {key} {describe_value(actual[key])}" if key in actual else "missing"
+        return (*path, key), problem + advice
     if not isinstance(actual, dict) or key not in actual:
         return (*path, key), f"missing; expected {_one_of(tags)}"
     return (*path, key), _not_one_of(tags, actual[key])
@@ -169,56 +160,3 @@ _PHRASES: Final[Mapping[str, Callable[[ErrorDetails], str]]] = {
     "too_short": _describe_length("least", "min_length"),
     "too_long": _describe_length("most", "max_length"),
 }
-
-
-def _follow(loc: Path, grammar: Grammar) -> tuple[Path, list[Grammar]]:
-    """Follow pydantic's location through the grammar.
-
-    Returns:
-        The YAML path, without the steps by which pydantic names the member of a union, and the
-        schemas of the value there.
-    """
-    path: list[str | int] = []
-    schemas = _alternatives(grammar, grammar)
-    for step in loc:
-        chosen = [
-            schema["discriminator"]["mapping"][step]
-            for schema in schemas
-            if step in schema.get("discriminator", {}).get("mapping", ())
-        ]
-        if not chosen:
-            if isinstance(step, str) and (
-                step.startswith("(") or not any(schema.keys() & _MAPPING for schema in schemas)
-            ):
-                continue  # the tag of a union: in brackets, or its members are not mappings
-            path.append(step)
-            chosen = [below for schema in schemas for below in _below(schema, step)]
-        schemas = [
-            alternative for schema in chosen for alternative in _alternatives(schema, grammar)
-        ]
-    return tuple(path), schemas
-
-
-def _alternatives(schema: Grammar | str, grammar: Grammar) -> list[Grammar]:
-    """Return a schema, or the target of a reference, with all its alternatives."""
-    if isinstance(schema, str):
-        schema = {"$ref": schema}
-    schemas = [schema]
-    if "$ref" in schema:
-        schemas += _alternatives(grammar["$defs"][schema["$ref"].rpartition("/")[2]], grammar)
-    for choice in (*schema.get("anyOf", ()), *schema.get("oneOf", ())):
-        schemas += _alternatives(choice, grammar)
-    return schemas
-
-
-def _below(schema: Grammar, step: str | int) -> Iterator[Grammar]:
-    """Return the schema of a key or an index, if there is one."""
-    if isinstance(step, str):
-        if step in schema.get("properties", ()):
-            yield schema["properties"][step]
-        elif isinstance(schema.get("additionalProperties"), dict):
-            yield schema["additionalProperties"]
-    elif step < len(schema.get("prefixItems", ())):
-        yield schema["prefixItems"][step]
-    elif isinstance(schema.get("items"), dict):
-        yield schema["items"]

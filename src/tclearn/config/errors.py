@@ -9,6 +9,8 @@ from typing import Final
 
 from tclearn.errors import Error
 
+from .vocabulary import VALUE_SYNONYMS
+
 SHOWN_MAX: Final = 80
 """The most characters of user input that a message quotes."""
 
@@ -19,9 +21,17 @@ def sanitise_input(text: str) -> str:
     return escaped if len(escaped) <= SHOWN_MAX else escaped[: SHOWN_MAX - 1] + "…"
 
 
+def standard_value(typed: str) -> str:
+    """Return tclearn's word for a value in another spelling, or for a synonym such as `FBA`."""
+    word = typed.lower().replace("_", "-").replace(" ", "-")
+    return next((name for name, words in VALUE_SYNONYMS.items() if word in words.split()), word)
+
+
 def suggestion(typed: str, names: Iterable[str]) -> str:
     """Return the end of a message that proposes the closest known name; empty if none is close."""
-    near = get_close_matches(typed, names, n=1)
+    known = list(names)
+    word = standard_value(typed)
+    near = [word] if word in known else get_close_matches(typed, known, n=1)
     return f"; did you mean '{near[0]}'?" if near else ""
 
 

@@ -14,11 +14,12 @@ from warnings import warn
 from pydantic import ValidationError
 
 from .checks import Path as YamlPath
-from .document import Document, at, remap_lines
-from .error_messages import Grammar, describe_errors
+from .document import Document, at, remap_entries
+from .error_messages import describe_errors
 from .errors import DroppedSettingWarning, sanitise_input
+from .grammar import Grammar
 from .scenario import Scenario
-from .tags import expand_positions, expand_tags, read_hospitals
+from .selectors import read_hospitals, repeat_shared_faults, resolve_selectors
 from .yaml_loader import Tree
 
 _SIZES: Final = ("rounds", "hospitals")
@@ -97,8 +98,8 @@ def _relax_expectations(document: Document) -> None:
 
 
 def _name_hospitals(document: Document) -> None:
-    expand_positions(document)
-    expand_tags(document)
+    resolve_selectors(document)
+    repeat_shared_faults(document)
 
 
 def _as_in_file(document: Document) -> Document:
@@ -107,7 +108,7 @@ def _as_in_file(document: Document) -> Document:
         return document
     tree = {key: value for key, value in document.tree.items() if key not in document.replaced}
     tree |= {key: value for key, value in document.replaced.items() if value is not None}
-    return replace(document, tree=deepcopy(tree), replaced={})
+    return deepcopy(replace(document, tree=tree, replaced={}))
 
 
 def _beyond(
@@ -167,7 +168,7 @@ def _remove(document: Document, beyond: Collection[YamlPath]) -> None:
         entries: Any = document.tree[section]
         remaining = [index for index in range(len(entries)) if (section, index) not in beyond]
         document.tree[section] = [entries[index] for index in remaining]
-        remap_lines(document, section, remaining)
+        remap_entries(document, section, remaining)
 
 
 def _warn(document: Document, left_out: Sequence[str]) -> None:

@@ -248,6 +248,18 @@ Sha256: TypeAlias = Annotated[
     str, AfterValidator(_hexadecimal), WithJsonSchema({"type": "string", "pattern": SHA256_PATTERN})
 ]
 HospitalName: TypeAlias = Annotated[NodeId, AfterValidator(_node_name)]
+
+# `selectors` turns numbers into names, and repeats a fault for a list, before these types apply.
+_SELECTOR_SCHEMA: Final = {"type": ["string", "integer"], "minimum": 1, "format": "hospital"}
+HospitalRef: TypeAlias = Annotated[NodeId, WithJsonSchema(_SELECTOR_SCHEMA)]
+InstanceRef: TypeAlias = Annotated[str, WithJsonSchema(_SELECTOR_SCHEMA)]
+FaultyHospital: TypeAlias = Annotated[
+    NodeId,
+    WithJsonSchema(
+        {"anyOf": [_SELECTOR_SCHEMA, {"type": "array", "items": _SELECTOR_SCHEMA, "minItems": 1}]}
+    ),
+]
+
 Factor: TypeAlias = Annotated[float, Field(gt=0, le=FACTOR_MAX)]
 Round: TypeAlias = Annotated[int, Field(ge=1)]
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from .checks import Path as YamlPath
-from .error_messages import Grammar, list_schemas
+from .grammar import Grammar, list_schemas
 from .yaml_loader import Tree
 
 KIND_KEYS: Final = ("kind", "attack", "distribution")

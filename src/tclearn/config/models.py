@@ -8,7 +8,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
 
 from .errors import sanitise_input
 from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, describe_value, refusal
-from .plugin_refs import SUFFIX, parse_reference
+from .plugin_refs import SUFFIX, or_plugin, parse_reference
 
 PARAMETERS_MAX: Final = 100_000_000
 """The most parameters of a model, as in `fl.model`."""
@@ -127,6 +127,9 @@ def _accept_plugin(value: object) -> object:
     named = {"name": plugin_ref.name} if plugin_ref.name else {}
     return {**value, "kind": "module", "file": plugin_ref.file, **named}
 
+
+ModelName: TypeAlias = or_plugin(("mlp", "logistic", "cnn", "unet"), "a model")  # type: ignore[valid-type]  # built at run time
+"""The kinds that need no other key."""
 
 Model: TypeAlias = Annotated[
     MlpModel | LogisticModel | CnnModel | UnetModel | ModuleModel,

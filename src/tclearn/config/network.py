@@ -5,8 +5,6 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
 
-from tclearn.crypto.keys.identity import NodeId
-
 from .fields import (
     PATH_MAX,
     Bandwidth,
@@ -14,6 +12,7 @@ from .fields import (
     DurationUs,
     FractionPpm,
     HealUs,
+    HospitalRef,
     Line,
     Listed,
     Section,
@@ -143,8 +142,8 @@ def _form_of_link(value: object) -> str:
 class Edge(NamedTuple):
     """A link of two hospitals: ``[a, b]``, or ``[a, b, …]`` with its own latency or properties."""
 
-    first: NodeId
-    second: NodeId
+    first: HospitalRef
+    second: HospitalRef
     own: (
         Annotated[
             Annotated[Latency, Tag("(latency)")] | Annotated[LinkSection, Tag("(link)")],

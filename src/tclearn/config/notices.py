@@ -9,7 +9,16 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import DEFAULT, Path, Problem, problems_in_quorum_sets, unknown_hospital
-from .fields import PATH_MAX, FractionPpm, Line, Listed, Round, Section, yaml_default
+from .fields import (
+    PATH_MAX,
+    FractionPpm,
+    HospitalRef,
+    Line,
+    Listed,
+    Round,
+    Section,
+    yaml_default,
+)
 from .quorum_sets import build_quorum_sets
 from .sections import ProtocolSection, QuorumSetSection
 
@@ -23,7 +32,7 @@ REASON_MAX: Final = 200
 class NoticeSection(Section):
     """The keys of every notice."""
 
-    hospital: NodeId
+    hospital: HospitalRef
     """The requesting hospital."""
 
     from_round: Round
@@ -32,7 +41,7 @@ class NoticeSection(Section):
     reason: Annotated[Line, Field(max_length=REASON_MAX)] = ""
     """A reason of at most 200 characters, recorded on the ledger."""
 
-    against: Annotated[tuple[NodeId, ...], Listed] = ()
+    against: Annotated[tuple[HospitalRef, ...], Listed] = ()
     """The hospitals that vote against it."""
 
 

@@ -9,7 +9,16 @@ from tclearn.crypto.keys.identity import NodeId
 
 from .checks import Problem, unknown_hospital
 from .faults import Fault, Poison
-from .fields import FACTOR_MAX, Line, Listed, OpenFractionPpm, Round, Section, yaml_default
+from .fields import (
+    FACTOR_MAX,
+    HospitalRef,
+    Line,
+    Listed,
+    OpenFractionPpm,
+    Round,
+    Section,
+    yaml_default,
+)
 from .notices import MembershipChange, Notice, Replace, Rotate
 
 _Watched = Literal["backdoor", "harm", "key"]
@@ -25,7 +34,7 @@ class ReportedBackdoor(Section):
     called: Line
     """The class that the trigger is said to produce."""
 
-    to: Annotated[tuple[NodeId, ...], Listed] = ()
+    to: Annotated[tuple[HospitalRef, ...], Listed] = ()
     """The hospitals that receive the report; by default all."""
 
     from_round: Round = 1
@@ -54,7 +63,7 @@ class RecallSection(Section):
     reported: Annotated[tuple[ReportedBackdoor, ...], Listed, Field(max_length=100)] = ()
     """Backdoors that are reported from outside."""
 
-    trust: Annotated[tuple[NodeId, ...], Listed] = ()
+    trust: Annotated[tuple[HospitalRef, ...], Listed] = ()
     """The hospitals whose findings the others accept even if they cannot confirm them."""
 
 

@@ -8,7 +8,7 @@ from pydantic import Field
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import Path, Problem, unknown_hospital
-from .fields import Listed, Section
+from .fields import HospitalRef, Listed, Section
 
 
 class ReviewSection(Section):
@@ -20,7 +20,7 @@ class ReviewSection(Section):
     every: Annotated[int, Field(ge=1, le=100_000)] = 3
     """The rounds between two reviews of a hospital."""
 
-    conflicts: Mapping[NodeId, Annotated[tuple[NodeId, ...], Listed]] = Field(default={})
+    conflicts: Mapping[NodeId, Annotated[tuple[HospitalRef, ...], Listed]] = Field(default={})
     """Conflicts of interest, by hospital; neither side reviews the other."""
 
     images: Literal["records", "sums"] = "records"

@@ -26,6 +26,7 @@ from .fields import (
     NAME_PATTERN,
     PATH_MAX,
     HospitalName,
+    HospitalRef,
     Line,
     Listed,
     PositiveDurationUs,
@@ -44,7 +45,7 @@ from .learning_sections import (
     TrainingSection,
     ValidationSection,
 )
-from .models import Model
+from .models import Model, ModelName
 from .network import NetworkSection
 from .network_checks import problems_in_network
 from .notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
@@ -57,10 +58,12 @@ from .sections import (
     LedgerSection,
     ProofSection,
     ProtectionSection,
+    Protocol,
     ProtocolSection,
     ScreeningSection,
 )
 from .selection import problems_in_selection, with_selection_defaults
+from .short_forms import OrName
 from .task_checks import (
     problems_in_cox_batches,
     problems_in_score,
@@ -93,6 +96,12 @@ def expand_hospital_count(value: object) -> object:
     """Replace a count of hospitals by their names."""
     if value == BY_SITE:
         value = 5  # the data have an error of their own, which is reported
+    entries = value if isinstance(value, (list, tuple)) else [value]
+    if any(isinstance(each, dict) for each in entries):
+        raise refusal(
+            "expected a count such as 7, or names such as [ghent, leuven], found a mapping; "
+            "attacks and crashes belong under 'faults'"
+        )
     if isinstance(value, (list, tuple)):
         return value
     if isinstance(value, bool) or not isinstance(value, int):
@@ -128,7 +137,8 @@ Hospitals: TypeAlias = Annotated[
 Tags: TypeAlias = Mapping[
     str,
     Mapping[
-        str, Annotated[tuple[NodeId, ...], Listed, Field(min_length=1, max_length=HOSPITALS_MAX)]
+        str,
+        Annotated[tuple[HospitalRef, ...], Listed, Field(min_length=1, max_length=HOSPITALS_MAX)],
     ],
 ]
 """The hospitals of each value of each tag."""
@@ -161,18 +171,18 @@ class Scenario(Section):
     """Groups of hospitals by tag and value; faults and quorum sets can name a group as
     `country=france`."""
 
-    protocol: ProtocolSection = Field(default_factory=ProtocolSection)
-    """The agreement protocol and its quorums."""
+    protocol: Annotated[ProtocolSection, OrName(Protocol)] = Field(default_factory=ProtocolSection)
+    """The agreement protocol and its quorums; a name alone sets `protocol.name`."""
 
     task: TaskName = CLASSIFICATION
     """What the model predicts, which decides the loss and the scores; or your own file with a class
     `Task`."""
 
-    data: DataSection = Field(default_factory=DataSection)
-    """The data set and its partition."""
+    data: Annotated[DataSection, OrName(str)] = Field(default_factory=DataSection)
+    """The data set and its partition; a name or path alone sets `data.source`."""
 
-    model: Model = Field(default=yaml_default({"kind": "mlp"}))
-    """The model architecture."""
+    model: Annotated[Model, OrName(ModelName)] = Field(default=yaml_default({"kind": "mlp"}))
+    """The model architecture; a name alone sets `model.kind`."""
 
     training: TrainingSection = Field(default_factory=TrainingSection)
     """Local training."""

@@ -10,11 +10,11 @@ from typing import Annotated, Any, Final, Literal, TypeAlias, get_args
 
 from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
 
-from tclearn.crypto.keys.identity import NodeId
-
 from .errors import sanitise_input, suggestion
 from .fields import (
     FractionPpm,
+    HospitalRef,
+    InstanceRef,
     Listed,
     OpenFractionPpm,
     PositiveDurationUs,
@@ -32,7 +32,7 @@ class QuorumSetSection(Section):
     threshold: Annotated[int, Field(ge=1)]
     """How many of the entries must agree."""
 
-    validators: Annotated[tuple[NodeId, ...], Listed] = ()
+    validators: Annotated[tuple[HospitalRef, ...], Listed] = ()
     """Hospitals, each an entry."""
 
     inner_sets: Annotated[tuple["QuorumSetSection", ...], Listed] = ()
@@ -103,7 +103,7 @@ class ProtocolSection(Section):
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
     """With the rule `quorum-sets`, the quorum set of each hospital; `default` covers the rest."""
 
-    authority: NodeId | None = None
+    authority: HospitalRef | None = None
     """The hospital that decides for all; with the protocol `authority` only."""
 
     quarantine_after: Annotated[int, Field(ge=0, le=1_000_000)] = 3
@@ -220,7 +220,7 @@ class ProtectionSection(Section):
     """With `he-threshold`, the key-share holders needed to decrypt: more than half, by default a
     quorum."""
 
-    holder: str | None = None
+    holder: InstanceRef | None = None
     """The hospital that has the key with `he-single-key`; by default the first."""
 
     search: SearchSection | None = None

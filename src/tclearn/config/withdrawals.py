@@ -7,10 +7,8 @@ from typing import Annotated, Final, TypeAlias
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from tclearn.crypto.keys.identity import NodeId
-
 from .errors import ScenarioError
-from .fields import Listed, Round, Section, refusal
+from .fields import HospitalRef, Listed, Round, Section, refusal
 from .units import format_fraction, parse_fraction
 
 LIST_SUFFIXES: Final = (".txt", ".csv")
@@ -45,7 +43,7 @@ class Withdrawal(Section):
     file with one id per line or with the column `data.patient`. A run keeps ids only in the
     hospitals' own folders."""
 
-    hospital: NodeId | None = None
+    hospital: HospitalRef | None = None
     """The hospital that receives the requests. Ids require it; a percentage without it is drawn
     from the patients of all hospitals."""
 

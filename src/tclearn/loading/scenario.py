@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
@@ -45,11 +46,13 @@ from tclearn.config.plugins import (
     read_string_literals,
 )
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
+from tclearn.config.selectors import resolve_selectors
+from tclearn.config.short_forms import expand_short_forms
 from tclearn.config.site_names import name_hospitals_by_site
 from tclearn.config.source import open_document
 from tclearn.config.task_checks import problems_in_targets
 from tclearn.config.withdrawals import LIST_SUFFIXES
-from tclearn.config.yaml_loader import as_yaml, dotted
+from tclearn.config.yaml_loader import as_yaml
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.readers.suffixes import SOURCE_SUFFIXES
 
@@ -114,6 +117,19 @@ def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario
         return check(_complete(document, overrides))
 
 
+def read_base(document: Document) -> dict[str, Any]:
+    """Return the checked values of a scenario that a study builds on, with hospitals by name.
+
+    A fault with a list of hospitals stays one entry, so that `faults.0.attack` changes all of them.
+    """
+    checked = deepcopy(_complete(document, ()))
+    with checked.locating():
+        check(checked)
+    document.tree.update({key: value for key, value in checked.tree.items() if key != "faults"})
+    resolve_selectors(document)
+    return document.tree
+
+
 def check(document: Document) -> Scenario:
     """Check the values of a document, and that the files it names exist.
 
@@ -129,14 +145,14 @@ def check(document: Document) -> Scenario:
     for path, file in iter_files(scenario):
         names_folder = is_data(path) and site_of(path) in scenario.data.folders
         if not (is_folder if names_folder else is_file)(file):
-            where = f"{document.place(path)}: {dotted(path)}"
+            where = document.where(path)
             kind = "folder" if names_folder else "file"
             raise ScenarioError(f"{where}: expected a {kind}, found none at '{file}'")
     _check_data(document, scenario)
     fault = check_files(scenario.network, scenario.hospitals)
     if fault is not None:
         path, sentence = fault
-        raise ScenarioError(f"{document.place(path)}: {dotted(path)}: {sentence}")
+        raise ScenarioError(f"{document.where(path)}: {sentence}")
     return scenario
 
 
@@ -182,7 +198,7 @@ def _check_data(document: Document, scenario: Scenario) -> None:
         actual = source_digest(scenario.data, file).hex()
         if actual != stated:
             path: YamlPath = ("data", "sha256", *filter(None, (site,)))
-            where = f"{document.place(path)}: {dotted(path)}"
+            where = document.where(path)
             raise ScenarioError(f"{where}: expected {stated}, found {actual} of '{file}'")
 
 
@@ -288,6 +304,7 @@ def parse_document(text: str, name: str, folder: Path, overrides: Sequence[str] 
 
 
 def _complete(document: Document, overrides: Sequence[str]) -> Document:
+    expand_short_forms(document.tree)
     override(document, overrides, grammar(), "protocol.rule=majority")
     drop_proofs(document)
     anchor_paths(document, FILES, document.folder)

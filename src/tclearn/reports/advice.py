@@ -4,7 +4,7 @@ The causes are read from the scenario and from the run's verdicts. They are hint
 again to confirm them.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -41,8 +41,14 @@ class Advice:
         return command_line(word for each in self.settings for word in ("--set", each))
 
 
-def advise(run: RunResult) -> list[Advice]:
-    """Explain each invariant that surprised the scenario's author; end with how to expect it."""
+def advise(run: RunResult, fault_origins: Sequence[int] = ()) -> list[Advice]:
+    """Explain each invariant that surprised the scenario's author; end with how to expect it.
+
+    Args:
+        fault_origins: The index of each fault in the scenario's file, which is the one that
+            `--set` takes. Empty if the file has one entry for each fault.
+    """
+    origins = fault_origins or range(len(run.scenario.faults))
     unexpected = run.facts.unexpected
     if not unexpected or run.status == Ending.INTERRUPTED:
         return []
@@ -51,15 +57,20 @@ def advise(run: RunResult) -> list[Advice]:
         if result.verdict == Status.HELD:
             why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
             found.append(Advice(why, ()))
-        elif name == Invariant.TERMINATION or result.verdict == Status.VIOLATED:
+        elif name == Invariant.TERMINATION:
+            found += _explain_stop(run, origins)
+        elif result.verdict == Status.VIOLATED:
             found += _EXPLAIN.get(name, _explain_by_faults)(run)
     expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
     return [*dict.fromkeys(found), Advice("this may be what the scenario should show", expecting)]
 
 
-def _explain_stop(run: RunResult) -> list[Advice]:
+def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
     scenario = run.scenario
-    if outages := [*_missing_quorum(scenario), *_lasting_network_faults(scenario)]:
+    if outages := [
+        *_missing_quorum(scenario, origins),
+        *_lasting_network_faults(scenario, origins),
+    ]:
         return outages
     if run.status == Ending.TIME_LIMIT:
         if (run.verdicts["reason"] == REASON_DEADLINE).mean() > 1 / 2:
@@ -72,7 +83,7 @@ def _explain_stop(run: RunResult) -> list[Advice]:
     return _explain_by_faults(run)
 
 
-def _missing_quorum(scenario: Scenario) -> Iterator[Advice]:
+def _missing_quorum(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advice]:
     """Hospitals that stop for good, if they leave a running one without a quorum."""
     stops = {index: each for index, each in enumerate(scenario.faults) if each.stops}
     stopped = {node for each in stops.values() for node in each.subjects}
@@ -85,15 +96,15 @@ def _missing_quorum(scenario: Scenario) -> Iterator[Advice]:
         " hospitals lack a quorum; tclearn quorums shows how many may fail"
     )
     recoveries = (
-        f"faults.{index}.recover={format_duration(each.at_us + OUTAGE_US)}"
+        f"faults.{origins[index]}.recover={format_duration(each.at_us + OUTAGE_US)}"
         for index, each in stops.items()
         if isinstance(each, Crash)
     )
-    yield Advice(why, tuple(recoveries))
+    yield Advice(why, tuple(dict.fromkeys(recoveries)))
 
 
-def _lasting_network_faults(scenario: Scenario) -> Iterator[Advice]:
-    for index, fault in enumerate(scenario.faults):
+def _lasting_network_faults(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advice]:
+    for index, fault in zip(origins, scenario.faults, strict=True):
         match fault:
             case Partition(from_round=None, heal_us=None):
                 heal = f"faults.{index}.heal={format_duration(fault.start_us + OUTAGE_US)}"
@@ -195,5 +206,4 @@ _EXPLAIN: Final[Mapping[str, Callable[[RunResult], list[Advice]]]] = {
     Invariant.AGREEMENT: _explain_fork,
     Invariant.CONTAINMENT: _explain_accepted_poison,
     Invariant.LEARNING: _explain_lost_rounds,
-    Invariant.TERMINATION: _explain_stop,
 }

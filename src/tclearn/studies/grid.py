@@ -17,6 +17,7 @@ from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
 from tclearn.config.fields import Section
 from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
+from tclearn.config.selectors import select_hospital
 from tclearn.config.yaml_loader import dotted
 from tclearn.fl.errors import FlError
 from tclearn.formatting.humanize import percent_of_one
@@ -93,14 +94,11 @@ class Combination:
             ScenarioError: Something in it is faulty.
         """
         try:
-            own = _Own.model_validate(self._own.tree)
-        except ValidationError as error:
-            raise self._fault(report(self._own, error, grammar())) from None
-        try:
             scenario = check(self._scenario)
             self._check_data(scenario)
         except (ScenarioError, FlError) as error:
             raise self._fault(str(error)) from None
+        own = self._read_own(scenario)
         self._check_learns(scenario)
         try:
             question = build_question(own.question, self._file)
@@ -134,6 +132,16 @@ class Combination:
             self._check_decides(family)
         return family
 
+    def _read_own(self, scenario: Scenario) -> _Own:
+        """Check the study's own keys, in which a placement may give hospitals by number."""
+        faulty = self._own.tree.get("faulty")
+        if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
+            faulty["placement"] = [select_hospital(each, scenario.hospitals) for each in listed]
+        try:
+            return _Own.model_validate(self._own.tree)
+        except ValidationError as error:
+            raise self._fault(report(self._own, error, grammar())) from None
+
     def _check_learns(self, scenario: Scenario) -> None:
         """Check that a study of learning alone leaves out nothing that its scenario says."""
         if self._file.study.fidelity != "learning":
@@ -149,10 +157,8 @@ class Combination:
             return
         from tclearn.loading.data import check_data
 
-        try:
+        with self._scenario.locating():
             check_data(scenario, self._read)
-        except MisfitError as error:
-            raise ScenarioError(f"{self._scenario.place(error.args[0])}: {error}") from None
 
     def _set(self, setting: Setting) -> None:
         is_own = setting.path.partition(".")[0] in OWN_KEYS
@@ -208,7 +214,7 @@ class Combination:
             }
         except MisfitError as misfit:
             path, sentence = misfit.args
-            raise self._fault(f"{self._scenario.place(path)}: {dotted(path)}: {sentence}") from None
+            raise self._fault(f"{self._scenario.where(path)}: {sentence}") from None
 
     def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
         """The faults of all roles in `faulty.fault`, or that one fault."""
@@ -320,7 +326,7 @@ class Combination:
                     where: YamlPath = ("faulty", "fault", *below)
                     lines[f"{self._own.place(where)}: {dotted(where)}: {sentence}"] = None
                 case _:
-                    lines[f"{self._scenario.place(path)}: {dotted(path)}: {sentence}"] = None
+                    lines[f"{self._scenario.where(path)}: {sentence}"] = None
         return "\n".join(lines)
 
     def _check_decides(self, family: Family) -> None:

@@ -24,6 +24,7 @@ from tclearn.config.fields import (
     NAME_PATTERN,
     PATH_MAX,
     FractionPpm,
+    HospitalRef,
     Line,
     Listed,
     OpenFractionPpm,
@@ -33,7 +34,6 @@ from tclearn.config.fields import (
 )
 from tclearn.config.plugin_refs import or_plugin
 from tclearn.config.scenario import HOSPITALS_MAX, SEED_MAX, Scenario, SchemaWithoutNull
-from tclearn.crypto.keys.identity import NodeId
 
 from .axes import POINTS_MAX, breaks_in_sweep
 from .claims import Expectation, Where, breaks_in_expectations
@@ -109,10 +109,18 @@ def _form_of_placement(value: object) -> str:
     return "(list)" if isinstance(value, (list, tuple)) else "(word)"
 
 
+def _number_as_text(value: object) -> object:
+    """Keep the number of a hospital until a cell, which knows the hospitals, looks it up."""
+    return str(value) if isinstance(value, int) else value
+
+
 Placements: TypeAlias = Annotated[
     Annotated[Literal["last", "first", "random", "targeted", "leaders"], Tag("(word)")]
     | Annotated[
-        tuple[NodeId, ...], Listed, Field(min_length=1, max_length=HOSPITALS_MAX), Tag("(list)")
+        tuple[Annotated[HospitalRef, BeforeValidator(_number_as_text)], ...],
+        Listed,
+        Field(min_length=1, max_length=HOSPITALS_MAX),
+        Tag("(list)"),
     ],
     Discriminator(_form_of_placement),
 ]

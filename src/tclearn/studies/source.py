@@ -16,6 +16,7 @@ from tclearn.config.checks import Path as YamlPath
 from tclearn.config.document import (
     Document,
     anchor_paths,
+    at,
     override,
     read_document,
     report,
@@ -36,9 +37,10 @@ from tclearn.config.library import (
 from tclearn.config.optional_proofs import has_optional_proofs
 from tclearn.config.plugin_refs import SUFFIX
 from tclearn.config.scenario import Scenario
+from tclearn.config.short_forms import expand_path, expand_short_forms
 from tclearn.config.source import open_document
 from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
-from tclearn.loading.scenario import FILES, scenario_from
+from tclearn.loading.scenario import FILES, read_base
 from tclearn.loading.scenario import resolve_scenario as resolved_scenario
 
 from .axes import Axis, read_axes
@@ -95,9 +97,11 @@ def parse(
 def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     """Apply overrides to a document, make its paths absolute, and check it."""
     folder = document.folder
+    expand_short_forms(document.tree.get("scenario"))
     _nest_dotted_keys(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
+    expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it
     files = {("scenario", *path): suffixes for path, suffixes in FILES.items()}
     anchor_paths(document, {**files, **_ATTACKS}, folder)
     anchor_paths(document, {("calibration",): CALIBRATION_SUFFIXES}, folder)
@@ -210,7 +214,7 @@ def _anchor_sweep(document: Document, folder: Path) -> None:
         else:
             continue
         for place, path in places:
-            steps = tuple(path.split("."))
+            steps = tuple(expand_path(path, at(document.tree, place)).split("."))
             below = {
                 (*place, *pattern[len(steps) :]): suffixes
                 for pattern, suffixes in {**FILES, **_ATTACKS}.items()
@@ -242,10 +246,9 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
     try:
         named = open_document(study.base if is_name else relative_to / study.base)
         optional = has_optional_proofs(named)
-        scenario_from(named)
+        base = read_base(named)
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('base',))}: base: {error}") from None
-    base = named.tree
     if optional:  # a study has proofs only if it asks for them, or its base requires them
         base.pop("proof", None)
     merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)

@@ -17,6 +17,7 @@ from tclearn.config.library import (
     is_shipped,
 )
 from tclearn.formatting.parts import Facts, Output, Part, Table, Text, Verbatim, bold
+from tclearn.formatting.shell import command_line
 
 from ..command import command
 from ..groups import FIRST_SCENARIOS, FIRST_STUDIES, SCENARIO_GROUPS, STUDY_GROUPS, USES
@@ -121,7 +122,7 @@ def examples(
         "examples"
     ),
 ) -> Output:
-    """Write examples of custom protocols, adversaries, rules, attacks and checks."""
+    """Write a commented first scenario, and examples of your own code and data."""
     from tclearn.ledger.errors import StoreError
     from tclearn.osutil.files import write_new
 
@@ -143,7 +144,8 @@ def examples(
     except OSError as error:
         raise StoreError(f"{folder}: cannot be created: {error.strerror}") from None
     write_new(new, "FOLDER")
-    return Output(map(str, files))
+    first = command_line(["tclearn", "run", str(folder / "starter.yaml")])
+    return Output(map(str, files), notes=[f"begin with the commented scenario: {first}"])
 
 
 @command(commands, "schema > tclearn.schema.json", json=False)

@@ -118,12 +118,12 @@ class BaseFault(Section):
             yield from unknown_hospital(("hospital",), hospital, run.hospitals)
         yield from self._round_errors(run.rounds)
         yield from self.check(run)
-        for index, other in enumerate(earlier):
+        for other in earlier:
             same = other.kind == self.kind and other.subjects == self.subjects
-            if same and (reason := self.conflict(other, index)):
+            if same and (reason := self.conflict(other)):
                 yield ("hospital",), f"'{hospital}' {reason}"
 
-    def conflict(self, other: "BaseFault", index: int) -> str | None:
+    def conflict(self, other: "BaseFault") -> str | None:
         """Return the error if the hospital cannot also have this earlier fault of the same kind."""
         return f"already has a {self.kind}" if self.once else None
 

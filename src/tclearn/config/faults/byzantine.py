@@ -24,7 +24,9 @@ from tclearn.crypto.keys.identity import NodeId
 from ..checks import Problem, suggest_known, unknown_hospital
 from ..errors import sanitise_input, suggestion
 from ..fields import (
+    FaultyHospital,
     FractionPpm,
+    HospitalRef,
     Line,
     Listed,
     Round,
@@ -72,7 +74,7 @@ EquivocationTarget: TypeAlias = Annotated[
 """One of those, or a phase of a custom protocol."""
 
 
-_Hospitals = Annotated[tuple[NodeId, ...], Listed, Field(max_length=LIARS_MAX)]
+_Hospitals = Annotated[tuple[HospitalRef, ...], Listed, Field(max_length=LIARS_MAX)]
 
 
 class Twin(BaseFault):
@@ -83,8 +85,8 @@ class Twin(BaseFault):
     kind: Literal["twin"]
     """A second, unmodified node runs with the hospital's key; a partition can separate the two."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
 
 class Equivocate(BaseFault):
@@ -97,8 +99,8 @@ class Equivocate(BaseFault):
     kind: Literal["equivocate"]
     """The hospital sends contradictory messages to the two halves of its peers, sorted by name."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     what: EquivocationTarget = "statement"
     """The contradictory messages: `verdict`, every other `statement`, or one kind or phase such as
@@ -135,8 +137,8 @@ class Slices(BaseFault):
     kind: Literal["slices"]
     """The hospital announces a false quorum set; only SCP uses such announcements."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     threshold: Annotated[int, Field(ge=1)] = 1
     """The announced threshold."""
@@ -175,8 +177,8 @@ class Bias(BaseFault):
     kind: Literal["bias"]
     """The hospital gives the same verdict on every candidate."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     verdict: Literal["accept", "reject"]
     """The verdict on every candidate."""
@@ -190,7 +192,7 @@ class Collude(BaseFault):
     kind: Literal["collude"]
     """The hospitals accept each other's candidates, and cover for each other in disputes."""
 
-    hospitals: Annotated[tuple[NodeId, ...], Listed, Field(min_length=1, max_length=LIARS_MAX)]
+    hospitals: Annotated[tuple[HospitalRef, ...], Listed, Field(min_length=1, max_length=LIARS_MAX)]
     """The colluding hospitals."""
 
     @property
@@ -211,10 +213,10 @@ class Frame(BaseFault):
     """As the leader of a `fedavg` round, the hospital proposes a useless model with only the
     victim's signed update."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
-    victim: NodeId
+    victim: HospitalRef
     """The framed hospital."""
 
     from_round: Round = 1
@@ -239,8 +241,8 @@ class Hide(BaseFault):
     """As the leader of a `fedavg` round, the hospital shows its own update, the poisoned ones, and
     only some of the others."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     shows: Annotated[int, Field(ge=0, le=1000)] = 0
     """The number of other updates that it shows; more if the validators demand more."""
@@ -266,8 +268,8 @@ class Miscount(BaseFault):
     """With `masking`, the hospital as leader signs a sum that is off by one. With threshold
     encryption it sends false decryption shares."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -286,8 +288,8 @@ class LongRandomness(BaseFault):
     """With `proof`, the hospital commits to its honest update with randomness 12 times as wide,
     which would spoil the sum. It cannot prove that, and submits a proof of zeros."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -305,8 +307,8 @@ class Mutate(BaseFault):
     kind: Literal["mutate"]
     """Some of the hospital's messages differ in one field from what the protocol says."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     field: Line = ANY_FIELD
     """The changed field, such as `value` or `ballot`; by default a random one."""
@@ -351,8 +353,8 @@ class PluginLie(BaseFault):
     kind: Literal["own"]
     """Your own code decides what the hospital sends; `kind: mine.py` is the short form."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     file: Annotated[str, AfterValidator(reference_validator)]
     """The Python file, with a function `lie` or a class `Adversary`."""

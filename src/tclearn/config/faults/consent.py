@@ -2,8 +2,7 @@
 
 from typing import ClassVar, Literal
 
-from tclearn.crypto.keys.identity import NodeId
-
+from ..fields import FaultyHospital
 from .base import BaseFault
 
 
@@ -15,5 +14,5 @@ class IgnoreConsent(BaseFault):
     kind: Literal["ignore-consent"]
     """The hospital trains on withdrawn records, although its commitment omits them."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""

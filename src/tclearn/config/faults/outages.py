@@ -6,12 +6,12 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from tclearn.crypto.keys.identity import NodeId
-
 from ..checks import Problem, unknown_hospital
 from ..fields import (
     DurationUs,
+    FaultyHospital,
     HealUs,
+    InstanceRef,
     Listed,
     PositiveDurationUs,
     Round,
@@ -35,7 +35,7 @@ class Partition(BaseFault):
 
     groups: Annotated[
         tuple[
-            Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)],
+            Annotated[tuple[InstanceRef, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)],
             ...,
         ],
         Listed,
@@ -94,10 +94,10 @@ class Firewall(BaseFault):
     kind: Literal["firewall"]
     """Messages from the senders to the receivers are blocked."""
 
-    senders: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
+    senders: Annotated[tuple[InstanceRef, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
     """The sending instances."""
 
-    receivers: Annotated[tuple[str, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
+    receivers: Annotated[tuple[InstanceRef, ...], Listed, Field(min_length=1, max_length=GROUP_MAX)]
     """The receiving instances."""
 
     from_round: Round = 1
@@ -127,8 +127,8 @@ class Delay(BaseFault):
     kind: Literal["delay"]
     """Everything that the hospital sends is delayed."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     extra_us: PositiveDurationUs = Field(alias="extra")
     """The additional delay of each message; several delays add up."""
@@ -148,8 +148,8 @@ class Crash(BaseFault):
     kind: Literal["crash"]
     """The hospital stops, and loses all state that is not on its disk."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     at_us: DurationUs = Field(alias="at")
     """The time of the crash."""
@@ -178,8 +178,8 @@ class Silence(BaseFault):
     kind: Literal["silence"]
     """The hospital receives but sends nothing."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     from_round: Round = 1
     """The first round of the fault."""

@@ -6,10 +6,9 @@ from typing import Annotated, ClassVar, Literal, TypeAlias
 
 from pydantic import AfterValidator, Field
 
-from tclearn.crypto.keys.identity import NodeId
-
 from ..fields import (
     Factor,
+    FaultyHospital,
     FractionPpm,
     Line,
     Round,
@@ -28,8 +27,8 @@ class Poison(BaseFault):
     kind: Literal["poison"]
     """A hospital proposes models that were tampered with."""
 
-    hospital: NodeId
-    """The faulty hospital."""
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
 
     from_round: Round = 1
     """The first round of the fault."""
@@ -59,8 +58,8 @@ class Poison(BaseFault):
     def lies(self) -> bool:
         return self.forges or self.accepts or self.claims > 1
 
-    def conflict(self, other: BaseFault, index: int) -> str | None:
-        return f"is poisoned by faults.{index} in the same rounds" if self.overlaps(other) else None
+    def conflict(self, other: BaseFault) -> str | None:
+        return "is already poisoned in the same rounds" if self.overlaps(other) else None
 
 
 class LabelFlip(Poison):

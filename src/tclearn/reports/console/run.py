@@ -45,11 +45,11 @@ _NAMES_MAX: Final = 3
 _STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
 
 
-def run_output(result: RunResult, repeat: str) -> Output:
+def run_output(result: RunResult, repeat: str, fault_origins: Sequence[int] = ()) -> Output:
     """Show the summary of a run; `repeat` is the command that reproduces it."""
     anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
     data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
-    if advice := advise(result):
+    if advice := advise(result, fault_origins):
         data["advice"] = [asdict(each) for each in advice]
     return Output(_summary(result, repeat, advice), data, exit_status(result))
 

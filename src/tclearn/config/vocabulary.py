@@ -1,0 +1,103 @@
+"""What people write in a first scenario, and what tclearn calls it; for error messages only.
+
+An entry lists its words in lower case, separated by spaces. Keys have underscores, and values have
+hyphens.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+KEY_SYNONYMS: Final[Mapping[str, str]] = {
+    "scenario": "name id title experiment",
+    "hospitals": "hospital clients nodes sites participants parties peers members",
+    "hospital": "hospitals client clients node nodes site sites target targets who attackers count",
+    "rounds": "iterations communication_rounds global_rounds",
+    "seed": "random_seed random_state",
+    "data": "dataset data_set",
+    "source": "name dataset file path csv",
+    "partition": "split distribution",
+    "label": "target outcome",
+    "test_fraction": "test_size",
+    "kind": "type name fault architecture",
+    "name": "type kind",
+    "attack": "type method strategy",
+    "hidden": "layers hidden_layers hidden_size units",
+    "learning_rate": "lr",
+    "epochs": "local_epochs",
+    "batch_size": "batch",
+    "graph": "topology",
+    "latency": "delay",
+    "loss": "packet_loss drop_rate",
+    "quorum": "threshold",
+    "rules": "rule method",
+    "norm_bound": "bound max_norm clip",
+    "factor": "scale strength",
+    "groups": "hospital hospitals nodes sides between",
+    "start": "at from begin time",
+    "heal": "end until to stop duration",
+    "at": "start time when round at_round from_round",
+    "recover": "end until restart duration until_round",
+    "from_round": "round rounds at_round start_round start from",
+    "until_round": "end_round to_round end until",
+}
+"""The other words for each key."""
+
+VALUE_SYNONYMS: Final[Mapping[str, str]] = {
+    "scp": "fba fbas stellar federated-byzantine-agreement",
+    "pbft": "bft",
+    "fedavg": "federated-averaging parallel",
+    "dirichlet": "non-iid noniid",
+    "logistic": "linear logreg logistic-regression",
+    "mlp": "nn neural-network dense",
+    "poison": "malicious attack attacker adversary data-poisoning model-poisoning",
+    "equivocate": "byzantine",
+    "crash": "offline down dropout failure",
+    "partition": "network-partition netsplit",
+    "delay": "slow straggler",
+    "label-flip": "label-flipping flip-labels",
+    "sign-flip": "sign-flipping",
+    "gaussian": "noise random",
+    "a-little": "alie a-little-is-enough",
+    "inner-product": "ipm",
+    "ML-DSA-65": "dilithium ml-dsa",
+    "complete": "full mesh fully-connected",
+}
+"""The other words for each value."""
+
+FAULT_EXAMPLES: Final[Mapping[str, str]] = {
+    "poison": "{kind: poison, hospital: [1, 2], attack: sign-flip}",
+    "crash": "{kind: crash, hospital: 3, at: 1 s, recover: 3 s}",
+    "partition": "{kind: partition, groups: [[1, 2], [3, 4]], start: 1 s, heal: 3 s}",
+    "delay": "{kind: delay, hospital: 3, extra: 200 ms}",
+}
+"""A whole fault of each common kind."""
+
+SECTION_EXAMPLES: Final[Mapping[str, str]] = {
+    "admission": "{}",
+    "combination": "{rules: [median]}",
+    "data": "breast-cancer",
+    "faults": f"[{FAULT_EXAMPLES['poison']}]",
+    "model": "logistic",
+    "privacy": "{level: record, epsilon: 8}",
+    "proof": "{norm_bound: 10}",
+    "protection": "{aggregation: masking}",
+    "protocol": "scp",
+    "selection": "{}",
+}
+"""A short valid value of each common section."""
+
+TOPICS: Final[Mapping[str, str]] = {
+    f"faults: [{FAULT_EXAMPLES['poison']}]": "malicious byzantine faulty dishonest attack attacker "
+    "adversary adversaries poison poisoning poisoner",
+    f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashes failure dropout offline",
+    f"faults: [{FAULT_EXAMPLES['partition']}]": "partition",
+    f"faults: [{FAULT_EXAMPLES['delay']}]": "straggler",
+    "protocol: scp": "consensus fba scp",
+    "selection: {}": "defence defense",
+    "protection: {aggregation: masking}": "secure secagg masking encryption",
+    "combination: {rules: [median]}": "aggregation aggregator",
+    "privacy: {level: record, epsilon: 8}": "dp differential",
+    "proof: {norm_bound: 10}": "zk zkp knowledge",
+    "data: {partition: dirichlet, alpha: 0.5}": "iid noniid heterogeneity",
+}
+"""The line to write instead of a key that contains one of these words, or its plural."""

@@ -1,0 +1,115 @@
+"""A first guess at a scenario gets one message, which says what to write."""
+
+import pytest
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.grammar import list_keys
+from tclearn.config.vocabulary import KEY_SYNONYMS, SECTION_EXAMPLES, TOPICS
+from tclearn.loading.scenario import grammar, parse
+
+SEVEN = "scenario: guess\nhospitals: 7\n"
+
+LINES = {
+    "malicious: 2": "faults: [{kind: poison, hospital: [1, 2], attack: sign-flip}]",
+    "num_byzantine: 2": "faults: [{kind: poison",
+    "attackers: [6, 7]": "faults: [{kind: poison",
+    "faults: 2": "faults: [{kind: poison",
+    "crashes: 1": "faults: [{kind: crash",
+    "network: {partitions: []}": "faults: [{kind: partition",
+    "consensus: scp": "protocol: scp",
+    "consensus: PBFT": "protocol: pbft",
+    "consensus: fba": "protocol: scp",
+    "fba: true": "protocol: scp",
+    "quorum: 5": "protocol: {quorum: 5}",
+    "partition: iid": "data: {partition: iid}",
+    "epochs: 3": "training: {epochs: 3}",
+    "training.epochs: 3": "training: {epochs: 3}",
+    "lr: 0.1": "training: {learning_rate: 0.1}",
+    "training: {rounds: 3}": "rounds: 3",
+    "training: fedavg": "training: {scheme: fedavg}",
+    "algorithm: FedAvg": "training: {scheme: fedavg}",
+    "aggregation: krum": "combination: {rules: [krum]}",
+    "combination: median": "combination: {rules: [median]}",
+    "selection: true": "selection: {}",
+    "zkp: true": "proof: {norm_bound: 10}",
+    "secure_aggregation: true": "protection: {aggregation: masking}",
+    "latency: 50 ms": "network: {latency: {distribution: constant, value: 50 ms}}",
+    "network: ring": "network: {graph: ring}",
+}
+"""Guesses whose message ends with a whole line, and how that line begins."""
+
+HINTS = {
+    "protocol: {name: fba}": "did you mean 'scp'?",
+    "clients: 7": "did you mean 'hospitals'?",
+    "numRounds: 3": "did you mean 'rounds'?",
+    "data: {name: breast-cancer}": "did you mean 'source'?",
+    "data: {partition: non-iid}": "did you mean 'dirichlet'?",
+    "model: {type: mlp}": "write 'kind: mlp' instead of 'type'",
+    "model: {kind: mlp, hidden: 16}": "write [16]",
+    "privacy: false": "leave the key out",
+    "faults: {kind: silence, hospital: 1}": "begin each entry with '- '",
+    "faults: [crash]": "for example: {kind: crash",
+    "faults: [{kind: label_flip, hospital: [6, 7]}]": "'kind: poison' and 'attack: label-flip'",
+    "faults: [{kind: poison, hospital: [6, 7], attack: noise}]": "did you mean 'gaussian'?",
+    "faults: [{kind: poison, hospital: [6, 7], attack: a-little}]": "needs the scheme 'fedavg'",
+    "faults: [{kind: silence, hospitals: [6, 7]}]": "did you mean 'hospital'?",
+    "faults: [{kind: silence, hospital: 6-7}]": "a list, such as [1, 2, 3]",
+    "faults: [{kind: silence, hospital: [0, 8]}]": "the numbers 1 to 7 (and 1 more",
+    "faults: [{kind: silence, hospital: [7, last]}]": "'hospital-7' is listed twice",
+    "faults: [{kind: silence, hospital: []}]": "expected 1 to 1000 hospitals, found 0",
+    "faults: [{kind: silence, hospital: true}]": "found true",
+    "faults: [{kind: crash, hospital: 3, round: 2}]": "did you mean 'at'? For example",
+    "faults: [{kind: partition, groups: [1, 2, 3], heal: 1 s}]": "groups: [[1, 2], [3, 4]]",
+    "faults: [{kind: partition, groups: [[h1, h2], [h3]], heal: 1 s}]": "names: hospital-1,",
+    "review: {conflicts: {1: [2], hospital-1: [3]}}": "'hospital-1' is listed twice",
+}
+
+
+def refuse(text: str) -> list[str]:
+    with pytest.raises(ScenarioError) as caught:
+        parse(text, "guess.yaml")
+    return str(caught.value).splitlines()
+
+
+def load_line(line: str):
+    """Load a line with the settings that defences and masks need."""
+    needed = ["training.scheme=fedavg", *(["proof.norm_bound=1"] if "masking" in line else [])]
+    return parse(SEVEN + line, "second.yaml", overrides=needed)
+
+
+@pytest.mark.parametrize(("guess", "beginning"), LINES.items())
+def test_a_guess_gets_one_message_with_a_line_that_loads(guess, beginning):
+    (message,) = refuse(SEVEN + guess)
+    line = message.partition("write ")[2].removeprefix("a line such as ")
+    assert line.startswith(beginning)
+    assert load_line(line).name == "guess"
+
+
+@pytest.mark.parametrize(("guess", "hint"), HINTS.items())
+def test_a_guess_gets_one_message_with_its_hint(guess, hint):
+    (message,) = refuse(SEVEN + guess)
+    assert hint in message
+
+
+def test_a_misnamed_key_is_not_also_missing():
+    assert refuse("name: mine") == ["guess.yaml:1: name: unknown key; did you mean 'scenario'?"]
+
+
+def test_hospitals_with_properties_are_sent_to_the_faults():
+    (message,) = refuse("scenario: x\nhospitals: [{name: a}, {name: b, malicious: true}]")
+    assert message.endswith("belong under 'faults'")
+
+
+def test_two_mistakes_get_two_messages_at_the_entries_of_the_file():
+    faults = "faults:\n- {kind: crash, hospital: [1, 2, 3]}\n- {kind: crash, hospital: 4}"
+    places = [each.partition(": missing")[0] for each in refuse(SEVEN + faults)]
+    assert places == ["guess.yaml:4: faults.0.at", "guess.yaml:5: faults.1.at"]
+
+
+@pytest.mark.parametrize("line", sorted({*TOPICS, *map(": ".join, SECTION_EXAMPLES.items())}))
+def test_every_example_of_a_message_loads(line):
+    assert line.partition(":")[0] in load_line(line).model_fields_set
+
+
+def test_synonyms_lead_to_keys_that_exist():
+    assert set(KEY_SYNONYMS) <= set(list_keys([grammar(), *grammar()["$defs"].values()]))
