@@ -197,7 +197,10 @@ def test_the_history_and_a_block_can_be_read(run: Path, tmp_path: Path) -> None:
     assert "verdict of" in shown
     block = one_object(tclearn("ledger", "show", run, "1", "--json", cwd=tmp_path).stdout)
     assert block["core"]["type"] == "accepted"
-    assert tclearn("ledger", "log", run, cwd=tmp_path).stdout.count("accepted") == 3
+    shown = tclearn("ledger", "log", run, cwd=tmp_path).stdout
+    assert shown.count("accepted") == 3
+    first = history["blocks"][1]
+    assert f"% {first['accepting']} {first['rejecting']} " in " ".join(shown.split())
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,10 @@ pytestmark = pytest.mark.slow
 def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
     """And not on their collection, which all accept."""
     found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
-    assert summarise_run(found, ()) == "hospital-4 poisoned round 3; it was refused by 5 of 5."
+    assert (
+        summarise_run(found, ())
+        == "hospital-4 poisoned round 3; it was rejected by 5 of 5 hospitals."
+    )
 
 
 def test_a_split_that_names_no_hospital_is_listed() -> None:

@@ -61,7 +61,7 @@ def _quantum_resistance(measured: RunMeasurements) -> SecurityScore:
 
 def _byzantine_tolerance(measured: RunMeasurements) -> SecurityScore:
     name = "Byzantine tolerance"
-    formula = "min(1, tolerated / third) * invariants held / invariants"
+    formula = "min(1, tolerated / one-third bound) * invariants held / invariants"
     tolerated, third, total = (
         measured.tolerated_count,
         measured.third_count,

@@ -125,7 +125,7 @@ def demo(length: int, bound: int) -> Output:
         )
         for each in cheats
     ]
-    table = Table(("cheat", "verdict", "time", "because"), rows)
+    table = Table(("cheat", "result", "time", "because"), rows)
     return Output([title, "", Facts(steps), "", table], data, 0 if right else 1)
 
 

@@ -172,8 +172,8 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
     if scenario.admission is not None or scenario.selection is not None:
         return
     why = (
-        f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and a vote"
-        " can only accept or reject the whole"
+        f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and"
+        " validation can only accept or reject the whole"
     )
     protection = scenario.protection
     if protection is None or protection.aggregation == "clear":

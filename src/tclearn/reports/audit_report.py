@@ -119,16 +119,17 @@ def coverage(report: AuditReport) -> Rows:
     ]
     rows += [(node, "missing", *"---", *"-" * len(asked)) for node in report.missing]
     rows.sort(key=lambda row: natural_sort_key(row[0]))
-    return (("replica", "verdict", "height", "chain head", "blocks", *asked), *rows)
+    return (("replica", "result", "height", "chain head", "blocks", *asked), *rows)
 
 
 def describe_checks(report: AuditReport) -> Iterator[str]:
     """Yield sentences that count what an audit has checked."""
     counts = report.counters
     yield (
-        f"level {report.level.name}: {counts.records} blocks, {counts.signatures} signatures "
-        f"({counts.verified} distinct), {counts.cosignatures} cosignatures, {counts.blobs} model "
-        "files" + (f", {counts.proofs} proofs" if counts.proofs else "")
+        f"level {report.level.name}: {counts.records} blocks in all replicas, "
+        f"{counts.signatures} signatures ({counts.verified} distinct), "
+        f"{counts.cosignatures} cosignatures, {counts.blobs} model files"
+        + (f", {counts.proofs} proofs" if counts.proofs else "")
     )
     if counts.proofs and report.norm is not None and not report.findings:
         updates = plural(counts.proofs, "update")
@@ -137,10 +138,21 @@ def describe_checks(report: AuditReport) -> Iterator[str]:
         whose = f"the newest of {consent.opened} of {plural(consent.hospitals, 'hospital')}"
         yield f"withdrawn patients in committed training sets: {consent.withdrawn} ({whose})"
     if report.replayed is not None:
-        words = (f"{count} {name.replace('_', ' ')}" for name, count in report.replayed.items())
-        yield f"replay: {', '.join(words)}"
+        yield _describe_recomputed(report.replayed)
     if report.distances:
         yield _describe_distances(report)
+
+
+def _describe_recomputed(counts: Mapping[str, int]) -> str:
+    """Say how much the levels L4 and L5 have computed again, and how much they have skipped."""
+    done: list[str] = []
+    skipped: list[str] = []
+    for name, count in counts.items():
+        noun, _, is_skipped = name.partition("_")
+        if count:
+            (skipped if is_skipped else done).append(plural(count, noun.removesuffix("s")))
+    sentence = f"recomputed: {', '.join(done) or 'nothing'}"
+    return f"{sentence}; skipped: {', '.join(skipped)}" if skipped else sentence
 
 
 def _describe_distances(report: AuditReport) -> str:

@@ -25,7 +25,7 @@ def comparison_page(comparison: Comparison) -> Page:
         title=join_names(names) if len(names) <= 3 else plural(len(names), "run"),
         story=" ".join(_describe_differences(comparison, names)),
         description="The measures rest on results stated by the runs, and prove nothing. The "
-        "report of each run has their formulas, and the verdict of its audit.",
+        "report of each run has their formulas, and the result of its audit.",
         verdict=None,
         facts=(),
         sections=(

@@ -105,7 +105,7 @@ def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, 
         proven = sum(each.proof is not None for each in body.updates)
         if proven and tree.norm is not None:
             count = f"{proven} of {plural(len(body.updates), 'update')}"
-            yield "norm proofs", f"for {count}; the genesis requires: {rule_words(tree.norm)}"
+            yield "norm proofs", f"{rule_words(tree.norm)} for {count}"
         else:
             yield "norm proofs", "none"
     if isinstance(body, ModelCandidate):
@@ -119,7 +119,7 @@ def _tabulate_verdicts(stored: StoredBlock) -> Markup | None:
     rows: list[tuple[Text, ...]] = [
         (
             each.node,
-            Span("✓ accepts", "accepted") if each.accept else Span("✕ refuses", "rejected"),
+            Span("✓ accepts", "accepted") if each.accept else Span("✕ rejects", "rejected"),
             *(Span(percent(dict(each.scores).get(on)), number=True) for on in ("global", "local")),
             each.reason,
         )

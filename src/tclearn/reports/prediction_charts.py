@@ -29,7 +29,7 @@ _RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
     3: {"low risk": "series-1", "middle risk": "series-2", "high risk": "series-5"},
 }
 """The names and colours of the risk groups in a survival chart, by the number of groups."""
-_POOLED: Final = f"A step pools {ROWS_MIN} rows or more."
+_POOLED: Final = f"To show no single patient, each step covers at least {ROWS_MIN} rows."
 _TOO_FEW: Final = "T has too few rows of each outcome for a curve that shows no single patient"
 
 

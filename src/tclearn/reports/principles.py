@@ -215,9 +215,9 @@ def _transparency(measured: RunMeasurements) -> tuple[Check, ...]:
             f"{recorded.attested_count} of {recorded.update_count} updates signed by their authors",
         ),
         Check(
-            "a refusal gives its reason",
+            "a rejection gives its reason",
             recorded.refusal_count == recorded.explained_count,
-            f"{recorded.explained_count} of {recorded.refusal_count} refusals",
+            f"{recorded.explained_count} of {recorded.refusal_count} rejections",
         ),
         Check(
             "an update can be checked without being shown",
@@ -264,7 +264,7 @@ def _evenness(recorded: LedgerCounts | None, tolerated_loss_ppm: int) -> Check:
     mean = sum(scores.values()) / len(scores)
     metric = (
         f"worst on its own L: {worst} with {percent(scores[worst])}, mean {percent(mean)}, "
-        f"tolerated {percent(tolerated_loss_ppm)} less"
+        f"allowed gap {tolerated_loss_ppm / 10_000:.1f} points"
     )
     return Check(asks, scores[worst] >= mean - tolerated_loss_ppm, metric)
 

@@ -242,14 +242,14 @@ def _votes(run: RunResult) -> BarChart:
     return BarChart(
         "votes",
         "Verdicts per round",
-        "The verdicts in each block; it may be committed before all have arrived. Without a "
-        "candidate, they are votes to end the slot.",
+        "The verdicts that each block records; a block may be decided before all have arrived. "
+        "If no candidate came in time, the verdicts say so.",
         ChartAxis("height", whole=True),
         ChartAxis("verdicts"),
         heights,
         (
-            Bars("for", tuple(map(int, rounds["accept_count"])), "accepted", notes),
-            Bars("against", tuple(map(int, rounds["reject_count"])), "rejected", notes),
+            Bars("accept", tuple(map(int, rounds["accept_count"])), "accepted", notes),
+            Bars("reject", tuple(map(int, rounds["reject_count"])), "rejected", notes),
         ),
         stacked=True,
     )
@@ -272,7 +272,7 @@ def _summed_votes(run: RunResult) -> BarChart:
         ChartAxis("height", whole=True),
         ChartAxis("verdicts"),
         tuple(group[0] for group in heights),
-        (Bars("for", in_favour, "accepted", notes), Bars("against", against, "rejected", notes)),
+        (Bars("accept", in_favour, "accepted", notes), Bars("reject", against, "rejected", notes)),
         stacked=True,
     )
 

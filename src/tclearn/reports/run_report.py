@@ -54,8 +54,8 @@ _CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
 All other sections are marked as stated by the run.
 """
 _SCOPE = (
-    f"The audit covers the ledger, and nothing that is marked as {STATED}. Level L5 checks the "
-    "results that it can repeat."
+    f"The audit covers the ledger. What is marked '{STATED}' comes from other files, and was not "
+    "checked; tclearn audit --level L5 checks the results that it can repeat."
 )
 MARKS: dict[str, tuple[str, Role]] = {
     "held": ("✓ held", "accepted"),
@@ -146,11 +146,11 @@ def _setup(run: RunResult) -> PageSection:
     faults = (
         faults_table(scenario) if scenario.faults else Absent("Faults", "the scenario has none")
     )
-    protocol = f"{scenario.protocol.name}, {_rule(scenario)}"
+    protocol = f"'{scenario.protocol.name}' ({_rule(scenario)})"
     words = (
         f"{plural(len(scenario.hospitals), 'hospital')} train for "
-        f"{plural(scenario.rounds, 'round')} (scheme {scenario.training.scheme}) and agree by "
-        f"{protocol}. {mark_stated('To repeat the run')}:"
+        f"{plural(scenario.rounds, 'round')} with the scheme '{scenario.training.scheme}', and "
+        f"agree by the protocol {protocol}. {mark_stated('To repeat the run')}:"
     )
     return PageSection("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
 
@@ -172,8 +172,9 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
     )
     yield PageSection(
         "judgement",
-        "Judgement",
-        "Each hospital validates each candidate on G and on local patients (L), then votes.",
+        "Validation",
+        "Each hospital scores each candidate model on the shared set G and on its own patients "
+        "(L), and signs its verdict: accept or reject.",
         (
             *_build_available_parts("Whose updates were left out", lambda: selection_charts(run)),
             *_build_available_parts("Scores and votes", lambda: judgement_charts(run)),
@@ -190,8 +191,9 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
 
 def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
     about = (
-        "T holds test patients that no hospital trains or votes on. Baselines are trained without "
-        "the coalition: on G, on one hospital's patients (local), on both, or on all (pooled)."
+        "T holds test patients that no hospital trains or validates on. Baselines are trained "
+        "without the coalition: on G alone, by each hospital alone or with G (the mean is shown), "
+        "and on the pooled patients of all hospitals."
     )
     table = Table(("measure", "result"), tuple(_run_facts(run, charged)), key="facts", about=about)
     return PageSection("results", "Results", summarise_run(run, charged), (table,))
@@ -277,7 +279,7 @@ def _invariants(run: RunResult) -> Part:
         )
     if not rows:
         return Absent("The invariants", f"the run is {run.status}: they are reported when it stops")
-    columns = ("invariant", "verdict", "expected", "why")
+    columns = ("invariant", "status", "expected", "why")
     return Table(columns, tuple(rows), key="invariants")
 
 

@@ -7,6 +7,7 @@ from typing import Final
 from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
 from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
 from tclearn.simulation.runs.summary_parts.performance import (
     SCORES_FILE,
     SiteScore,
@@ -23,10 +24,10 @@ SITES_MAX: Final = 12
 """The most sites in the chart; the table has all."""
 _ALL: Final = "all of T"
 _BASELINES: Final[Mapping[str, tuple[str, Role]]] = {
-    "pooled": ("all data pooled", "series-3"),
-    "local_with_global": ("one hospital + G", "series-2"),
-    "local": ("one hospital", "local"),
-    "global": ("G only", "neutral"),
+    "pooled": (BASELINE_NAMES["pooled"], "series-3"),
+    "local_with_global": (BASELINE_NAMES["local_with_global"], "series-2"),
+    "local": (BASELINE_NAMES["local"], "local"),
+    "global": (BASELINE_NAMES["global"], "neutral"),
 }
 
 
@@ -78,7 +79,7 @@ def score_table(run: RunResult) -> Iterator[Table]:
         (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
         for site in dict.fromkeys(each.site for each in stated)
     ]
-    about = "With 95 % intervals, where the rows allow one."
+    about = "The final model's scores, with 95 % intervals where T has enough rows."
     if run.facts.performance and (cut_off := run.facts.performance.cut_off) is not None:
         about += f" The cut-off is the {describe_cut_off(cut_off)}."
     if len(shown) < len(stated):
@@ -130,7 +131,7 @@ def _chart(key: str, title: str, unit: str, rows: Mapping[str, SiteScore]) -> Ba
     if any(each.interval for each in scores):
         about += " Lines are its 95 % intervals."
     if baselines:
-        about += " The baselines train without a coalition; one hospital is the mean of all."
+        about += " The baselines train without a coalition; those of hospitals are averaged."
     return BarChart(
         key,
         title,

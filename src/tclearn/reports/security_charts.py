@@ -53,7 +53,7 @@ def _formulas(metrics: tuple[SecurityScore, ...]) -> Table:
         )
         for each in metrics
     )
-    columns = ("measure", "value", "", "formula")
+    columns = ("measure", "value", "in this run", "formula")
     return Table(columns, rows, key="formulas", title="Formulas and inputs")
 
 

@@ -30,7 +30,7 @@ def faults_table(scenario: Scenario) -> Table:
         (each.kind, _who(each), _describe_timing(each), _describe_settings(each))
         for each in scenario.faults
     )
-    return Table(("fault", "hospitals", "when", ""), rows, key="faults", title="Faults")
+    return Table(("fault", "hospitals", "when", "settings"), rows, key="faults", title="Faults")
 
 
 def _who(fault: Fault) -> str:
@@ -68,7 +68,7 @@ def _describe_settings(fault: Fault) -> str:
         fields[name].alias for name in _SHOWN_ELSEWHERE if name in fields
     }
     return ", ".join(
-        f"{name.replace('_', ' ')} {_value(value)}".strip()
+        f"{name.replace('_', ' ')}: {_value(value)}".removesuffix(": ")
         for name, value in settings.items()
         if name not in shown_elsewhere
     )

@@ -71,7 +71,7 @@ def _describe_gain(run: RunResult) -> Iterator[str]:
             f", a hospital alone {percent(scores['local'])} on average" if "local" in scores else ""
         )
         together = percent(scores["coalition"]) + (f" ({name})" if name else "")
-        yield f"Together the hospitals score {together} on test patients{alone}"
+        yield f"In this run, the coalition scores {together} on test patients{alone}"
 
 
 def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
@@ -146,33 +146,33 @@ def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
 
 
 def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """Say how many poisoned updates were refused, accepted or left out."""
-    refused, accepted = fates.count("rejected"), fates.count("accepted")
-    if refused == len(fates):
-        subject = {1: "it was", 2: "both were"}.get(refused, f"all {refused} were")
-        return f"{subject} refused{_by(slots, rounds)}"
+    """Say how many poisoned updates were rejected, accepted or left out."""
+    rejected, accepted = fates.count("rejected"), fates.count("accepted")
+    if rejected == len(fates):
+        subject = {1: "it was", 2: "both were"}.get(rejected, f"all {rejected} were")
+        return f"{subject} rejected{_by(slots, rounds)}"
     if accepted == len(fates):
         subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
         return f"{subject} part of the model"
-    left_out = len(fates) - refused - accepted
+    left_out = len(fates) - rejected - accepted
     if left_out == len(fates):
         subject = {1: "it was", 2: "both were"}.get(left_out, f"all {left_out} were")
         return f"{subject} left out"
-    counts = {"refused": refused, "accepted": accepted, "left out": left_out}
+    counts = {"rejected": rejected, "accepted": accepted, "left out": left_out}
     parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
     return f"of these updates, {join_names(parts)}"
 
 
 def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
     """Say how many hospitals rejected the models of some slots; empty if the number varies."""
-    match [*{_votes(slot, rounds) for slot in slots}]:
-        case [(refusing, accepting)]:
-            return f" by {refusing} of {refusing + accepting}"
+    match [*{_count_verdicts(slot, rounds) for slot in slots}]:
+        case [(rejecting, accepting)]:
+            return f" by {rejecting} of {rejecting + accepting} hospitals"
         case _:
             return ""
 
 
-def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
+def _count_verdicts(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
     """Count the verdicts against and for the model that was built from a slot's updates.
 
     If the updates were hidden, that model is decided one or two slots later.
@@ -189,11 +189,11 @@ def _votes(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
 def _describe_decisions(run: RunResult) -> Iterator[str]:
     accepted, rejected = run.facts.accepted or 0, run.facts.rejected or 0
     if accepted + rejected:
-        # Not "refused": such a round may have had no candidate.
+        # Not "rejected": such a round may have had no candidate.
         rest = (
             f"; {plural(rejected, 'round')} ended without a new one"
             if rejected
-            else " and refused none"
+            else " and rejected none"
         )
         yield f"The coalition accepted {plural(accepted, 'model')}{rest}"
 

@@ -19,7 +19,7 @@ _KINDS: Final[Mapping[str, NodeKind]] = {
     "lies": NodeKind("Byzantine", "rejected", "diamond"),
     "poisons": NodeKind("poisons its updates", "local", "triangle"),
     "stops": NodeKind("stops or crashes", "neutral", "square"),
-    "honest": NodeKind("follows the protocol", "global", "circle"),
+    "honest": NodeKind("honest", "global", "circle"),
 }
 """The styles of hospitals; the first that applies is used."""
 
@@ -65,7 +65,8 @@ def trust_chart(
     return QuorumChart(
         "trust",
         "Quorum sets of the founders" if len(nodes) < len(scenario.hospitals) else "Quorum sets",
-        f"{_rule(scenario)} An inner box counts as one entry.",
+        f"{_rule(scenario)} A box says how many of its entries must agree; a box inside it "
+        "counts as one entry.",
         nodes,
         declared_quorum_sets(scenario.protocol, scenario.founders),
     )

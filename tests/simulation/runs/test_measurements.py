@@ -57,7 +57,7 @@ def test_a_run_states_its_rounding_error_and_a_remedy_if_it_is_large(tmp_path, s
     proofs = read_summary(tmp_path / "r").proofs
     rows = dict(proof_rows(proofs))
     assert proofs.rounding_error > 0
-    assert f"changed them by {100 * proofs.rounding_error:.1f} %" in rows["clipped"]
+    assert f"changed the updates by {100 * proofs.rounding_error:.1f} %" in rows["clipped"]
     assert remedy in rows["rounding"] if remedy else "rounding" not in rows
 
 

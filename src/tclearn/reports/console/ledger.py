@@ -48,13 +48,23 @@ def log_output(replica: Path) -> Output:
             row["type"],
             row["proposer"] or "-",
             _describe_content(row),
-            str(row["votes"]),
+            str(row["accepting"]),
+            str(row["rejecting"]),
             seconds(row["time_us"]),
             short_digest(row["core_hash"]),
         )
         for row in blocks
     ]
-    columns = ("height", "type", "proposer", "what", "votes", "proposed", "core hash")
+    columns = (
+        "height",
+        "type",
+        "proposer",
+        "content",
+        "accept",
+        "reject",
+        "proposed at",
+        "core hash",
+    )
     parts: list[Part] = [Table(columns, rows)]
     if proven := [row["proof"] for row in blocks if row["proof"]]:
         parts += ["", f"{proven[0]} for every update in {plural(len(proven), 'block')}"]

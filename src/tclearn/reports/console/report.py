@@ -34,7 +34,7 @@ def report_output(
     lines = [verdict]
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
-        lines.append(f"the messages of {omitted} are omitted; include one with --slot N")
+        lines.append(f"the page omits the message diagrams of {omitted}; add one with --slot N")
     lines += [f"figure      {quote_word(str(path))}" for path in figures]
     return Output([*lines, f"report      {quote_word(str(file))}, {size(size_bytes)}"], data)
 

@@ -41,6 +41,7 @@ TYPE_WIDTH: Final = len("membership")
 TRACE_LINES_MAX: Final = 40
 """Lines shown of a minimal trace; the command that repeats it shows all."""
 
+_SCORE_WIDTH: Final = len("G 100.0 %")
 _NAMES_MAX: Final = 3
 _STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
 
@@ -70,21 +71,22 @@ def round_line(row: "RoundRow", scenario: Scenario) -> Text:
     reasons = [f"{count} x {reason}" for reason, count in row.reject_reasons.items()]
     if list(row.reject_reasons.values()) == [row.member_count - row.accept_count]:
         reasons = list(row.reject_reasons)
-    votes = f"{row.accept_count} of {row.member_count} accept"
-    votes += f": {', '.join(reasons)}" if reasons else ""
-    what = row.about or f"G {percent(row.global_score):>7}"
+    verdicts = f"{row.accept_count} of {row.member_count} accept"
+    verdicts += f": {', '.join(reasons)}" if reasons else ""
+    score = "" if row.global_score is None else f"G {percent(row.global_score):>7}"
+    what = row.about or score.ljust(_SCORE_WIDTH)
     if row.is_empty:
-        what, votes = "no candidate", ", ".join(row.reject_reasons)
+        what, verdicts = "no candidate", ", ".join(row.reject_reasons)
     if scenario.proof is not None and row.authors:
         what += f"  {proven_words(scenario.proof.norm_bound)}"
     if row.outranked:
-        votes += f"; without {abbreviate_names(row.outranked, _NAMES_MAX)}"
+        verdicts += f"; without {abbreviate_names(row.outranked, _NAMES_MAX)}"
     return (
         f"{row.height:4d}  ",
         _STYLES.get(kind, Span)(kind.ljust(TYPE_WIDTH)),
         f"  {row.proposer or 'nobody':<11}  ",
         dim(f"{seconds(row.decided_us):>7}"),
-        f"  {what}  {votes}",
+        f"  {what}  {verdicts}",
     )
 
 
@@ -96,7 +98,7 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
     ]
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
-    yield from ("", Table(("invariant", "verdict", "expected", "why"), rows), "")
+    yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
     if facts.status == Ending.INTERRUPTED:
         yield unsure("interrupted"), ": the recorded blocks are on disk and can be audited"
     elif facts.as_expected:
@@ -128,7 +130,9 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
         ("audit", command_line(["tclearn", "audit", str(result.path)])),
     ]
     if result.anchor is not None:
-        lines.append(("anchor", f"{quote_word(str(result.anchor))}: keep it elsewhere"))
+        lines.append(
+            ("anchor", f"{quote_word(str(result.anchor))}: keep a copy for audit --anchor")
+        )
     yield Facts(lines)
 
 

@@ -9,7 +9,7 @@ from typing import Final
 from tclearn.analysis.history.recorder import fold_steps
 from tclearn.analysis.history.steps import History, Step, StepKind
 from tclearn.consensus.statements import REASON_DEADLINE
-from tclearn.formatting.humanize import abbreviate_names, join_names
+from tclearn.formatting.humanize import abbreviate_names, join_names, plural
 
 LANES_MAX: Final = 12
 """The most lanes that a diagram draws in full; if there are more, it picks `LANES_CHOSEN`."""
@@ -83,7 +83,8 @@ def _summarise(history: History) -> Iterator[str]:
         if (words := _VERDICTS.get(step.kind)) and step.lane not in history.faulty
     }
     if counts := [f"{count} {words}" for words, count in Counter(verdicts.values()).items()]:
-        yield f"Of the {'honest ' * bool(history.faulty)}hospitals, {join_names(counts)}."
+        whose = plural(len(verdicts), "non-Byzantine hospital" if history.faulty else "hospital")
+        yield f"Of {whose} with a verdict, {join_names(counts)}."
     decisions = history.decisions
     honest = [lane for lane in history.states if lane not in history.faulty]
     for value, lanes in decisions.items():

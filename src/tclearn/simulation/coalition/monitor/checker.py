@@ -13,7 +13,8 @@
 Where updates are hidden, `simulation.coalition.monitor.secrecy` judges two more. Where hospitals
 make requests, `simulation.coalition.monitor.requests` judges one.
 
-An honest hospital follows the protocol: it may stop, be cut off or learn from poisoned data. A
+Here "honest" has its meaning from the theory of consensus, for which the manual says non-Byzantine.
+Such a hospital follows the protocol: it may stop, be cut off or learn from poisoned data. A
 correct one also runs to the end; a blameless one is honest and poisons nothing. There is cause to
 quarantine it where enough other blameless ones refused each candidate that counts, and it had put
 each forward itself: its data are unlike theirs. There is cause to suspend it where an honest
@@ -60,7 +61,7 @@ _JUDGED = tuple(invariant for invariant in Invariant if invariant not in CONDITI
 
 _HELD: Mapping[Invariant, str] = {
     Invariant.AGREEMENT: "no two honest hospitals recorded different blocks at one height",
-    Invariant.VALIDITY: "every outcome is supported by an honest hospital's validation",
+    Invariant.VALIDITY: "every outcome is backed by the verdict of a non-Byzantine hospital",
     Invariant.CHAIN: "every honest replica is one unbroken chain",
     Invariant.CONTAINMENT: "no poisoned update is part of an accepted model",
     Invariant.ACCOUNTABILITY: "no evidence incriminates an honest hospital",

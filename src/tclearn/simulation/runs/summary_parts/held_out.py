@@ -6,12 +6,13 @@ from tclearn.formatting.humanize import percent
 
 from .part import Lines, StoppedRun
 
-_BASELINES = {
-    "global": "G only",
-    "local": "local",
-    "local_with_global": "local + G",
+BASELINE_NAMES = {
+    "global": "G alone",
+    "local": "hospital alone",
+    "local_with_global": "hospital with G",
     "pooled": "pooled",
 }
+"""What every output calls each baseline, by its key."""
 """The training data of the baselines; local scores are means over the hospitals."""
 
 
@@ -46,7 +47,7 @@ def score_rows(
     classes = (f"{label} {percent(recall)}" for label, recall in (recalls or {}).items())
     details = ", ".join(filter(None, (name, *classes)))
     yield "on T", f"{texts.get('coalition', '-')} ({details})"
-    baselines = (f"{data} {texts[key]}" for key, data in _BASELINES.items() if key in texts)
+    baselines = (f"{data} {texts[key]}" for key, data in BASELINE_NAMES.items() if key in texts)
     yield "baselines", ", ".join(baselines) or "not trained"
 
 

@@ -125,7 +125,9 @@ def proof_rows(proofs: NormProofs) -> Lines:
     remedy = None
     if proofs.rounding in _ROUNDINGS and proofs.rounding_error is not None:
         name, error_max, harm = _ROUNDINGS[proofs.rounding]
-        clipped += f"; {name} changed them by {100 * proofs.rounding_error:.1f} %"
+        clipped += (
+            f"; {name} to integers changed the updates by {100 * proofs.rounding_error:.1f} %"
+        )
         remedy = f"{name} {harm}" if proofs.rounding_error > error_max else None
     if proofs.statistics_share is not None:
         share = f"{100 * proofs.statistics_share:.0f} % of the squared norm"

@@ -60,7 +60,7 @@ def outage_rows(outages: tuple[str, ...]) -> Lines:
 def unscored_rows(hospitals: tuple[str, ...]) -> Lines:
     """Yield the line on the hospitals that judge on G alone."""
     if hospitals:
-        yield "votes", unscored_words(hospitals)
+        yield "verdicts", unscored_words(hospitals)
 
 
 def unscored_words(hospitals: Iterable[str]) -> str:
