@@ -11,6 +11,7 @@ from typing import Any, Literal
 
 import pandas as pd
 
+from tclearn.config.yaml_loader import REMOVABLE
 from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import resolve_scenario
@@ -114,7 +115,9 @@ def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
 
 def _flatten(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """Yield the non-empty values of nested mappings, by their dotted paths."""
-    if isinstance(tree, Mapping):
+    if tree == {} and path in REMOVABLE:  # such a section is on, although it has no keys
+        yield path, "{}"
+    elif isinstance(tree, Mapping):
         for key, value in tree.items():
             yield from _flatten(value, f"{path}.{key}" if path else str(key))
     elif isinstance(tree, list) and any(isinstance(each, Mapping) for each in tree):

@@ -54,7 +54,7 @@ def comparison_table(comparison: Comparison) -> Table:
     rows: list[Sequence[Text]] = []
     for name, lines in comparison.sections.items():
         if lines:
-            rows.append([bold(name)])
+            rows.append([bold("invariants" if name == "verdicts" else name)])
         rows += [[f"  {line.name}", *_cells(line)] for line in lines]
     return Table(("", *name_runs(comparison.runs)), rows, key="comparison")
 

@@ -56,7 +56,7 @@ def selection_rows(result: SelectionResult) -> Lines:
     ]
     if len(left_out) > NAMES_MAX:
         parts.append(f"{len(left_out) - NAMES_MAX} more")
-    yield "left out", f"{', '.join(parts)}; this is no misconduct" if parts else "nobody"
+    yield "left out", f"{', '.join(parts)}; this proves no misconduct" if parts else "nobody"
     if result.poisoned:
         verb = "was" if result.poisoned_averaged == 1 else "were"
         poisoned = plural(result.poisoned, "poisoned update")
