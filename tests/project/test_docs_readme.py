@@ -47,7 +47,11 @@ FORMS = (
     (r"\d+\.\d ± \d+\.\d", "<estimate>"),
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
-    (r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts)", r"# \1"),
+    (
+        r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts|lines)",
+        r"# \1",
+    ),
+    (r"\b\d+\.\d [kM]B\b", "<size>"),
     (r" +", " "),
 )
 """What differs between machines and versions, and the form in which it is compared."""
