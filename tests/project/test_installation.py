@@ -135,13 +135,14 @@ def test_the_wheel_has_one_name_and_all_files(built: dict[str, Path]) -> None:
         names = wheel.namelist()
     tops = {name.split("/")[0] for name in names}
     (info,) = (top for top in tops if top.endswith(".dist-info"))
-    assert tops == {"tclearn", "tclearn_old_names.pth", info}
+    assert tops == {"tclearn", "tclearn_old_names.pth", "_tclearn_old_names.py", info}
     expected = {
         f"{place}/{path.relative_to(ROOT / folder).as_posix()}"
         for folder, place in PLACES.items()
         for pattern in ("*.py", "*.pyi", "*.yaml", "*.json", "*.js", "*.css")
         for path in (ROOT / folder).rglob(pattern)
     }
+    expected.remove("tclearn/old_names/startup.py")  # it is the module at the top
     assert {*expected, "tclearn/py.typed", "tclearn/library/quickstart.yaml"} <= set(names)
 
 
@@ -202,7 +203,7 @@ def test_old_names_are_ours_in_a_checkout(in_place: Path, tmp_path: Path) -> Non
 
 def test_names_of_others_cost_nothing(python: Path, project: Path) -> None:
     code = f"{THEIRS}; {FOUND}; import sys; print([n for n in sys.modules if 'tclearn' in n])"
-    assert called(python, "-c", code, cwd=project) == "[]\n"
+    assert called(python, "-c", code, cwd=project) == "['_tclearn_old_names']\n"
 
 
 @pytest.mark.parametrize("order", [(THEIRS, OURS), (OURS, THEIRS)], ids=["theirs", "ours"])

@@ -7,7 +7,8 @@ from pathlib import Path
 import jedi
 import pytest
 
-from tclearn.old_names.table import MOVED, new_name
+from tclearn.old_names import startup
+from tclearn.old_names.table import MOVED, PACKAGES, new_name
 from tests.support.places import ROOT
 
 pytestmark = pytest.mark.slow
@@ -70,6 +71,10 @@ def test_a_moved_module_can_be_imported_from_its_moved_package():
 )
 def test_a_module_that_moved_again_keeps_its_name_of_release_0_3_0(old, new):
     assert new_name(f"tclearn.{old}") == f"tclearn.{new}"
+
+
+def test_the_module_that_python_loads_at_its_start_knows_every_old_package():
+    assert startup.PACKAGES == PACKAGES
 
 
 def test_no_old_name_hides_a_present_module():

@@ -17,6 +17,11 @@ from .table import PACKAGES, new_name
 
 _HOME: Final = (Path(__file__).parents[1] / "ledger").resolve().parent
 """The folder with the core packages: the root of a checkout, or the installed `tclearn`."""
+_PROGRAM: Final = Path(__file__).parents[1]
+_STUBS: Final = Path(__file__).with_name("scenarios") / "__init__.py"
+"""What remains of `tclearn.scenarios`, which no single package has replaced."""
+_STARTUP_FINDERS: Final = ("TclearnStartupFinder", __name__)
+"""The finder of `startup`, and its name in an editable installation that was made before 0.5.0."""
 
 
 class Finder:
@@ -27,10 +32,13 @@ class Finder:
         cls, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """Find our module that had this name, unless the name is another package's."""
+        if name == "tclearn.scenarios":
+            return util.spec_from_file_location(name, _STUBS)
         top = name.partition(".")[0]
         if top in PACKAGES:
             if name == top and path is not None:  # editors ask for submodules by their last word
-                return None
+                is_ours = name == "scenarios" and _PROGRAM in map(Path, path)
+                return util.spec_from_file_location(name, _STUBS) if is_ours else None
             parent = sys.modules.get(name.rpartition(".")[0])
             if parent is None or parent.__name__.partition(".")[0] != "tclearn":
                 theirs = _find_elsewhere(name, path, target)
@@ -87,8 +95,10 @@ class _PackageWithFunctions(ModuleType):
 
 
 def install() -> None:
-    """Put the finder before all others, in place of the one of `startup.pth`."""
-    others = [each for each in sys.meta_path if getattr(each, "__name__", "") != __name__]
+    """Put the finder before all others, in place of the one of `startup`."""
+    others = [
+        each for each in sys.meta_path if getattr(each, "__name__", "") not in _STARTUP_FINDERS
+    ]
     sys.meta_path[:] = [Finder, *(each for each in others if each is not Finder)]
 
 
@@ -122,7 +132,7 @@ def warn_importer(name: str, message: str) -> None:
     frame, asked = sys._getframe(2), name
     while frame.f_back is not None and (
         "importlib" in frame.f_code.co_filename
-        or frame.f_globals.get("__name__") in ("site", __name__)
+        or frame.f_globals.get("__name__") in ("site", "_tclearn_old_names", __name__)
     ):
         if frame.f_code.co_name == "_find_and_load":
             asked = frame.f_locals["name"]
