@@ -68,7 +68,9 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
     assert "silent termination 1? 2" in printed
     assert "not shown to hold with 1 faulty: a rate of 99 % takes 299 distinct runs" in printed
     assert tclearn("report", "studies/small", "--out", "x.html", cwd=tmp_path).returncode == 0
-    assert "no failure yet with 1, broken with 2" in (tmp_path / "x.html").read_text("utf-8")
+    assert "More runs may still find a failure with fewer" in (tmp_path / "x.html").read_text(
+        "utf-8"
+    )
 
 
 def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from tclearn.studies.means import estimate_mean
 from tclearn.studies.measures import MEASURES, convert_units
 from tclearn.studies.measures.notation import format_estimate
 from tclearn.studies.running import run_study
-from tests.support.studies import Here, planned
+from tests.support.studies import SMALL, Here, planned
 
 STUDY = """
 study: rates
@@ -102,6 +102,12 @@ def test_the_csv_has_the_columns_of_the_data_frame(results, first_row):
 
 def test_an_axis_keeps_its_column_if_a_row_has_details_of_that_name(first_row):
     assert first_row["sampling"] == "Adam β₁=0.9"
+
+
+def test_the_replications_of_a_quick_study_can_be_read(tmp_path):
+    plan = planned(SMALL, "sweep.hospitals=[4]")
+    quick = run_study(plan, tmp_path / "out", quick=True, engine=Here())
+    assert len(quick.replications) == sum(cell.replications for cell in quick.facts.cells)
 
 
 def test_sites_and_times_get_their_usual_units():

@@ -7,6 +7,7 @@ from itertools import product
 from typing import Final, TypeAlias, TypeVar
 
 from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.captions import name_label, name_point
 from tclearn.studies.results_schema import CellResult, StudyFacts, StudyThresholds, ThresholdResult
 
 from .chart import Chart
@@ -150,11 +151,11 @@ def line_name(name: str | None, value: Value | None) -> str:
     """The legend entry of a value; empty if there are no lines."""
     if name is None:
         return ""
-    return f"{value} hospitals" if name == HOSPITALS else value_words(value)
+    return f"{value} hospitals" if name == HOSPITALS else name_label(name, value_words(value))
 
 
 def make_title(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
     """A title with the values that the reader has chosen."""
     several = {name for name, values in axes_of(results) if len(values) > 1}
-    words = [value_words(value) for name, value in where.items() if name in several]
-    return f"{title}: {', '.join(words)}" if words else title
+    chosen = name_point({name: value for name, value in where.items() if name in several})
+    return f"{title}: {chosen}" if chosen else title

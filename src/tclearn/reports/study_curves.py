@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.captions import describe_coverage, name_point
+from tclearn.studies.captions import describe_coverage
 from tclearn.studies.overview import lay_out
 from tclearn.studies.results_schema import Curve, StudyFacts
 
@@ -56,11 +56,9 @@ def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) ->
         return None
     confidence = percent_of_one(results.question.confidence, 0)
     coverage = describe_coverage(results, "final_score")
-    # A label such as `none` says nothing without the name of its axis.
-    named = {axis: name_point({axis: value}) for axis, value in where.items()}
     return LineChart(
         "learning",
-        make_title("Learning curves", named, results),
+        make_title("Learning curves", where, results),
         f"The mean over the seeds, and its {confidence} confidence band. {coverage}".rstrip(),
         ChartAxis("round", whole=True),
         y,

@@ -30,6 +30,9 @@ from .study_thresholds import threshold_parts
 CELLS_MAX = 2000
 """The most cells that the page lists one by one."""
 
+_SIMULATED = {"protocol": "agreement alone", "learning": "training alone", "full": "everything"}
+"""What a study simulates, by its fidelity."""
+
 _COMPARED = (
     "test_score",
     "test_auroc",
@@ -75,6 +78,8 @@ def study_page(study: StudyResults) -> Page:
             "The greatest number of faulty hospitals with which the property still holds, as "
             "measured and as predicted by theory."
         )
+        properties = dict.fromkeys(each.of for each in results.thresholds)
+        words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
         parts = (*thresholds, _tabulate_thresholds(results))
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
@@ -91,7 +96,7 @@ def study_page(study: StudyResults) -> Page:
     sections += failure_sections(study)
     others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
     if others:
-        words = "Further measures: means with confidence intervals, and rates."
+        words = "What the same runs show beside the question of the study."
         sections.append(PageSection("measures", "Other measures", words, others))
     sections.append(
         PageSection(
@@ -156,18 +161,16 @@ def _make_verdict(results: StudyFacts) -> Verdict:
         count = f"{met} of {plural(len(expected), 'expectation')} met"
         first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
         return Verdict("good", "As expected", f"{count}{first}.")
-    failed = [each.expects for each in expected if not each.met]
+    failed = [f'"{each.expects}"' for each in expected if not each.met]
     if not results.refuted:
-        return Verdict("unsure", "Undecided", f"Too few runs to decide: {'; '.join(failed)}.")
+        return Verdict("unsure", "Undecided", f"Too few runs to confirm {'; '.join(failed)}.")
     count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
     return Verdict("bad", "Not as expected", f"{count}: {'; '.join(failed)}.")
 
 
 def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     question = results.question
-    of = question.of
-    yield "question", f"{question.kind} of {of}" if of else question.kind
-    yield "fidelity", results.fidelity
+    yield "simulated", _SIMULATED.get(results.fidelity, results.fidelity)
     yield "cells", str(len(results.cells))
     yield "replications", str(sum(each.replications for each in results.cells))
     if results.thresholds:
@@ -221,13 +224,15 @@ def _tabulate_thresholds(results: StudyFacts) -> Part:
         )
         for row, each in zip(table.rows, results.thresholds, strict=True)
     ]
+    is_provisional = any(each.provisional for each in results.thresholds)
+    about = THRESHOLD_LEGEND + " More runs may lower a number with a '?'." * is_provisional
     columns = (*table.columns, "tolerated share", "replications", "note")
     return Table(
         columns,
         rows,
         key="thresholds",
         title="Every threshold",
-        about=THRESHOLD_LEGEND,
+        about=about,
         filtered=len(rows) > 12,
     )
 

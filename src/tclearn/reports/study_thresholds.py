@@ -62,7 +62,7 @@ def _draw_lines(results: StudyThresholds, where: Where, lines: str | None) -> Ch
         )
         located = [each for each in thresholds if each.located is not None]
         theory = [each for each in thresholds if each.theory is not None]
-        name = line_name(lines, value) or "located"
+        name = line_name(lines, value) or "measured"
         drawn.append(
             Line(
                 name,
@@ -123,7 +123,7 @@ def _draw_bars(results: StudyThresholds) -> Chart | None:
         ChartAxis("greatest tolerated number", whole=True),
         names,
         (
-            Bars("located", tuple(each.located for each in thresholds), "series-1"),
+            Bars("measured", tuple(each.located for each in thresholds), "series-1"),
             Bars("theory", tuple(each.theory for each in thresholds), "faint"),
         ),
         lying=True,

@@ -11,7 +11,7 @@ from .measures import Quantity, find_measure
 from .results_schema import Origin, QuestionAsked, StudyFacts
 
 _COVERED: Final[Mapping[Origin, str]] = {
-    "split": "The intervals allow for other patients, since all seeds divide the same data.",
+    "split": "The intervals are widened because all seeds share the same patients.",
     "given": "The intervals allow for other patients in T, but not for other training data.",
     "generated": "Each seed has newly generated patients.",
 }
@@ -63,12 +63,19 @@ def name_point(point: Mapping[str, object]) -> str:
 def name_method(point: Mapping[str, object]) -> str:
     """Name a method by its labels, and by their axes only where a label says nothing alone."""
     return " with ".join(
-        _quote(value) if is_name(format_label(value)) else f"{shorten_axis(axis)} {_quote(value)}"
+        _quote(value) if _is_name(format_label(value)) else f"{shorten_axis(axis)} {_quote(value)}"
         for axis, value in point.items()
     )
 
 
-def is_name(label: str) -> bool:
+def name_label(axis: str, label: str) -> str:
+    """Name one value of an axis for a column or a legend: `median`, `no attack`, `loss 0.5`."""
+    if label == "none":
+        return f"no {shorten_axis(axis)}"
+    return label if _is_name(label) else f"{shorten_axis(axis)} {label}"
+
+
+def _is_name(label: str) -> bool:
     """Whether a label is understood without its axis, as `none` and `0.5` are not."""
     return label[:1].isalpha() and label not in ("true", "false", "none")
 

@@ -12,7 +12,7 @@ from tclearn.formatting.humanize import (
 
 from .captions import capitalise, find_quantity, name_method, name_point, name_statistic
 from .measures import find_measure
-from .measures.notation import format_estimate
+from .measures.notation import format_estimate, format_value
 from .ranking import Method, find_attack_axes, is_outranked, rank_methods
 from .results_schema import CellResult, StudyFacts, ThresholdResult
 
@@ -121,12 +121,14 @@ def _describe_estimates(results: StudyFacts, of: str) -> str:
     missing = len(asked) - len(cells)
     rest = f" There is no finite estimate in {plural(missing, 'cell')}." if missing else ""
     low, high = (_format_cell(results, cell) for cell in (cells[0], cells[-1]))
-    if low == high:
+    if cells[0].estimate.value == cells[-1].estimate.value:
+        if low != high:  # the intervals differ
+            low = format_value(cells[0].estimate.value, find_quantity(results.question, of))
         where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
         return f"{subject} is {low}{where}.{rest}"
     points = [cell.axes for cell in asked]
     lowest, highest = (_locate(cell.axes, points) for cell in (cells[0], cells[-1]))
-    return f"{subject} ranges from {low} with {lowest} to {high} with {highest}.{rest}"
+    return f"{subject} is lowest with {lowest}: {low}. It is highest with {highest}: {high}.{rest}"
 
 
 def _locate(point: Mapping[str, object], points: Sequence[Mapping[str, object]]) -> str:

@@ -91,7 +91,7 @@ def _estimate(
 
 def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:
     """Half the width of the interval that the patients of a given set alone would cause."""
-    tables = [
+    tables: list[_Jackknife] = [
         [row[JACKKNIFE][of] for row in rows]
         for rows in sides
         if all(of in row.get(JACKKNIFE, {}) for row in rows)

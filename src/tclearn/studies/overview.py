@@ -7,7 +7,7 @@ from typing import Final
 from tclearn.formatting.parts import Span, Table, Text, strip_styles
 
 from .axes import format_label, shorten_axis
-from .captions import capitalise, describe_means, is_name, name_measure, name_point
+from .captions import capitalise, describe_means, name_label, name_measure, name_point
 from .measures import BESIDE, Quantity, find_measure
 from .measures.notation import format_compactly
 from .ranking import find_attack_axes, is_poisoned, list_varying_axes
@@ -70,7 +70,7 @@ def overview_tables(results: StudyFacts) -> Iterator[Table]:
         name = (
             f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
         )
-        about = "The runs are paired by seed."
+        about = f"The runs are paired by seed. {describe_means(results, of)}"
         yield replace(differences, key="differences", title=_entitle(name, quantity), about=about)
     if baselines := _tabulate_baselines(results):
         yield baselines
@@ -124,17 +124,8 @@ def _tabulate(
         [*labels, *(_format_estimate(estimates.get(column), quantity) for column in layout.columns)]
         for labels, estimates in by_row.items()
     ]
-    headings = [_name_column(layout.attack, label) for label in layout.columns]
+    headings = [name_label(layout.attack or "", label) for label in layout.columns]
     return Table([*map(shorten_axis, layout.methods), *headings], rows)
-
-
-def _name_column(axis: str | None, label: str) -> str:
-    """A heading that is understood alone, as the labels `none` and `0.5` are not."""
-    if axis is None:
-        return label
-    if label == "none":
-        return f"no {shorten_axis(axis)}"
-    return label if is_name(label) else f"{shorten_axis(axis)} {label}"
 
 
 def _tabulate_baselines(results: StudyFacts) -> Table | None:

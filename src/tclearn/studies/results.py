@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from functools import cached_property
+from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from warnings import warn
@@ -14,7 +15,7 @@ from tclearn.simulation.runs.errors import ReportError
 
 from .measures import NESTED, convert_units
 from .results_schema import CellResult, StudyFacts, parse_study_facts
-from .store import CELLS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
+from .store import CELLS_FOLDER, PARTS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 from .tables import result_parts
 
 if TYPE_CHECKING:
@@ -150,14 +151,19 @@ class StudyResults(Displayable):
             ReportError: Its file is missing or damaged.
         """
         path = self.path / CELLS_FOLDER / f"{cell.id}.jsonl"
+        is_early = self.facts.provisional is not None
+        if is_early and not path.exists():
+            path = self.path / PARTS_FOLDER / path.name
         try:
             if path.stat().st_size > CELL_SIZE_MAX:
                 raise ReportError(f"{path} is larger than {CELL_SIZE_MAX} bytes")
-            lines = path.read_bytes().splitlines()[1:]
-            rows = [json.loads(line) for line in lines]
+            # What follows the last line end is empty, or was torn by a crash.
+            rows = [json.loads(line) for line in path.read_bytes().split(b"\n")[1:-1]]
+            if is_early:  # batches end in any order, and a later pass may have added some
+                rows = sorted(rows, key=itemgetter("replication"))[: cell.replications]
         except OSError as error:
             raise ReportError(f"cannot read {path}: {error.strerror}") from None
-        except (ValueError, RecursionError):
+        except (ValueError, RecursionError, TypeError, KeyError):
             rows = [None]
         if len(rows) != cell.replications or not all(isinstance(row, dict) for row in rows):
             raise ReportError(

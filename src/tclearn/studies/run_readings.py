@@ -1,6 +1,6 @@
 """What several measures read from a run with training."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from math import isfinite
@@ -10,6 +10,7 @@ import numpy as np
 from tclearn.fl.performance import Metric
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.wire import Purpose
+from tclearn.simulation.coalition.evaluation import HeldOutScores
 from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.engine.payload import Work
@@ -39,6 +40,17 @@ class UpdateCounts:
 class RunReadings:
     """The outcome of a run, with the counts and scores that are derived from it."""
 
+    outcome: Outcome
+    on_test: HeldOutScores | None
+    statuses: Mapping[str, str]
+    """The status of each invariant, by its name."""
+    honest: UpdateCounts
+    poisoned: UpdateCounts
+    forged: Sequence[UpdateRow]
+    """The updates with a forged norm proof."""
+    scores: Sequence[tuple[int, int]]
+    """For each round, its height and the score on G of the model that was accepted last."""
+
     def __init__(self, outcome: Outcome) -> None:
         self.outcome = outcome
         self.on_test = outcome.on_test
@@ -47,7 +59,6 @@ class RunReadings:
         self.poisoned = _count_updates([row for row in outcome.updates if row.origin.poisoned])
         self.forged = [row for row in outcome.updates if row.origin.forged]
         self.scores = _list_scores_in_force(outcome)
-        """For each round, its height and the score on G of the model that was accepted last."""
 
     def list_attacked_scores(self) -> list[int]:
         """The scores on G from the round of the first poisoned update on."""

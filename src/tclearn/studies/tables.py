@@ -221,11 +221,11 @@ def worst_table(results: StudyFacts) -> Table | None:
     if axis is None or not results.worst:
         return None
     names = [each.name for each in results.axes if each.name != axis and len(each.values) > 1]
-    rows = [
-        (
+    rows: list[list[Text]] = [
+        [
             *(format_label(each["axes"].get(name)) for name in (*names, axis)),
             Span(format_estimate(each, find_measure(each["of"]).quantity), number=True),
-        )
+        ]
         for each in results.worst[:ROW_COUNT_MAX]
     ]
     confidence = percent_of_one(results.question.confidence, 0)
@@ -295,7 +295,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
     columns = [*map(shorten_axis, names), *([] if question.of else ["measure"])]
     columns.append(f"estimate ({confidence} interval)")
     columns += [f"minus {name_point(question.against)}, paired"] if is_paired else []
-    columns += [*baselines.values(), *(["theory"] if has_theory else []), "replications"]
+    columns += [*baselines.values(), *(["theory"] if has_theory else []), "runs"]
     rows: list[Sequence[Text]] = []
     for cell in cells[:rows_max]:
         estimate = cell.estimate

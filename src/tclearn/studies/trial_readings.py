@@ -1,6 +1,6 @@
 """What several measures read from a run of agreement alone."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from tclearn.config.faults import hospital_of
@@ -21,6 +21,16 @@ _CONSISTENT: Final = (
 
 class TrialReadings:
     """The outcome of a trial, with the statuses and latencies that are derived from it."""
+
+    outcome: TrialOutcome
+    first_us: int | None
+    """The mean time per slot until one correct hospital has decided."""
+    two_thirds_us: int | None
+    """The mean time per slot until more than two thirds of the hospitals have decided."""
+    last_us: int | None
+    """The mean time per slot until all correct hospitals have decided."""
+    statuses: Mapping[str, str]
+    """The status of each property, by its name."""
 
     def __init__(self, trial: Trial, outcome: TrialOutcome) -> None:
         self.outcome = outcome

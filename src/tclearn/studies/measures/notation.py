@@ -69,7 +69,8 @@ def _count_decimals(estimate: Estimate, quantity: Quantity) -> int:
     low, high = estimate["low"], estimate["high"]
     width = 0 if low is None or high is None else (high - low) * quantity.factor
     if quantity.shown_unit in ("%", "points"):
-        return 0 if quantity.is_rate and width >= _WIDE_POINTS else 1
+        is_coarse = width >= _WIDE_POINTS if width else estimate["value"] in (0, 1)
+        return 0 if quantity.is_rate and is_coarse else 1
     shown = (estimate["value"] or 0) * quantity.factor
     if width:
         return min(_DECIMALS_MAX, _find_decimals(width / 2, digits=2))
