@@ -17,7 +17,7 @@ from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.schema import json_schema as study_schema
 
-from . import ROOT, combinations, python_api
+from . import ROOT, combinations, measures, python_api
 
 Schema = dict[str, Any]
 
@@ -38,6 +38,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
         ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
         ROOT / "docs/python-reference.md": python_api.page(),
+        ROOT / "docs/measures.md": measures.page(),
         ROOT / "docs/combinations.md": combinations.page(),
     }
 

@@ -68,9 +68,7 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
     assert "silent termination 1? 2" in printed
     assert "not shown to hold with 1 faulty: a rate of 99 % takes 299 distinct runs" in printed
     assert tclearn("report", "studies/small", "--out", "x.html", cwd=tmp_path).returncode == 0
-    assert "More runs may still find a failure with fewer" in (tmp_path / "x.html").read_text(
-        "utf-8"
-    )
+    assert "More runs may still find a failure" in (tmp_path / "x.html").read_text("utf-8")
 
 
 def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
@@ -84,8 +82,8 @@ def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     assert "as expected" in done.stdout.splitlines()
     assert ["results", "studies/small/results.json"] in table
     assert ["report", "tclearn", "report", "studies/small"] in table
-    assert "hospitals=4, adversary=silent: termination holds with 1 faulty, breaks with 2" in (
-        done.stderr.splitlines()
+    assert "/4] hospitals=4, adversary=silent: termination holds with 1 faulty, breaks with 2" in (
+        done.stderr
     )
     assert summary(tmp_path / "studies" / "small")["status"] == "finished"
     again = tclearn("study", "x.yaml", "--resume", "--json", cwd=tmp_path)

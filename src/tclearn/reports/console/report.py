@@ -31,7 +31,7 @@ def report_output(
         "slots": slots,
         "figures": list(map(str, figures)),
     }
-    lines = [verdict]
+    lines = [] if page.verdict and page.verdict.state == "none" else [verdict]
     if slots is not None and slots["left_out"]:
         omitted = plural(len(slots["left_out"]), "slot")
         lines.append(f"the page omits the message diagrams of {omitted}; add one with --slot N")
