@@ -1,15 +1,13 @@
-"""The example notebook is kept without outputs, and runs from its first cell to its last."""
+"""The notebooks are stored with their outputs, and run from their first cell to their last."""
 
 import json
-import os
-import sys
+import re
 from pathlib import Path
 from typing import Any
 
-import nbformat
 import pytest
-from nbclient import NotebookClient
 
+from docs.generators.notebooks import execute
 from tests.support.places import ROOT
 from tests.support.program import environment
 
@@ -19,32 +17,26 @@ NOTEBOOK = ROOT / "docs" / "notebooks" / "first-look.ipynb"
 OWN_DATA = ROOT / "docs" / "notebooks" / "own-data.ipynb"
 OWN_CODE = ROOT / "docs" / "notebooks" / "own-code.ipynb"
 UNLIKE = ROOT / "docs" / "notebooks" / "unlike-hospitals.ipynb"
-TIME_LIMIT_S = 300
-"""After which a cell that hangs fails the test; nothing waits for it."""
 
 
 @pytest.mark.parametrize(
     "notebook", [NOTEBOOK, OWN_DATA, OWN_CODE, UNLIKE], ids=lambda path: str(path.stem)
 )
-def test_a_notebook_is_kept_without_what_it_prints(notebook: Path) -> None:
-    for cell in json.loads(notebook.read_text("utf-8"))["cells"]:
-        assert cell.get("outputs", []) == []
-        assert cell.get("execution_count") is None
+def test_a_notebook_is_stored_with_the_outputs_of_one_whole_run(notebook: Path) -> None:
+    cells = code_cells(json.loads(notebook.read_text("utf-8")))
+    assert [cell["execution_count"] for cell in cells] == list(range(1, len(cells) + 1))
+    assert cells[-1]["outputs"]
+    assert not re.search(r"/(tmp|home|Users)/|site-packages", str(cells)), "a path of its author"
+
+
+def code_cells(notebook: dict[str, Any]) -> list[dict[str, Any]]:
+    return [cell for cell in notebook["cells"] if cell["cell_type"] == "code"]
 
 
 @pytest.fixture(scope="module")
 def executed(tmp_path_factory: pytest.TempPathFactory) -> list[dict[str, Any]]:
-    """The cells of the notebook after a run of it, nothing of it written outside a folder."""
-    folder = tmp_path_factory.mktemp("notebook")
-    places = {f"JUPYTER_{each}_DIR": str(folder / each) for each in ("CONFIG", "RUNTIME", "DATA")}
-    places |= {"IPYTHONDIR": str(folder / "ipython"), "TMPDIR": str(folder)}
-    path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    notebook = nbformat.read(NOTEBOOK, as_version=4)  # type: ignore[no-untyped-call]  # theirs
-    client = NotebookClient(
-        notebook, timeout=TIME_LIMIT_S, resources={"metadata": {"path": folder}}
-    )
-    client.execute(env=environment(PATH=path, **places))
-    return [cell for cell in notebook.cells if cell.cell_type == "code"]
+    """The cells of the notebook after a run of it."""
+    return code_cells(execute(NOTEBOOK, tmp_path_factory.mktemp("notebook"), environment()))
 
 
 def printed(cells: list[dict[str, Any]], beginning: str) -> str:
