@@ -43,6 +43,13 @@ def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause)
     assert "advice" not in one_object(cured.stdout)
 
 
+def test_a_veto_is_blamed_on_the_faults_and_not_on_protocol_or_tolerance(tmp_path):
+    veto = ["protocol=majority", "faults=[{kind: bias, hospital: [4, 5], verdict: reject}]"]
+    advice = one_object(run(tmp_path, "quickstart", SMALL + veto, "--json").stdout)["advice"]
+    cause, _expectation = advice
+    assert cause["why"].startswith("the faults of hospital-4, hospital-5")
+
+
 def test_an_attack_that_was_edited_away_is_named_with_the_new_expectation(tmp_path):
     settings = ["signature=Ed25519", "training.baselines=none", "protocol.name=scp"]
     said = run(tmp_path, "two-faced-leader", settings).stdout

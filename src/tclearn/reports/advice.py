@@ -18,6 +18,7 @@ from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
+from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -57,6 +58,8 @@ def advise(run: RunResult, fault_origins: Sequence[int] = ()) -> list[Advice]:
         if result.verdict == Status.HELD:
             why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
             found.append(Advice(why, ()))
+        elif run.facts.reason == BLOCKED and name in (Invariant.TERMINATION, Invariant.LEARNING):
+            found += _explain_by_faults(run)  # no protocol or tolerance helps against a veto
         elif name == Invariant.TERMINATION:
             found += _explain_stop(run, origins)
         elif result.verdict == Status.VIOLATED:
