@@ -64,7 +64,7 @@ BUILT_IN: Final[Mapping[str, ProtocolKind]] = {
         "lots",
         ("nominate", "prepare", "confirm", "externalize"),
         terminates=True,
-        # Mazières, The Stellar Consensus Protocol, promises only that a decision stays possible.
+        # Mazières, The Stellar Consensus Protocol, theorem 16, needs attackers that pause.
         terminates_under_attack=False,
     ),
 }
