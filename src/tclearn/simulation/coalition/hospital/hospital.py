@@ -9,7 +9,6 @@ sends or waits: each returns effects, which the host carries out in order.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import hospital_of
@@ -39,68 +38,23 @@ from ...engine.payload import (
     Refused,
     SlotOpened,
     SyncRequest,
-    Wait,
     Work,
 )
 from ...engine.trace import TraceField, short
-from ..aggregation.epochs import EpochExchange, candidates_for_keys
-from ..aggregation.unmasking import Unmasking
-from ..governance.agenda import Agenda, is_training_over
+from ..governance.agenda import Agenda
 from ..governance.notices import NoticePool
 from ..governance.reviewing import DataReview
 from ..state.incarnation import Incarnation
 from ..state.replica import LiveReplica
 from ..state.shared import SharedContext
 from ..state.slot import Slot
-from ..wire.block_builder import make_end_candidate
 from ..wire.handlers import collect_handlers
 from ..wire.messages import MissedAnswer, NoticeMessage, StatementMessage
 from .checkpoints import HEADS, CosigningExchange
+from .open_slot import OpenSlot
 from .reachability import Reachability
 from .state_sync import READ, CatchUp
-from .statements import StatementExchange
-from .training_round import TrainingRound
 from .validation import validate_draft
-
-_REQUEST_WAIT: Final = "request"
-
-
-class _OpenSlot:
-    """A slot with the parts that work in it."""
-
-    def __init__(self, slot: Slot, agenda: Agenda) -> None:
-        self.slot = slot
-        self.statements = StatementExchange(slot)
-        self.training = TrainingRound(slot, agenda)
-        self.handlers = collect_handlers(self.statements, self.training, self.training.aggregation)
-        self._exchange: EpochExchange | Unmasking | None = None
-        """The exchange that takes the place of training in this slot, if any."""
-        self.takes_requests = False
-        """Whether this hospital leads, and a request that arrives may still take the slot."""
-        self.awaits_request = False
-        """Whether it holds back its proposal for such a request."""
-
-    def learn(self) -> Effects:
-        """Take the next step of learning: make keys, recover a masked sum, or train."""
-        state = self.slot.state
-        if state.needs_keys:
-            if self.slot.node not in candidates_for_keys(state):
-                return ()  # a convicted hospital gets no new keys
-            return self._begin(EpochExchange(self.slot))
-        if state.collection is not None:
-            # The ledger has fixed whose masked updates count, so their sum may now be opened.
-            return self._begin(Unmasking(self.slot))
-        return self.training.begin()
-
-    def _begin(self, exchange: EpochExchange | Unmasking) -> Effects:
-        self._exchange = exchange
-        self.handlers |= collect_handlers(exchange)
-        return exchange.begin()
-
-    def due(self, key: str) -> Effects:
-        """Pass an expired timer to the parts; each knows its own keys."""
-        of_exchange = () if self._exchange is None else self._exchange.due(key)
-        return (*of_exchange, *self.training.due(key))
 
 
 class Hospital:
@@ -114,7 +68,7 @@ class Hospital:
         """Open the files of the instance."""
         self._config = config
         self._shared = shared
-        self._current: _OpenSlot | None = None
+        self._current: OpenSlot | None = None
         self._earlier_signature_count = 0
         self._paused: LiveReplica | None = None
         """The replica that `pause` keeps for the next incarnation."""
@@ -231,10 +185,10 @@ class Hospital:
             missed = SyncRequest(self.node, number, everything=True)
             requests.append(Post(self._config.peers, missed))
 
-        self._current = _OpenSlot(Slot(self._incarnation), self._agenda)
+        self._current = OpenSlot(Slot(self._incarnation), self._agenda, self._notices.queue)
         # A proposal that it kept on disk before a crash is received again, with its draft.
         kept_proposals = tuple(self._incarnation.proposals(number))
-        work = self._current.training.postpone() if self._is_deferred else self._take_part()
+        work = self._current.training.postpone() if self._is_deferred else self._current.take_part()
         quorum_watch = self._reachability.open()  # a timer, in case the slot stays undecided
         return SlotOpened(
             slot=number,
@@ -267,54 +221,6 @@ class Hospital:
         self._is_deferred = False
         return (*self._requests(), *self._catch_up.poll_later())
 
-    def _take_part(self) -> Effects:
-        """Propose a pending motion as the leader; otherwise learn, or end the ledger."""
-        slot = self._open.slot
-        state = self.replica.state
-        if slot.has_proposed(self.node):
-            return ()  # before a crash; a second proposal would be evidence against it
-        # Evidence and notices go before learning, but do not interrupt the opening of a masked sum.
-        if slot.leads and not state.collection:
-            return self._lead()
-        return () if is_training_over(state) else self._open.learn()
-
-    def _lead(self) -> Effects:
-        """Use a free slot for evidence, a request, a step of learning or the end, in this order."""
-        current, state, queue = self._open, self.replica.state, self._notices.queue
-        motion = self._incarnation.evidence.next_motion(state)
-        if motion is not None:
-            return current.slot.propose(*motion)
-        current.takes_requests = not state.needs_keys  # a key exchange cannot be called off
-        if not current.takes_requests or not queue.is_worth_waiting():
-            return self._propose_request_or_end() or current.learn()
-        # Training goes on meanwhile, so that a wait in vain does not cost the round.
-        current.awaits_request = True
-        current.training.hold()
-        learning = () if is_training_over(state) else current.learn()
-        return (Wait(queue.wait_us, _REQUEST_WAIT, current.slot.number), *learning)
-
-    def _propose_request_or_end(self) -> Effects:
-        """Propose the first request, or the end after the last round; otherwise do nothing."""
-        slot = self._open.slot
-        motion = self._notices.queue.next_motion()
-        if motion is not None:
-            return slot.propose(*motion)
-        return slot.propose(make_end_candidate(slot.state)) if is_training_over(slot.state) else ()
-
-    def _reconsider(self, *, is_time_up: bool) -> Effects:
-        """As a leader that has not proposed: go on after a request, or after the wait for one."""
-        current, queue = self._current, self._notices.queue
-        if current is None or not current.takes_requests or current.slot.proposed:
-            return ()
-        if not current.awaits_request:
-            return self._propose_request_or_end()
-        if is_time_up:
-            queue.give_up()
-        elif queue.is_worth_waiting():
-            return ()
-        current.awaits_request = False
-        return self._propose_request_or_end() or current.training.release()
-
     def _requests(self) -> list[Effect]:
         """Send the requests that are due: for votes on its notices, and for reviews of data."""
         return [*self._notices.ask(), *self._reviewing.ask()]
@@ -325,7 +231,7 @@ class Hospital:
             return ()
         self._is_deferred = False
         requests = self._requests()  # first, because a leader may propose its own
-        return (*self._take_part(), *requests)
+        return (*self._open.take_part(), *requests)
 
     def _served_height(self) -> int:
         """The model to use without a quorum: the current one, unless this hospital found harm."""
@@ -349,7 +255,7 @@ class Hospital:
         return has_all_rounds or state.height + 1 == self._shared.segment.until
 
     @property
-    def _open(self) -> _OpenSlot:
+    def _open(self) -> OpenSlot:
         if self._current is None:
             raise SimulationError(f"expected an open slot at {self._config.instance}")
         return self._current
@@ -360,8 +266,6 @@ class Hospital:
             return self._cosigning.ask()
         if key == Reachability.TIMER:
             return self._reachability.due()
-        if key == _REQUEST_WAIT:
-            return self._reconsider(is_time_up=True)
         if key == READ:
             return () if self._is_finished else self._catch_up.poll()
         return () if self._current is None else self._current.due(key)
@@ -435,8 +339,8 @@ class Hospital:
         except (SignatureError, Violation, FlError) as error:
             author = message.label[1] if message.label else NodeId(hospital_of(sender))
             effects.append(Refused(author, str(error)))
-        if isinstance(message, NoticeMessage):
-            effects.extend(self._reconsider(is_time_up=False))
+        if isinstance(message, NoticeMessage) and self._current is not None:
+            effects.extend(self._current.reconsider(is_time_up=False))
         return effects
 
     def serve(self, request: SyncRequest) -> tuple[Cost, MissedAnswer | None]:
