@@ -26,15 +26,11 @@ from tclearn.fl.validate import evaluate
 from tclearn.ledger.format.norm import derive_proof_params
 from tclearn.ledger.poisoner_search import Roster, Search, search_after
 from tclearn.loading.scenario import parse
-from tclearn.simulation.coalition.bootstrap import (
-    Coalition,
-    bootstrap,
-    make_batch_training,
-    make_trainer,
-)
+from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.learning.candidates import make_candidate
-from tclearn.simulation.coalition.learning.prover import Prover
+from tclearn.simulation.coalition.learning.prover import OwnRandomness, Prover
 from tclearn.simulation.coalition.learning.validator import Validator
+from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 
 POISONER = NodeId("hospital-4")
 MADE_BY = Provenance({}, sha256(b""))
@@ -75,7 +71,8 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
         drawn = not accepted or bool(search.groups)
         for trainer, validator in zip(trainers, validators, strict=True):
             update = trainer.begin(slot, model, rules, validator.threshold, drawn=drawn).result()
-            if search.admits(trainer.data.node) and Prover(trainer.data, rules).can_prove(update):
+            prover = Prover(trainer.data, rules, OwnRandomness(coalition.secret, trainer.data.node))
+            if search.admits(trainer.data.node) and prover.can_prove(update):
                 sent[trainer.data.node] = update.integers
         refused = frozenset(filter(search.admits, roster.nodes)).difference(sent)
         authors = frozenset(sent if len(sent) >= search.authors_min(quorum) else ())

@@ -116,7 +116,7 @@ def confirmed(listed, guess, seed):
 
 
 def listed_by(coalition):
-    return coalition.data.records("hospital-1", start(coalition.genesis))
+    return coalition.data.hospitals["hospital-1"].records(start(coalition.genesis))
 
 
 def test_the_seed_and_all_of_a_hospitals_records_confirm_none_of_them():
@@ -140,7 +140,5 @@ def test_equal_records_have_different_digests():
     first, *others = coalition.data.timeline.train
     equal = replace(first, samples=first.samples.take(first.blocks * 0))
     timeline = replace(coalition.data.timeline, train=(equal, *others))
-    records = CommittedData(timeline, coalition.nodes, 1).records(
-        "hospital-1", start(coalition.genesis)
-    )
+    records = listed_by(replace(coalition, data=CommittedData(timeline, coalition.nodes, 1)))
     assert len({record for record, _ in records}) == len(records) > 10

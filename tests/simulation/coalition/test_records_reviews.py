@@ -44,7 +44,7 @@ def test_two_reviews_cover_the_same_patients_or_disjoint_ones(played):
     small_blocks = "data.arrivals.blocks_per_year=4", "withdraw.0.from_round=4"
     data = bootstrap(scenario(*small_blocks, "data.arrivals.rate=20 %")).data
     shown = {
-        frozenset(data.under_review("hospital-1", each.after)[0].patients.tolist())
+        frozenset(data.hospitals["hospital-1"].under_review(each.after)[0].patients.tolist())
         for each in steps_of(played)
     }
     assert len(shown) > 1

@@ -53,11 +53,11 @@ def test_only_random_salts_differ_between_two_runs_of_a_scenario(played):
         bootstrap(salted()).data,
         steps_of(played[0])[3].before,
     )
-    ours, theirs = (each.statement("hospital-1", state) for each in (one, other))
+    ours, theirs = (each.hospitals["hospital-1"].statement(state) for each in (one, other))
     assert ours.root != theirs.root
     assert ours.new[0].root != theirs.new[0].root
     assert ours.global_votes != theirs.global_votes
-    assert ours.global_votes == one.statement("hospital-2", state).global_votes
+    assert ours.global_votes == one.hospitals["hospital-2"].statement(state).global_votes
 
 
 def test_a_finished_run_holds_no_earlier_secret_and_opens_no_earlier_root(played):
@@ -73,8 +73,8 @@ def test_a_finished_run_holds_no_earlier_secret_and_opens_no_earlier_root(played
         thief = CommittedData(timeline, names, 0, dict.fromkeys(names, secrets))
         for step in steps_of(path)[1:7]:
             root = step.block.core.body.updates[0].data.root
-            thief.root("hospital-1", step.before)
-            listed = thief.record_list("hospital-1", step.before)
+            thief.hospitals["hospital-1"].root(step.before)
+            listed = thief.hospitals["hospital-1"].record_list(step.before)
             assert listed is None or salted_root(listed.records, listed.salts) != root
 
 

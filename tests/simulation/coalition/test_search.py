@@ -172,7 +172,7 @@ def test_a_proof_for_a_direction_of_the_poisoners_choice_is_left_out(tmp_path, m
         open_slot(slot, mine)
         if slot.node == "hospital-3" and slot.rules.direction:
             slot.rules = replace(slot.rules, direction=bytes(len(slot.rules.direction)))
-            slot.prover = Prover(mine.data, slot.rules)
+            slot.prover = Prover(mine.data, slot.rules, mine.private.randomness)
 
     monkeypatch.setattr(Slot, "__init__", without_direction)
     done = run(tmp_path, SEARCHING, faults=[POISON | {"hospital": "hospital-3"}])

@@ -111,7 +111,7 @@ def observe(
 def make_wiretap(inputs: RunInputs) -> Wiretap:
     """The wiretap for a run."""
     scenario, coalition = inputs.scenario, inputs.coalition
-    return Wiretap(coalition.plan.secret, coalition.chain_id, coalition.keys, _suite(scenario))
+    return Wiretap(coalition.secret, coalition.chain_id, coalition.keys, _suite(scenario))
 
 
 def _suite(scenario: Scenario) -> Suite | None:

@@ -236,13 +236,13 @@ class _Retraining:
         who has its folder can change them, and a difference is therefore about the file.
         """
         work, author = self._work, entry.author
-        ours, theirs = data.statement(author, state), entry.data
+        ours, theirs = data.hospitals[author].statement(state), entry.data
         opened = self._opened.get((author, state.round_count + 1))
         file = None
         if data.secrets and theirs is not None and replace(ours, root=theirs.root) == theirs:
             if ours.root != theirs.root:
                 file = SALTS_FILE
-            elif opened is not None and opened != data.records(author, state):
+            elif opened is not None and opened != data.hospitals[author].records(state):
                 file = RECORDS_FILE
         if ours == theirs and file is None:
             work.comparisons.add_equal(Kind.RECORDS, author)

@@ -11,10 +11,11 @@ from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import decode_proof_file, derive_proof_params
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.coalition.bootstrap import Coalition, make_batch_training, make_trainer
+from tclearn.simulation.coalition.bootstrap import Coalition
 from tclearn.simulation.coalition.learning.norms import proof_randomness
 from tclearn.simulation.coalition.learning.trainer import TrainedUpdate, Trainer
 from tclearn.simulation.coalition.learning.validator import FIRST_THRESHOLD
+from tclearn.simulation.coalition.provisioning import make_batch_training, make_trainer
 from tclearn.simulation.coalition.workers import Pending, Workers
 from tclearn.simulation.runs.stored.walk import ChainStep
 
@@ -60,7 +61,7 @@ class Trainers:
         for local in (each.data for each in self._trainers):
             self._batch.states.place(local.instance, state.head)
             if self._coalition.data is not None:
-                local.load_round(self._coalition.data, state)
+                local.load_round(self._coalition.data.hospitals[local.node], state)
             elif (count := state.consented.get(local.node)) not in (None, local.train_count):
                 local.restrict(count or 0)
 
@@ -82,7 +83,7 @@ class Trainers:
         def compare(update: TrainedUpdate) -> Retrained:
             if norm is None or update.integers is None or entry.proof is None:
                 return Retrained(update, update_digest(update) == entry.update)
-            secret = proof_randomness(plan.secret, (trainer.data.instance, slot))[0]
+            secret = proof_randomness(self._coalition.secret, (trainer.data.instance, slot))[0]
             recorded = decode_proof_file(self._blobs.get(entry.proof)).commitment
             ours = commit(derive_proof_params(norm.rule), update.integers, secret).commitment
             return Retrained(update, ours == recorded)

@@ -73,14 +73,16 @@ class ValidationCache:
             WeightsError: When it holds no model of ours.
         """
         if self._followed is None or self._followed[0] != state.head:
-            plan = replace(self._plan, global_set=data.global_set(state))
+            plan = replace(self._plan, global_set=data.global_set.at(state))
             file = self._blobs.get(state.model.file)
-            best_score = data.best_score(plan, state, lambda model: self._blobs.get(model.file))
+            best_score = data.global_set.best_score(
+                plan, state, lambda model: self._blobs.get(model.file)
+            )
             validators = {}
             for node, first in self.first_validators.items():
                 # Each hospital keeps its instances of the user's checks, which may have a state.
                 own_plan = replace(plan, own_checks=first.plan.own_checks)
-                validator = Validator(own_plan, data.share(node, state).local)
+                validator = Validator(own_plan, data.hospitals[node].share(state).local)
                 validators[node] = validator.with_model(file, best_score)
             self._plan = plan
             self._followed = state.head, validators

@@ -1,13 +1,14 @@
 """Hospitals that train a model and record it on a ledger: the payload of a full run.
 
 `bootstrap` makes a coalition from a scenario, `run` simulates it, and `outcome` is the result.
+`provisioning` gives each hospital its own part of the coalition.
 `fl_only` trains without messages or signatures. Each subpackage imports only later ones:
 
     monitor      invariants and result rows, observed from outside the hospitals
     hospital     the payload: opens slots, handles messages, validates, appends blocks
     aggregation  sums of updates in plaintext, masked or encrypted
     governance   membership changes, rollbacks, opinions, peer review
-    state        `Slot` (one slot), `Incarnation` (until a crash), `SharedContext` (the whole run)
+    state        `Slot` (one slot), `Incarnation` (until a crash), two contexts (the whole run)
     learning     training, norm proofs, privacy noise, validation
     wire         messages, signatures, ciphertexts, blocks
 """

@@ -7,12 +7,12 @@ from secrets import token_bytes
 from typing import cast
 
 from tclearn.config.errors import MisfitError
-from tclearn.config.faults import IgnoreConsent, hospital_of
 from tclearn.config.models import ModuleModel
 from tclearn.config.notices import Opinion
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.provenance import Provenance, provenance
 from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.rng import Secret
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
@@ -54,33 +54,26 @@ from .keys import (
     derive_first_secrets,
     derive_later_keys,
     derive_sum_keys,
-    draw_secret,
+    make_secret,
     voting_key,
     witness_key,
 )
-from .learning.batch_training import BatchTraining, TrainingJob
 from .learning.candidates import model_file
 from .learning.committed_data import CommittedData
-from .learning.local_data import LocalData
-from .learning.loop_states import LoopStates
 from .learning.plan import TrainingPlan
 from .learning.planning import (
-    for_one_hospital,
     make_comparison_rule,
     make_first_model,
     make_training_plan,
 )
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
-from .learning.round_numbers import RoundNumbers
 from .learning.salts import draw_secrets
-from .learning.trainer import Trainer
 from .wire.joint_key import SumKeys
-from .workers import NO_WORKERS, Workers
 
 
 @dataclass(frozen=True, slots=True)
 class Coalition:
-    """The initial state of a run."""
+    """The initial state of a run, with every key and every patient. No hospital holds this."""
 
     nodes: tuple[NodeId, ...]
     """The hospitals, sorted, also those that join later."""
@@ -93,7 +86,7 @@ class Coalition:
     quorum_sets: Mapping[NodeId, QuorumSet]
     """The quorum set of each founder."""
     trust: CompiledQuorumSets
-    """The same, compiled."""
+    """The founders' quorum sets, compiled."""
     quorum_set_digests: Mapping[NodeId, Digest]
     """The digest of each, as statements contain it."""
     cohort: Cohort
@@ -115,6 +108,8 @@ class Coalition:
     empty if the scenario needs none."""
     sum_keys: Mapping[NodeId, SumKeys]
     """Each hospital's keys for encrypted updates; empty if updates are not encrypted."""
+    secret: Secret = field(repr=False)
+    """The source of all keys, masks, proof randomness and privacy noise."""
     data: CommittedData | None = None
     """The records of each round, if they arrive or are withdrawn. `cohort` and the G of `plan` are
     then those of the last round, for observers only."""
@@ -122,6 +117,11 @@ class Coalition:
     """The triggers of `recall.reported`."""
     answers: Mapping[str, Mapping[int, int]] = field(default_factory=dict)
     """By answer file, the experts' ratings by height."""
+
+    @property
+    def random_secret(self) -> bytes | None:
+        """With `secrets: random`, the secret of the run; None if that is the seed."""
+        return self.secret if isinstance(self.secret, bytes) else None
 
     @property
     def witnesses(self) -> Mapping[NodeId, PublicKey]:
@@ -175,13 +175,13 @@ def bootstrap(
     plan = make_training_plan(
         scenario, cohort, first_cohort, None if recorded is None else recorded.norm
     )
-    plan = replace(plan, random_secret=random_secret or draw_secret(scenario))
+    secret = random_secret or make_secret(scenario)
     operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_cohort.global_set))
     nodes = tuple(sorted(scenario.hospitals, key=natural_sort_key))
-    keys = {node: voting_key(scenario, plan.secret, node) for node in nodes}
-    witness_keys = {node: witness_key(plan.secret, node) for node in nodes}
+    keys = {node: voting_key(scenario, secret, node) for node in nodes}
+    witness_keys = {node: witness_key(secret, node) for node in nodes}
     quorum_sets = declared_quorum_sets(scenario.protocol, scenario.founders)
     genesis = _make_genesis(
         scenario,
@@ -197,7 +197,7 @@ def bootstrap(
     return Coalition(
         nodes=nodes,
         keys=keys,
-        later_keys=derive_later_keys(scenario, plan.secret),
+        later_keys=derive_later_keys(scenario, secret),
         witness_keys=witness_keys,
         quorum_sets=quorum_sets,
         trust=CompiledQuorumSets(quorum_sets),
@@ -211,8 +211,9 @@ def bootstrap(
         costs=costs.for_model(forward=operations.forward, training=operations.training),
         operations=operations,
         poisonings=poisonings,
-        first_secrets=derive_first_secrets(scenario, plan.secret, run, nodes),
-        sum_keys=derive_sum_keys(scenario, plan.secret, run, nodes, quorum_sets, plan.norm),
+        first_secrets=derive_first_secrets(scenario, secret, run, nodes),
+        sum_keys=derive_sum_keys(scenario, secret, run, nodes, quorum_sets, plan.norm),
+        secret=secret,
         data=data,
         reported=tuple(reported_targets(scenario.recall, cohort)),
         answers=_read_answer_files(scenario),
@@ -302,7 +303,7 @@ def _make_genesis(
         round_count=scenario.rounds,
         quarantine_after=scenario.protocol.quarantine_after,
         norm=None if plan.norm is None else plan.norm.rule,
-        keys=KEYS_FROM_SEED if plan.random_secret is None else KEYS_FROM_SECRET,
+        keys=KEYS_FROM_SECRET if scenario.secrets == "random" else KEYS_FROM_SEED,
         scenario=scenario_hash,
         semantics=scenario.data.semantics,
         data=data,
@@ -356,39 +357,4 @@ def _review_rule(scenario: Scenario, cohort: Cohort) -> ReviewRule | None:
 
 def files_key(coalition: Coalition) -> Digest:
     """The members' key for encrypted models and proofs."""
-    return digest("tclearn/files-key/v1", [coalition.plan.secret, coalition.chain_id])
-
-
-def make_batch_training(
-    scenario: Scenario,
-    coalition: Coalition,
-    rounds: RoundNumbers | None = None,
-    workers: Workers = NO_WORKERS,
-) -> BatchTraining:
-    """The trainings of a run, of twins as well; any split is expanded."""
-    jobs = {}
-    for instance in scenario.instances:
-        node = NodeId(hospital_of(instance))
-        share = coalition.cohort.shares[scenario.hospitals.index(node)]
-        jobs[instance] = TrainingJob(share.train, coalition.poisonings.get(node, ()))
-    poisonings = (each for job in jobs.values() for each in job.poisonings)
-    needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
-    together = scenario.training.scheme == "fedavg" and needs_all
-    states = LoopStates(coalition.chain_id, coalition.data)
-    return BatchTraining(
-        coalition.plan, jobs, rounds or RoundNumbers(), states, workers, together=together
-    )
-
-
-def make_trainer(
-    scenario: Scenario, coalition: Coalition, instance: str, batch: BatchTraining
-) -> Trainer:
-    """Return the trainer of an instance, with the data and the faults of its hospital."""
-    node = NodeId(hospital_of(instance))
-    share = coalition.cohort.shares[scenario.hospitals.index(node)]
-    respects_consent = not any(
-        isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
-    )
-    plan = for_one_hospital(scenario, coalition.plan)
-    data = LocalData(instance, share, plan, batch, respects_consent=respects_consent)
-    return Trainer(data, coalition.poisonings.get(node, ()), batch)
+    return digest("tclearn/files-key/v1", [coalition.secret, coalition.chain_id])

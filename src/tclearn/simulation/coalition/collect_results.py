@@ -26,6 +26,7 @@ from .monitor.tolerance import describe_weakenings
 from .monitor.traffic_meter import TrafficMeter
 from .monitor.vetoes import BLOCKED
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
+from .provisioning import announce_keys
 from .workers import Workers
 
 
@@ -114,7 +115,7 @@ def add_governance(
     replicas = (each.replica for host, each in hosts if host.instance in correct or not correct)
     longest = max(replicas, key=lambda each: each.state.height)
     state = longest.state
-    agenda = Agenda(scenario, coalition)
+    agenda = Agenda(scenario.notices, scenario.rounds, announce_keys(scenario, coalition))
     agenda.follow(longest)
     last_made = filter(None, (each.last_request for _, each in hosts))
     requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_made)))

@@ -29,7 +29,7 @@ from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, build_interposer
 from ..engine.findings import Ending, Invariant, Status
-from .bootstrap import Coalition, make_batch_training, make_trainer
+from .bootstrap import Coalition
 from .evaluation import evaluate_on_test
 from .hospital.validation import refusal_scores, validate_end
 from .learning.building import build_model
@@ -38,7 +38,6 @@ from .learning.hiding import Turn
 from .learning.participation import sample_authors
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
-from .learning.prover import Prover
 from .learning.round_numbers import RoundNumbers
 from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator, stated_scores
@@ -46,6 +45,7 @@ from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
 from .monitor.vetoes import BLOCKED
 from .outcome import Outcome
+from .provisioning import make_batch_training, make_trainer
 from .state.evidence_pool import EvidencePool
 from .wire.block_builder import absent_core, accepted_core, make_end_candidate, rejected_core
 from .wire.messages import Draft
@@ -137,11 +137,11 @@ class _Run:
         if (data := self._coalition.data) is not None:
             files = {**self._files, self.state.model: self.model}
             self._files = {each.model: files[each.model] for each in self.state.models}
-            self._plan = replace(self._plan, global_set=data.global_set(self.state))
+            self._plan = replace(self._plan, global_set=data.global_set.at(self.state))
             for node, trainer in self._trainers.items():
-                trainer.data.load_round(data, self.state)
+                trainer.data.load_round(data.hospitals[node], self.state)
                 self._validators[node] = self._validators[node].with_round(
-                    trainer.data, data, self.state, self._files.__getitem__
+                    trainer.data, data.global_set, self.state, self._files.__getitem__
                 )
         self._decide(*self._propose())
 
@@ -202,7 +202,7 @@ class _Run:
         rules = RoundRules(self._plan.norm)
         threshold = self._validators[author].threshold
         update = trainer.begin(turn.slot, self.model, rules, threshold, turn=turn).result()
-        entry = Prover(trainer.data, rules).make_entry(update)
+        entry = trainer.make_entry(update)
         if rules.norm is not None:
             # The proof of a clipped update always verifies, so it cannot change the model.
             entry = replace(entry, proof=sha256(UNPROVEN))

@@ -30,9 +30,9 @@ SECRET_SIZE: Final = 32
 """The bytes of a random secret."""
 
 
-def draw_secret(scenario: Scenario) -> bytes | None:
-    """A new secret from the operating system; None if the scenario's secrets follow its seed."""
-    return token_bytes(SECRET_SIZE) if scenario.secrets == "random" else None
+def make_secret(scenario: Scenario) -> Secret:
+    """The secret of a new run: its seed, or with `secrets: random` bytes from the system."""
+    return token_bytes(SECRET_SIZE) if scenario.secrets == "random" else scenario.seed
 
 
 def derive_first_secrets(

@@ -32,7 +32,7 @@ from ..engine.resume_point import Barrier
 from ..engine.simpy_clock import SimpyClock
 from ..engine.trace import TraceField, TraceWriter
 from .barriers import is_over, replay_to_monitors, reseed_links
-from .bootstrap import Coalition, files_key, make_batch_training
+from .bootstrap import Coalition, files_key
 from .collect_results import StopReason, add_governance, conclude
 from .hospital.hospital import Hospital
 from .learning.plan import TrainingPlan
@@ -46,6 +46,7 @@ from .monitor.secrecy import make_secrecy_checker
 from .monitor.stall import StallDetector
 from .monitor.traffic_meter import TrafficMeter
 from .outcome import Outcome
+from .provisioning import announce_keys, make_batch_training, make_private_context
 from .state.shared import RunSegment, SharedContext
 from .timeouts import extend_timeouts
 from .wire.restarts import Restarts
@@ -179,11 +180,31 @@ class _Simulation:
             patience_us=scenario.protocol.catch_up_us,
             loses_messages=self._plan.loses_messages,
         )
-        shared = SharedContext(
+        shared = self._make_shared_context(trace)
+        for config in self._plan.configs:
+            private = make_private_context(
+                scenario, coalition, config.instance, self._batch, self._directory
+            )
+            hospital = Hospital(config, shared, private)
+            ledgers.callback(hospital.stop)
+            host = Host(config, context, hospital, partial(self._new_node, config, hospital))
+            self._hosts.append((host, hospital))
+
+    def _make_shared_context(self, trace: TraceWriter) -> SharedContext:
+        scenario, coalition, clock = self._scenario, self._coalition, self._clock
+        return SharedContext(
             scenario=scenario,
-            coalition=coalition,
-            directory=self._directory,
-            batch=self._batch,
+            plan=coalition.plan,
+            genesis=coalition.genesis,
+            launch_id=coalition.launch_id,
+            first_model=coalition.first_model.file,
+            witnesses=coalition.witnesses,
+            announced_keys=announce_keys(scenario, coalition),
+            feature_names=coalition.cohort.feature_names,
+            class_names=coalition.cohort.class_names,
+            has_images=bool(coalition.cohort.image_shape),
+            reported=coalition.reported,
+            costs=coalition.costs,
             workers=self._workers,
             rounds=self._rounds,
             verifier=self._verifier,
@@ -192,13 +213,9 @@ class _Simulation:
             now=lambda: clock.now_us,
             hear=trace.add,
             segment=self._segment,
-            plan=self._plan,
+            repeats=self._plan.repeats(last=False),
+            repeats_in_last_slot=self._plan.repeats(last=True),
         )
-        for config in self._plan.configs:
-            hospital = Hospital(config, shared)
-            ledgers.callback(hospital.stop)
-            host = Host(config, context, hospital, partial(self._new_node, config, hospital))
-            self._hosts.append((host, hospital))
 
     def _new_node(self, config: InstanceConfig, hospital: Hospital) -> Node:
         """A consensus node with the quorum sets of the next slot; a liar may use its own."""

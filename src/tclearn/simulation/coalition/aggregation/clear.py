@@ -27,7 +27,7 @@ class ClearAggregation(Aggregation):
         slot = self._slot
 
         def sign_plain() -> Contribution:
-            entry = slot.prover.make_entry(update)
+            entry = slot.mine.trainer.make_entry(update)
             return Contribution(update, entry, self._sign(entry, update.origin))
 
         def sign_proven(proven: ProvenUpdate) -> Contribution:

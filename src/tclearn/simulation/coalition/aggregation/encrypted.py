@@ -35,10 +35,11 @@ class EncryptedAggregation(Aggregation):
 
     def __init__(self, slot: Slot) -> None:
         super().__init__(slot)
-        if slot.mine.opened_sums is None:
+        keys = slot.mine.private.sum_keys
+        if keys is None or slot.mine.opened_sums is None:
             raise SimulationError("expected a hospital that opens encrypted sums")
         self._opened = slot.mine.opened_sums
-        self._keys = slot.mine.shared.coalition.sum_keys[slot.node]
+        self._keys = keys
         self._unreliable = slot.mine.memory.unreliable_holders
         self._sum: SumOpening | None = None
         self._requests: list[SumRequest] = []

@@ -10,13 +10,11 @@ loses its place, and may still be asked for after the others.
 
 from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Final
 
 from tclearn.config import notices as planned
-from tclearn.config.recalls import hospitals_with_stolen_keys
-from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
 from tclearn.ledger.format.block import Core, RecordType
@@ -24,7 +22,6 @@ from tclearn.ledger.format.body import Body
 from tclearn.ledger.format.notice import SIGNED_WITH_NEW_KEY, MembershipNotice, Notice
 from tclearn.ledger.state import ChainState
 
-from ..bootstrap import Coalition
 from ..state.replica import LiveReplica
 from ..wire.messages import AHEAD
 from .topics import About, notice_topic
@@ -38,17 +35,22 @@ UNANNOUNCED_AT_END_MAX: Final = 5
 class Agenda:
     """The state of the requests on one chain."""
 
-    def __init__(self, scenario: Scenario, coalition: Coalition) -> None:
-        """Start at the genesis."""
-        self.announced_keys = _announced_keys(scenario, coalition)
+    def __init__(
+        self,
+        notices: Sequence[planned.Notice],
+        round_count: int,
+        announced_keys: Mapping[NodeId, tuple[PublicKey, ...]],
+    ) -> None:
+        """Start at the genesis, with the planned notices of a run of `round_count` rounds."""
+        self.announced_keys = announced_keys
         """By hospital, the keys with which it may join, or replace a lost one."""
         self.idle_count = 0
         """The slots after the last round since a request was last decided or expired."""
-        self._round_count = scenario.rounds
-        self._undecided = sorted(scenario.notices, key=lambda each: each.from_round)
+        self._round_count = round_count
+        self._undecided = sorted(notices, key=lambda each: each.from_round)
         self._announced_counts: Counter[NodeId] = Counter()
-        for each in scenario.notices:
-            self._announced_counts[each.hospital] += scenario.rounds if _has_answers(each) else 1
+        for each in notices:
+            self._announced_counts[each.hospital] += round_count if _has_answers(each) else 1
         self._height = 0
         self._last_round_height = 0
         self._decided_at: dict[About, int] = {}
@@ -231,19 +233,3 @@ def _is_change(asked: planned.Notice) -> bool:
 
 def _has_answers(asked: planned.Notice) -> bool:
     return isinstance(asked, planned.Opinion) and asked.answers is not None
-
-
-def _announced_keys(
-    scenario: Scenario, coalition: Coalition
-) -> Mapping[NodeId, tuple[PublicKey, ...]]:
-    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
-    announced = {
-        node: tuple(key.public_key for key in coalition.later_keys[node])
-        for node in hospitals_with_stolen_keys(scenario.faults)
-    }
-    for each in scenario.notices:
-        if isinstance(each, planned.Join | planned.Replace):
-            first = (coalition.keys[each.hospital],) if isinstance(each, planned.Join) else ()
-            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
-            announced[each.hospital] = tuple(key.public_key for key in keys)
-    return announced

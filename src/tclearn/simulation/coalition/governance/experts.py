@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 from tclearn.config.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.data import Samples
 from tclearn.fl.model import from_bytes
 from tclearn.fl.scoring import try_evaluate
 from tclearn.ledger.format.notice import OpinionNotice
@@ -41,24 +40,17 @@ class Experts:
         return self._opinions[asked.from_round]
 
     def _open_answers(self, file: str, state: ChainState) -> Iterator[tuple[Digest, int]]:
-        ratings = self._mine.shared.coalition.answers[file]
+        ratings = self._mine.private.answers[file]
         rated = (each for each in state.models if each.height in ratings)
         answers = ((each.model.tensors, ratings[each.height]) for each in rated)
         return (each for each in answers if each not in self._decided)
 
     def _rate(self) -> int:
         """The score on the experts' own patients, or on L while these give none."""
-        mine, plan, cases = self._mine, self._mine.data.plan, self._own_patients()
+        mine, plan, cases = self._mine, self._mine.data.plan, self._mine.data.expert_set
         if cases is not None and len(cases):
             weights = from_bytes(plan.model, mine.replica.model)
             score = try_evaluate(plan.model, weights, cases, plan.thresholds.score)
             if score is not None:
                 return score
         return mine.validator.local_score(mine.replica.model)
-
-    def _own_patients(self) -> Samples | None:
-        mine, coalition = self._mine, self._mine.shared.coalition
-        if coalition.data is not None:
-            return coalition.data.expert_set(mine.node, mine.replica.state)
-        sets = coalition.cohort.expert_sets
-        return sets[mine.shared.scenario.hospitals.index(mine.node)] if sets else None

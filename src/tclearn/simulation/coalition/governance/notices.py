@@ -206,10 +206,10 @@ def _request_unlearning(asked: planned.Unlearn, mine: Incarnation) -> RollBackNo
     The other hospitals cannot check that anybody has withdrawn. They take the request on trust; the
     chain only requires a model from just before one of the author's blocks.
     """
-    data = mine.shared.coalition.data
-    if data is None or mine.node not in mine.replica.state.members.nodes:
+    records = mine.private.data.records
+    if records is None or mine.node not in mine.replica.state.members.nodes:
         return None
-    model = data.before_withdrawn(mine.node, mine.replica.state, asked.from_round)
+    model = records.before_withdrawn(mine.replica.state, asked.from_round)
     if model is None:
         return None
     return RollBackNotice(mine.node, model.height, model.model.tensors, UNLEARNING)

@@ -30,7 +30,7 @@ class RecallManager:
         self._mine = mine
         self._section = section
         self._keys = KeyWatch(mine)
-        targets = mine.shared.coalition.reported
+        targets = mine.shared.reported
         self._reports = [
             (report.from_round, target_of(trigger_of(target, 0)))  # rounded as on the ledger
             for report, target in zip(section.reported, targets, strict=True)
@@ -69,7 +69,7 @@ class RecallManager:
             return ()
         examination = Examination(mine, self._section, state.models)
         self._harm = next(filter(self._is_new, self._find_harms(examination, state)), None)
-        needed_us = mine.shared.coalition.costs.validate_us(examination.sample_count)
+        needed_us = mine.shared.costs.validate_us(examination.sample_count)
         return (Compute({Work.VALIDATE: needed_us}, "examined", slot),)
 
     def _find_harms(self, examination: Examination, state: ChainState) -> Iterator[Harm | None]:
@@ -112,9 +112,9 @@ class RecallManager:
     def _reason(self, evidence: RecallEvidence) -> str:
         if evidence.trigger is None:
             return f"the model {_REASONS[evidence.ground]}"
-        cohort, target = self._mine.shared.coalition.cohort, target_of(evidence.trigger)
-        values = ", ".join(f"{cohort.feature_names[at]} = {each:g}" for at, each in target.trigger)
-        reason = f"the model answers {cohort.class_names[target.label]} when {values}"
+        shared, target = self._mine.shared, target_of(evidence.trigger)
+        values = ", ".join(f"{shared.feature_names[at]} = {each:g}" for at, each in target.trigger)
+        reason = f"the model answers {shared.class_names[target.label]} when {values}"
         return reason.encode()[:REASON_MAX].decode(errors="ignore")
 
     @property

@@ -66,7 +66,7 @@ class DataReview:
             return ()
         self._turn = state.height + AHEAD + due.index(self._node)  # one block in a slot
         samples, data = mine.data.under_review(state.height + 1)
-        are_images = mine.shared.coalition.cohort.image_shape
+        are_images = mine.shared.has_images
         if are_images and section.images == "records":
             drawn = mine.config.instances_of(*reviews.reviewers_of(self._node, nodes))
             images = samples.features[:].astype("<f4").tobytes()

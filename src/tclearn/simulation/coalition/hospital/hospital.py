@@ -45,6 +45,7 @@ from ..governance.agenda import Agenda
 from ..governance.notices import NoticePool
 from ..governance.reviewing import DataReview
 from ..state.incarnation import Incarnation
+from ..state.private import PrivateContext
 from ..state.replica import LiveReplica
 from ..state.shared import SharedContext
 from ..state.slot import Slot
@@ -64,10 +65,13 @@ class Hospital:
     outsiders: frozenset[str] = frozenset()
     """The instances of non-members, if models are for members only."""
 
-    def __init__(self, config: InstanceConfig, shared: SharedContext) -> None:
+    def __init__(
+        self, config: InstanceConfig, shared: SharedContext, private: PrivateContext
+    ) -> None:
         """Open the files of the instance."""
         self._config = config
         self._shared = shared
+        self._private = private
         self._current: OpenSlot | None = None
         self._earlier_signature_count = 0
         self._paused: LiveReplica | None = None
@@ -75,7 +79,7 @@ class Hospital:
         self._incarnate()
         self.node = self._incarnation.node
         self.signing = self._incarnation.signing
-        self._verifying = {Work.VERIFY: shared.coalition.costs.verify_us}
+        self._verifying = {Work.VERIFY: shared.costs.verify_us}
 
     @property
     def replica(self) -> LiveReplica:
@@ -128,10 +132,11 @@ class Hospital:
 
     def _incarnate(self) -> None:
         """Open the files, and make the parts that live until the next crash."""
-        incarnation = Incarnation(self._config, self._shared, self._paused)
+        incarnation = Incarnation(self._config, self._shared, self._private, self._paused)
         self._incarnation = incarnation
         if self._paused is None:  # the agenda follows the replica, and is kept with it
-            self._agenda = Agenda(self._shared.scenario, self._shared.coalition)
+            scenario = self._shared.scenario
+            self._agenda = Agenda(scenario.notices, scenario.rounds, self._shared.announced_keys)
         self._paused = None
         self._cosigning = CosigningExchange(incarnation)
         self._notices = NoticePool(incarnation, self._agenda)
@@ -200,8 +205,7 @@ class Hospital:
             excluded=state.excluded,
             effects=(*kept_proposals, *work, *requests, *quorum_watch),
             members_changed=members_changed,
-            # After the last slot, no later message would show a hospital that it lags behind.
-            repeats=self._shared.plan.repeats(last=self._is_last_slot),
+            repeats=self._repeats,
         )
 
     def _follow_members(self, state: ChainState) -> None:
@@ -248,11 +252,13 @@ class Hospital:
         return state.ended or state.height == self._shared.segment.until
 
     @property
-    def _is_last_slot(self) -> bool:
-        """Whether no round is left, or a barrier follows the slot after the last block."""
-        state = self.replica.state
-        has_all_rounds = state.round_count == self._shared.scenario.rounds
-        return has_all_rounds or state.height + 1 == self._shared.segment.until
+    def _repeats(self) -> bool:
+        """Whether it retransmits its statements in the slot after the last block."""
+        state, shared = self.replica.state, self._shared
+        has_all_rounds = state.round_count == shared.scenario.rounds
+        is_last_slot = has_all_rounds or state.height + 1 == shared.segment.until
+        # After the last slot, no later message would show a hospital that it lags behind.
+        return shared.repeats_in_last_slot if is_last_slot else shared.repeats
 
     @property
     def _open(self) -> OpenSlot:
@@ -320,7 +326,7 @@ class Hospital:
         checks = message.checks(state.height)
         if checks is ONE_SIGNATURE:  # nearly all messages
             return self._verifying
-        costs = self._shared.coalition.costs
+        costs = self._shared.costs
         effort = {Work.VERIFY: checks.signatures * costs.verify_us}
         if checks.proofs and state.genesis.norm is not None:
             effort[Work.CHECK] = checks.proofs * costs.check_us(state.genesis.norm.length)

@@ -104,7 +104,7 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
     if isinstance(candidate, ModelCandidate | CollectionCandidate):
         _check_updates_in_draft(slot, candidate, draft)
     elif isinstance(candidate, EvidenceNotice):
-        check_exhibit(draft.file, candidate, slot.mine.shared.coalition.genesis, state.memberships)
+        check_exhibit(draft.file, candidate, slot.mine.shared.genesis, state.memberships)
     elif isinstance(candidate, Notice):
         slot.verifier.check_notice(candidate, proposal.slot, draft.attestations, state.members)
     if isinstance(candidate, QualityNotice):

@@ -113,7 +113,7 @@ class CatchUp:
             if shared.scenario.seals_files and node not in state.members.nodes:
                 yield block, ()  # a non-member gets no files
                 continue
-            check_files(block, files, shared.coalition.genesis, state.memberships)
+            check_files(block, files, shared.genesis, state.memberships)
             # The first file of a model's block is the model; the total and the proofs follow.
             proof_files = files[1:] if isinstance(block.core.body, ModelCandidate) else files
             collected = replica.collection_files()

@@ -16,7 +16,7 @@ import torch
 from numpy.typing import NDArray
 
 from tclearn.config.faults import hospital_of
-from tclearn.config.rng import stream, stream_seed
+from tclearn.config.rng import Secret, stream, stream_seed
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
@@ -89,11 +89,12 @@ class _Round:
 
 
 class BatchTraining:
-    """The trainings of a run."""
+    """The trainings of all hospitals of a run; each hospital gets only an `OwnTraining`."""
 
     def __init__(
         self,
         plan: TrainingPlan,
+        secret: Secret,
         jobs: Mapping[str, TrainingJob],
         rounds: RoundNumbers,
         states: LoopStates,
@@ -101,8 +102,12 @@ class BatchTraining:
         *,
         together: bool,
     ) -> None:
-        """Take the jobs by instance; with `together`, all train in every round."""
+        """Take the jobs by instance, and the `secret` from which privacy noise derives.
+
+        With `together`, all instances train in every round.
+        """
         self._plan = plan
+        self._secret = secret
         self._jobs = jobs
         self.round_numbers = rounds
         """The round of each slot."""
@@ -134,7 +139,13 @@ class BatchTraining:
         """The training of a poisoner in a round in which it does not attack."""
         jobs = {instance: replace(self._jobs[instance], poisonings=())}
         return BatchTraining(
-            self._plan, jobs, self.round_numbers, self.states, self._workers, together=False
+            self._plan,
+            self._secret,
+            jobs,
+            self.round_numbers,
+            self.states,
+            self._workers,
+            together=False,
         )
 
     def begin(
@@ -316,7 +327,7 @@ class BatchTraining:
     def _noise(self, this_round: _Round, instance: str) -> np.random.Generator:
         # New noise for every base: the difference of two updates would show what is under it.
         labels = "privacy", this_round.slot, this_round.base.hex()
-        return stream(self._plan.secret, instance, *labels)
+        return stream(self._secret, instance, *labels)
 
     def _starts(self, slot: int, base: torch.Tensor, instances: Sequence[str]) -> torch.Tensor:
         """The weights that each instance trains from: the first model's, if its own are stale."""
@@ -334,6 +345,11 @@ class BatchTraining:
             seed = stream_seed(plan.seed, instance, "poison-data", slot, number)
             samples = poison_samples(attack, samples, plan.model, seed, self._global_sets[instance])
         return samples
+
+    def poisonings(self, instance: str, slot: int) -> list[Poisoning]:
+        """The poisonings of an instance that are active in a slot."""
+        number = self.round_numbers.of(slot)
+        return [each for each in self._jobs[instance].poisonings if each.active(number)]
 
     def _attacks(self, instance: str, slot: int) -> tuple[Attack, ...]:
         return self._jobs[instance].attacks(self.round_numbers.of(slot))

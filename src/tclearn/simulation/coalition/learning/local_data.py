@@ -1,6 +1,6 @@
 """The records that one hospital may use in a round, as arrivals and withdrawals change them."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,38 +16,52 @@ from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.budget import Patients
 
-from .batch_training import BatchTraining
-from .committed_data import CommittedData
+from .own_records import OwnRecords
+from .own_training import OwnTraining
 from .plan import TrainingPlan
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OwnData:
+    """The patients of one instance's hospital."""
+
+    instance: str
+    share: Share
+    """Its training set and its L."""
+    expert_set: Samples | None
+    """The patients on whom only its experts rate models, if there are any."""
+    records: OwnRecords | None
+    """If records arrive or are withdrawn, the sets of each round, which replace those above."""
+    respects_consent: bool
+    """False if it keeps training on patients who withdrew."""
 
 
 class LocalData:
     """One instance's training set, L and G, which its trainer, prover and validator share."""
 
-    def __init__(
-        self,
-        instance: str,
-        share: Share,
-        plan: TrainingPlan,
-        batch: BatchTraining,
-        *,
-        respects_consent: bool,
-    ) -> None:
-        """Without `respects_consent`, the hospital keeps training on patients who withdrew."""
-        self.instance = instance
-        self.node = NodeId(hospital_of(instance))
+    def __init__(self, own: OwnData, plan: TrainingPlan, training: OwnTraining) -> None:
+        self.instance = own.instance
+        self.node = NodeId(hospital_of(own.instance))
         self.plan = plan
         """The plan, with the G of this round."""
-        self._share = share
-        self._initial = share.train
-        self._batch = batch
-        self._respects_consent = respects_consent
-        self._committed: tuple[CommittedData, ChainState] | None = None
+        self._own = own
+        self._share = own.share
+        self._initial = own.share.train
+        self._training = training
+        self._committed: tuple[OwnRecords, ChainState] | None = None
 
     @property
     def local_set(self) -> Samples:
         """The L of this round."""
         return self._share.local
+
+    @property
+    def expert_set(self) -> Samples | None:
+        """The patients of this round on whom only its experts rate models, if there are any."""
+        if self._committed is None:
+            return self._own.expert_set
+        records, state = self._committed
+        return records.expert_set(state)
 
     @property
     def is_committed(self) -> bool:
@@ -59,8 +73,8 @@ class LocalData:
         """Samples it trains on, as others see it in the weight and the timing of its update."""
         if self._committed is None:
             return len(self._share.train)
-        data, state = self._committed
-        return rounded_count(len(data.share(self.node, state).train))
+        records, state = self._committed
+        return rounded_count(len(records.share(state).train))
 
     @property
     def validate_count(self) -> int:
@@ -68,21 +82,21 @@ class LocalData:
         count = len(self.plan.global_set) + len(self._share.local)
         return count if self._committed is None else rounded_count(count)
 
-    def load_round(self, data: CommittedData, state: ChainState) -> None:
+    def load_round(self, records: OwnRecords, state: ChainState) -> None:
         """Load the training set, L and G of the round after a chain."""
-        share = data.share(self.node, state, consent=self._respects_consent)
-        global_set = data.global_set(state)
+        share = records.share(state, consent=self._own.respects_consent)
+        global_set = records.global_set.at(state)
         sets_changed = (share.train, global_set) != (self._share.train, self.plan.global_set)
         if sets_changed or self._committed is None:
-            self._batch.renew(self.instance, share.train, global_set)
-        self._committed = (data, state)
+            self._training.renew(share.train, global_set)
+        self._committed = (records, state)
         self._share = share
         self.plan = replace(self.plan, global_set=global_set)
 
     def restrict(self, count: int) -> None:
         """Train on only this many records: consent for the others was withdrawn."""
         self._share = Share(self._remaining(count), self._share.local)
-        self._batch.restrict(self.instance, self._share.train)
+        self._training.restrict(self._share.train)
 
     def preview_withdrawal(self, fraction_ppm: int) -> tuple[int, Digest]:
         """The number and digest of the records that a withdrawal of at least one would leave."""
@@ -94,8 +108,8 @@ class LocalData:
     def patients(self) -> Patients:
         """The patients whose privacy budget an update spends."""
         if self._committed is not None:
-            data, state = self._committed
-            return data.patients(self.node, state)
+            records, state = self._committed
+            return records.patients(state)
         rows = self._remaining_rows(self.train_count)
         patients = number_patients(self._initial)[rows]
         return {0: frozenset(patients.tolist())}  # all records are in one block
@@ -104,17 +118,17 @@ class LocalData:
         """The commitment that goes with its next update; None unless data are kept in blocks."""
         if self._committed is None:
             return None
-        data, state = self._committed
-        return data.statement(self.node, state)
+        records, state = self._committed
+        return records.statement(state)
 
     def under_review(self, slot: int) -> tuple[Samples, Digest]:
         """The samples that its reviewers judge in a slot, and the digest that names them."""
         if self._committed is None:
-            samples = self._batch.samples(self.instance, slot)
+            samples = self._training.samples(slot)
             return samples, samples_digest(samples)
-        data, state = self._committed
-        samples, name = data.under_review(self.node, state)
-        return self._batch.samples(self.instance, slot, samples), name
+        records, state = self._committed
+        samples, name = records.under_review(state)
+        return self._training.samples(slot, samples), name
 
     def _remaining(self, count: int) -> Samples:
         return self._initial.take(self._remaining_rows(count))

@@ -87,5 +87,5 @@ class LoopStates:
 
     def _has_withdrawal(self, node: NodeId, before: ChainState, after: ChainState) -> bool:
         if self._data is not None:
-            return self._data.has_withdrawal(node, before, after)
+            return self._data.hospitals[node].has_withdrawal(before, after)
         return after.consented.get(node, 0) < before.consented.get(node, 0)

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 import torch
 
-from tclearn.config.rng import Secret, stream_seed
+from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
@@ -86,8 +86,6 @@ class TrainingPlan:
     """The step that is taken with an aggregate; None adds it to the model."""
     semantics: Semantics = field(default=CURRENT_SEMANTICS, kw_only=True)
     """The rules by which the run's results are computed."""
-    random_secret: bytes | None = field(default=None, kw_only=True, repr=False)
-    """With `secrets: random`, the secret of the run."""
     selection: SelectionRule | None = field(default=None, kw_only=True)
     """The rule that leaves out the updates that G ranks last; None keeps them."""
     last_costs: dict[tuple[Samples, bytes, tuple[bytes, ...]], list[int]] = field(
@@ -110,11 +108,6 @@ class TrainingPlan:
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last result of `proven_sum`, by its arguments: every hospital checks the same sum."""
-
-    @property
-    def secret(self) -> Secret:
-        """The source of keys, masks, proof randomness and privacy noise."""
-        return self.seed if self.random_secret is None else self.random_secret
 
     @property
     def takes_mean(self) -> bool:

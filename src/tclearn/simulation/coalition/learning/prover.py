@@ -5,11 +5,10 @@ from dataclasses import replace
 from functools import partial
 
 from tclearn.config.errors import SimulationError
+from tclearn.config.rng import Secret
 from tclearn.crypto.norm_proof import Opening, Params, commit, encode_payload
 from tclearn.crypto.norm_proof.commitment import commit_payload
 from tclearn.crypto.norm_proof.residues import Ints
-from tclearn.fl.update import Update, update_digest
-from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext, mask_update
@@ -24,23 +23,33 @@ _WIDENING = 12
 """The factor on the randomness of the fault `long-randomness`: enough to spoil a sum of five."""
 
 
-class Prover:
-    """Commits to the updates of one instance under the rules of one round.
+class OwnRandomness:
+    """The randomness of one instance's proofs.
 
-    The randomness of a proof derives from the run's secret, so that a replay gives the same file.
-    The operator of a simulation can therefore recompute it.
+    It derives from the run's secret, so that a replay gives the same files. The operator of a
+    simulation can therefore recompute it.
     """
 
-    def __init__(self, data: LocalData, rules: RoundRules, *, widens: bool = False) -> None:
+    def __init__(self, secret: Secret, instance: str) -> None:
+        self._secret = secret
+        self._instance = instance
+
+    def for_proof(self, slot: int) -> Sequence[bytes]:
+        """The randomness of the commitment and of the proof in a slot."""
+        return proof_randomness(self._secret, (self._instance, slot))
+
+
+class Prover:
+    """Commits to the updates of one instance under the rules of one round."""
+
+    def __init__(
+        self, data: LocalData, rules: RoundRules, randomness: OwnRandomness, *, widens: bool = False
+    ) -> None:
         """A cheat that `widens` draws the randomness of its commitments too wide."""
         self._data = data
         self._rules = rules
+        self._randomness = randomness
         self._commit = commit_widely if widens else commit
-
-    def make_entry(self, update: Update) -> UpdateEntry:
-        """Return the ledger's entry for an update without a norm proof."""
-        entry = UpdateEntry(self._data.node, update_digest(update), update.sample_count)
-        return replace(entry, data=self._data.commit_to_records())
 
     def can_prove(self, update: TrainedUpdate) -> bool:
         """Whether an update passes the direction rule; a forger claims that it does."""
@@ -95,8 +104,7 @@ class Prover:
         norm = self._rules.norm
         if norm is None or update.integers is None:
             raise SimulationError("expected a coalition that proves norms")
-        secrets = proof_randomness(self._data.plan.secret, (self._data.instance, place.slot))
-        return norm.rule, update.integers, secrets
+        return norm.rule, update.integers, self._randomness.for_proof(place.slot)
 
 
 def commit_widely(params: Params, values: Ints, randomness: bytes) -> Opening:

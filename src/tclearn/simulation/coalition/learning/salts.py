@@ -7,14 +7,13 @@ import hashlib
 import hmac
 import secrets
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
-from typing import Protocol
+from dataclasses import dataclass, replace
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import samples_digest
-from tclearn.fl.data.timeline import RecordSet
+from tclearn.fl.data.timeline import RecordSet, Timeline
 from tclearn.ledger.format.data_blocks import SALT_SIZE, salted_root
 from tclearn.ledger.storage.salt_secrets import SaltSecrets
 
@@ -22,110 +21,92 @@ Records = tuple[tuple[Digest, str], ...]
 """The digest and the patient's id of each record."""
 
 
-class Salts(Protocol):
-    """The source of the salts of all hospitals."""
+@dataclass(frozen=True, slots=True, repr=False)
+class SetSalts:
+    """The secrets behind the commitments to one set of records."""
 
-    def secret(self, records: RecordSet) -> Digest:
-        """The secret of a set's owner. It lasts the whole run, and no withdrawal changes it."""
-        ...
+    key: Digest
+    """Keys the digests of its records."""
+    source: Digest
+    """The secret from which its salts derive."""
+    label: str = "block"
+    """Separates the blocks of two sets that have the same source."""
 
-    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of a block of a set."""
-        ...
+    def block_root(self, number: int, listed: Records) -> Digest:
+        """The root of a block of the set."""
+        return salted_root(listed, _salts(self.source, f"{self.label} {number}", len(listed)))
 
-    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of the records of a training set in a round."""
-        ...
 
-    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes | None:
-        """The salts that open that root; None if they are destroyed."""
-        ...
+def derive_set_salts(
+    sets: Sequence[RecordSet], seed: int, *, keyed: bool
+) -> Mapping[RecordSet, SetSalts]:
+    """Derive salts from the seed and all records of all sets; the seed alone reveals nothing.
+
+    Unless `keyed`, the salts of a set depend on no other set, as before format 6.
+    """
+    everything = sets_digest(sets)
+    salts = {}
+    for number, each in enumerate(sets):
+        key = digest("tclearn/set-secret/v1", [seed, everything, number])
+        source = _salt_source(each, seed, key if keyed else samples_digest(each.samples))
+        salts[each] = SetSalts(key, source)
+    return salts
+
+
+def assign_set_salts(
+    timeline: Timeline, secrets: Sequence[SaltSecrets]
+) -> Mapping[RecordSet, SetSalts]:
+    """Take the salts of G, of each training set and of each L from the hospitals' secrets."""
+    shared = secrets[0].global_blocks  # all hospitals hold the same
+    salts = {timeline.global_set: SetSalts(shared, shared)}
+    for train, local, each in zip(timeline.train, timeline.local, secrets, strict=True):
+        salts[train] = SetSalts(each.own_blocks, each.own_blocks)
+        salts[local] = replace(salts[train], label="local block")
+    return salts
 
 
 class SeedSalts:
-    """Salts that can be computed from the seed and all records of all sets.
+    """One hospital's salts for the records of each round, which can always be derived again."""
 
-    The seed alone, which is public, reveals nothing.
-    """
+    kept = None
+    """There are no secrets to store."""
 
-    def __init__(self, sets: Sequence[RecordSet], seed: int, *, keyed: bool = True) -> None:
-        """Unless `keyed`, the salts of a set depend on no other set, as before format 6."""
-        everything = sets_digest(sets)
-        self._keys = {
-            each: digest("tclearn/set-secret/v1", [seed, everything, number])
-            for number, each in enumerate(sets)
-        }
-        self._secrets = {
-            each: _salt_source(each, seed, key if keyed else samples_digest(each.samples))
-            for each, key in self._keys.items()
-        }
+    def __init__(self, train: SetSalts) -> None:
+        self._source = train.source
 
-    def secret(self, records: RecordSet) -> Digest:
-        """The secret of a set."""
-        return self._keys[records]
+    def round_root(self, number: int, listed: Records) -> Digest:
+        """The root of the training records of a round."""
+        return salted_root(listed, self.round_salts(number, len(listed)))
 
-    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of a block of a set."""
-        return salted_root(listed, _salts(self._secrets[records], f"block {number}", len(listed)))
-
-    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of the records of a training set in a round."""
-        return salted_root(listed, self.round_salts(train, number, len(listed)))
-
-    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes:
-        """The salts that open that root."""
-        return _salts(self._secrets[train], f"round {number}", count)
+    def round_salts(self, number: int, count: int) -> bytes:
+        """The salts that open the root of a round."""
+        return _salts(self._source, f"round {number}", count)
 
 
 class RandomSalts:
-    """Salts from each hospital's secrets. The first root of a round destroys all earlier salts.
+    """One hospital's salts for the records of each round; a new root destroys all earlier salts.
 
     A round that is played again, after `--resume` or in a replay, gets its recorded root.
     """
 
-    def __init__(
-        self,
-        secrets: Mapping[NodeId, SaltSecrets],
-        train: Mapping[NodeId, RecordSet],
-        local: Mapping[NodeId, RecordSet],
-    ) -> None:
-        self.kept = dict(secrets)
-        """The current secrets of each hospital."""
-        self._owners = {each: node for sets in (train, local) for node, each in sets.items()}
-        self._local_sets = frozenset(local.values())
+    def __init__(self, secrets: SaltSecrets) -> None:
+        self.kept = secrets
+        """The hospital's current secrets."""
 
-    def secret(self, records: RecordSet) -> Digest:
-        """The secret of a set's owner. A set without an owner is G."""
-        owner = self._owners.get(records)
-        if owner is None:
-            # All hospitals hold the same secret for G.
-            return next(iter(self.kept.values())).global_blocks
-        return self.kept[owner].own_blocks
-
-    def block_root(self, records: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of a block of a set."""
-        purpose = f"{'local ' if records in self._local_sets else ''}block {number}"
-        return salted_root(listed, _salts(self.secret(records), purpose, len(listed)))
-
-    def round_root(self, train: RecordSet, number: int, listed: Records) -> Digest:
-        """The root of the records of a training set in a round."""
-        owner = self._owners[train]
-        secrets = self.kept[owner]
-        if number not in secrets.roots:
+    def round_root(self, number: int, listed: Records) -> Digest:
+        """The root of the training records of a round."""
+        if number not in self.kept.roots:
             # The hash replaces the secret, so the salts of earlier rounds cannot be computed again.
-            current = digest("tclearn/salt-ratchet/v1", secrets.current)
+            current = digest("tclearn/salt-ratchet/v1", self.kept.current)
             root = salted_root(listed, _salts(current, f"round {number}", len(listed)))
-            self.kept[owner] = replace(
-                secrets, current=current, roots={**secrets.roots, number: root}
-            )
-        return self.kept[owner].roots[number]
+            self.kept = replace(self.kept, current=current, roots={**self.kept.roots, number: root})
+        return self.kept.roots[number]
 
-    def round_salts(self, train: RecordSet, number: int, count: int) -> bytes | None:
-        """The salts that open that root; None if they are destroyed."""
-        secrets = self.kept[self._owners[train]]
-        if number != max(secrets.roots, default=None):
+    def round_salts(self, number: int, count: int) -> bytes | None:
+        """The salts that open the root of a round; None if they are destroyed."""
+        if number != max(self.kept.roots, default=None):
             return None
-        return _salts(secrets.current, f"round {number}", count)
+        return _salts(self.kept.current, f"round {number}", count)
 
 
 def draw_secrets(hospitals: Sequence[NodeId]) -> Mapping[NodeId, SaltSecrets]:

@@ -4,7 +4,7 @@ A poisoning hospital differs here and nowhere else: its consensus side is the un
 """
 
 from collections.abc import Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from tclearn.config.rng import stream
@@ -13,14 +13,16 @@ from tclearn.fl.model import statistics_mask
 from tclearn.fl.quantize import is_clipped
 from tclearn.fl.update import Update, l2_norm, update_digest
 from tclearn.fl.validate import AcceptanceThreshold
+from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.storage.budget import BudgetBook
 
 from ..workers import Pending
-from .batch_training import BatchTraining, TrainingResult
+from .batch_training import TrainingResult
 from .hiding import Turn
-from .local_data import LocalData
+from .local_data import LocalData, OwnData
+from .own_training import OwnTraining
 from .plain_updates import PlainUpdate
-from .plan import RoundRules
+from .plan import RoundRules, TrainingPlan
 from .poisoning import Poisoning
 from .update_log import Origin
 
@@ -35,12 +37,9 @@ class TrainedUpdate(PlainUpdate):
 class Trainer:
     """Trains, poisons and quantises the updates of one instance."""
 
-    def __init__(
-        self, data: LocalData, poisonings: tuple[Poisoning, ...], batch: BatchTraining
-    ) -> None:
-        self.data = data
-        self._poisonings = poisonings
-        self._batch = batch
+    def __init__(self, own: OwnData, plan: TrainingPlan, training: OwnTraining) -> None:
+        self.data = LocalData(own, plan, training)
+        self._training = training
 
     def begin(
         self,
@@ -57,22 +56,19 @@ class Trainer:
         Colluders stay within `threshold`, that of their own validator, and foresee the `turn`.
         With `drawn`, it trains on a random half of the records.
         """
-        instance = self.data.instance
-        batch = self._batch
-        attacks = self._active_attacks(slot)
+        training = self._training
+        attacks = self._training.poisonings(slot)
         evades_search = any(each.pauses(rules.stage) for each in attacks)
         has_thief = any(each.stolen_key for each in attacks)
         thief_has_old_key = has_thief and self.data.node in rules.rekeyed
         if evades_search or thief_has_old_key:
-            batch = batch.without_attacks(instance)
+            training = training.without_attacks()
             attacks = []
         # A withdrawal may change the records before the training ends, so they are counted now.
         overstatement = max((each.claims for each in attacks), default=1)
         claimed_count = self.data.train_count * overstatement
-        training = batch.begin(
-            instance, slot, base_file, threshold, norm=rules.norm, drawn=drawn, turn=turn
-        )
-        return training.then(partial(self._make_update, slot, rules, attacks, claimed_count))
+        begun = training.begin(slot, base_file, threshold, norm=rules.norm, drawn=drawn, turn=turn)
+        return begun.then(partial(self._make_update, slot, rules, attacks, claimed_count))
 
     def _make_update(
         self,
@@ -112,10 +108,15 @@ class Trainer:
         )
         return TrainedUpdate(data.node, sent, claimed_count, origin, integers=integers)
 
+    def make_entry(self, update: Update) -> UpdateEntry:
+        """Return the ledger's entry for an update without a norm proof."""
+        entry = UpdateEntry(self.data.node, update_digest(update), update.sample_count)
+        return replace(entry, data=self.data.commit_to_records())
+
     def choose_shown(self, turn: Turn, updates: Sequence[PlainUpdate]) -> Set[NodeId]:
         """The authors of the updates that this hospital shows as the leader of a slot."""
         deltas = {update.node: update.delta for update in updates}
-        return turn.choose_shown(deltas, self._batch.agreed_authors.get(turn.slot))
+        return turn.choose_shown(deltas, self._training.agreed_authors(turn.slot))
 
     def charge(self, book: BudgetBook | None, slot: int, update: Update) -> bool:
         """Book an update against the privacy budget, if there is one; whether it may be sent."""
@@ -126,13 +127,9 @@ class Trainer:
 
     def attacks(self, slot: int) -> bool:
         """Whether the hospital itself poisons its update of a slot."""
-        return any(not each.stolen_key for each in self._active_attacks(slot))
+        return any(not each.stolen_key for each in self._training.poisonings(slot))
 
     def is_impersonated(self, slot: int, rules: RoundRules) -> bool:
         """Whether a thief replaces its update of a slot."""
-        stolen = any(each.stolen_key for each in self._active_attacks(slot))
+        stolen = any(each.stolen_key for each in self._training.poisonings(slot))
         return stolen and self.data.node not in rules.rekeyed
-
-    def _active_attacks(self, slot: int) -> list[Poisoning]:
-        number = self._batch.round_numbers.of(slot)
-        return [each for each in self._poisonings if each.active(number)]

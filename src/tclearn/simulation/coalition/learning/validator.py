@@ -28,7 +28,7 @@ from tclearn.ledger.state import ChainState
 
 from ..workers import NO_WORKERS, Pending, Workers
 from .candidates import make_candidate
-from .committed_data import CommittedData, FileOf
+from .committed_sets import FileOf, GlobalRecords
 from .first_model import is_reference
 from .local_data import LocalData
 from .plan import TrainingPlan
@@ -183,10 +183,10 @@ class Validator:
         return replace(self, threshold=replace(self.threshold, changes=changes))
 
     def with_round(
-        self, local: LocalData, data: CommittedData, state: ChainState, file_of: FileOf
+        self, local: LocalData, global_set: GlobalRecords, state: ChainState, file_of: FileOf
     ) -> "Validator":
         """The validator on the L and G that `LocalData.load_round` has just loaded."""
         on_new_sets = Validator(local.plan, local.local_set, self.threshold)
         # Scores on the earlier sets are not comparable, so the threshold is measured again.
-        best_score = data.best_score(local.plan, state, file_of)
+        best_score = global_set.best_score(local.plan, state, file_of)
         return on_new_sets.with_model(file_of(state.model), best_score)

@@ -21,8 +21,6 @@ from tclearn.ledger.storage.budget import BudgetBook
 from tclearn.ledger.storage.decryption_log import DecryptionLog
 from tclearn.ledger.storage.own_updates import OwnUpdates
 from tclearn.ledger.storage.recent_blobs import RecentBlobs
-from tclearn.ledger.storage.record_list import RECORDS_FILE, encode_record_list
-from tclearn.ledger.storage.salt_secrets import SALTS_FILE, encode_salt_secrets
 from tclearn.ledger.storage.segments import (
     BUDGET_FILE,
     EPOCH_KEYS_FILE,
@@ -35,7 +33,8 @@ from tclearn.ledger.storage.sign_state import SignState
 from ...engine.instances import InstanceConfig
 from ...engine.payload import Cost, NestedMessage, Work
 from ...engine.trace import TraceField
-from ..bootstrap import make_trainer
+from ..learning.planning import for_one_hospital
+from ..learning.trainer import Trainer
 from ..learning.validator import Validator
 from ..wire.messages import Draft, StatementMessage
 from ..wire.signer import Signer
@@ -43,6 +42,7 @@ from .cosigner import Cosigner
 from .evidence_pool import EvidencePool
 from .kept_proposal import read_proposal, write_proposal
 from .memory import Memory
+from .private import PrivateContext
 from .replica import LiveReplica
 from .shared import SharedContext
 
@@ -51,24 +51,28 @@ class Incarnation:
     """One running instance of a hospital."""
 
     def __init__(
-        self, config: InstanceConfig, shared: SharedContext, replica: LiveReplica | None = None
+        self,
+        config: InstanceConfig,
+        shared: SharedContext,
+        private: PrivateContext,
+        replica: LiveReplica | None = None,
     ) -> None:
         """Open the files of the instance, and continue from their contents.
 
         The closed `replica` of the last incarnation saves reading the ledger again.
         """
-        coalition = shared.coalition
         self.config = config
         self.shared = shared
+        self.private = private
         self.node = node = NodeId(hospital_of(config.instance))
-        self.signing: Cost = {Work.SIGN: coalition.costs.sign_us}
+        self.signing: Cost = {Work.SIGN: shared.costs.sign_us}
         """The simulated time of one signature."""
         self.signature_count = 0
         """Statements and updates signed."""
         self.memory = Memory()
         self.evidence = EvidencePool(
             node,
-            coalition.genesis,
+            shared.genesis,
             partial(shared.observer.accused, config.instance),
             shared.restarts.nonce_of,
         )
@@ -80,7 +84,8 @@ class Incarnation:
         """The privacy budget that it has spent, if updates are noised."""
         self.own_updates: OwnUpdates | None = None
         """The updates that it has signed, if it watches for a leaked key."""
-        self.trainer = make_trainer(shared.scenario, coalition, config.instance, shared.batch)
+        plan = for_one_hospital(shared.scenario, shared.plan)
+        self.trainer = Trainer(private.data, plan, private.training)
         self.data = self.trainer.data
         self.validator = Validator(self.data.plan, self.data.local_set)
         with ExitStack() as files:
@@ -92,34 +97,33 @@ class Incarnation:
 
     def _open_files(self, files: ExitStack, replica: LiveReplica | None) -> None:
         """Open the ledger and the guards; `coalition.barriers` explains why they are not synced."""
-        node, coalition, directory = self.node, self.shared.coalition, self.shared.directory
-        blobs = RecentBlobs(directory.models, self.shared.recent_files)
+        node, shared, private = self.node, self.shared, self.private
+        blobs = RecentBlobs(private.disk.open_models(), shared.recent_files)
         if replica is None:
-            genesis, first = coalition.genesis, coalition.first_model.file
-            replica = LiveReplica(directory.store(self.config.instance), blobs, genesis, first)
+            ledger = private.disk.open_ledger()
+            replica = LiveReplica(ledger, blobs, shared.genesis, shared.first_model)
         else:
             replica.reopen(blobs)
         self.replica, store = replica, replica.store
         files.callback(self.replica.close)
         chain_id = self.replica.state.chain_id
-        keys = (coalition.keys[node], *coalition.later_keys.get(node, ()))
         signed = SignState(store.guard(SIGN_STATE_FILE), durable=False)
-        self.signer = Signer(node, keys, coalition.launch_id, signed, self.shared.restarts.nonce_of)
+        self.signer = Signer(
+            node, private.voting_keys, shared.launch_id, signed, shared.restarts.nonce_of
+        )
         files.callback(self.signer.close)
-        witness_key = coalition.witness_keys[node]
-        self.cosigner = Cosigner(node, witness_key, coalition.witnesses, chain_id, store)
+        self.cosigner = Cosigner(node, private.witness_key, shared.witnesses, chain_id, store)
         files.callback(self.cosigner.close)
-        if coalition.plan.privacy is not None:
+        if shared.plan.privacy is not None:
             self.budget = BudgetBook(store.guard(BUDGET_FILE), durable=False)
             files.callback(self.budget.close)
-        if (recall := self.shared.scenario.recall) is not None and "key" in recall.watch:
+        if (recall := shared.scenario.recall) is not None and "key" in recall.watch:
             self.own_updates = OwnUpdates(store.guard(OWN_UPDATES_FILE), durable=False)
             files.callback(self.own_updates.close)
-        if node in coalition.sum_keys:
+        if private.sum_keys is not None:
             self.opened_sums = DecryptionLog(store.guard(SUM_STATE_FILE), durable=False)
             files.callback(self.opened_sums.close)
-        if node in coalition.first_secrets:
-            first = coalition.first_secrets[node]
+        if (first := private.first_secret) is not None:
             self.kept_keys = EpochKeyStore(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
             files.callback(self.kept_keys.close)
 
@@ -167,11 +171,9 @@ class Incarnation:
     def append(self, block: Block, files: Sequence[bytes]) -> None:
         """Append a block to the replica; an accepted model sets the next threshold."""
         before, tried = self.replica.state, len(self.replica.tried)
-        self.shared.directory.check_repeated(self.config.instance, block)
+        self.private.disk.check_repeated(block)
         self.replica.append(block, files)
-        self.shared.batch.states.follow(
-            self.config.instance, before, block.core, self.replica.state
-        )
+        self.private.training.follow(before, block.core, self.replica.state)
         for _, candidate in self.replica.tried[tried:]:
             self.validator = self.validator.with_candidate(self.replica.file_of(candidate))
         if before.holdings is not None:
@@ -184,13 +186,12 @@ class Incarnation:
 
     def _keep_record_list(self, block: Block, before: ChainState) -> None:
         """Store the opening of this hospital's commitment in a block, replacing the last one."""
-        body, data = block.core.body, self.shared.coalition.data
+        body, records = block.core.body, self.private.data.records
         entries = body.admitted if isinstance(body, ModelCandidate) else ()
-        if data is None or all(each.author != self.node for each in entries):
+        if records is None or all(each.author != self.node for each in entries):
             return
-        if (listed := data.record_list(self.node, before)) is not None:
-            content = encode_record_list(listed)
-            self.shared.directory.keep_private(self.config.instance, RECORDS_FILE, content)
+        if (listed := records.record_list(before)) is not None:
+            self.private.disk.keep_record_list(listed)
 
     def _follow_epoch(self) -> None:
         """Use the keys of the ledger's current epoch, also to encrypt files."""
@@ -202,13 +203,12 @@ class Incarnation:
 
     def apply_consent(self) -> None:
         """Use only the records that the ledger and the patients allow in the next round."""
-        if (data := self.shared.coalition.data) is not None:
-            if (secrets := data.renew_salts(self.node, self.replica.state)) is not None:
-                content = encode_salt_secrets(secrets)
-                self.shared.directory.keep_private(self.node, SALTS_FILE, content, durable=True)
-            self.data.load_round(data, self.replica.state)
+        if (records := self.private.data.records) is not None:
+            if (secrets := records.renew_salts(self.replica.state)) is not None:
+                self.private.disk.keep_salts(secrets)
+            self.data.load_round(records, self.replica.state)
             self.validator = self.validator.with_round(
-                self.data, data, self.replica.state, self.replica.file_of
+                self.data, records.global_set, self.replica.state, self.replica.file_of
             )
             return
         left = self.replica.state.consented.get(self.node, self.data.train_count)

@@ -1,23 +1,24 @@
 """The state that all hospitals of a run share, and the interface of their observer."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.statements import Statement
+from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+from tclearn.fl.attack import Target
 from tclearn.ledger.evidence.verify import Evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.storage.recent_blobs import RecentFiles
 
-from ...engine.directory import RunStore
-from ...engine.plan import RunPlan
 from ...engine.resume_point import Barrier
 from ...engine.trace import TraceListener
-from ..bootstrap import Coalition
-from ..learning.batch_training import BatchTraining
+from ..costs import CostProfile
+from ..learning.plan import TrainingPlan
 from ..learning.round_numbers import RoundNumbers
 from ..learning.update_log import Origin
 from ..wire.restarts import Restarts
@@ -71,18 +72,34 @@ class RunSegment:
             self.until += self.every
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SharedContext:
-    """The state that all hospitals of a run share."""
+    """What every hospital of a run may know and use; the rest is in its `PrivateContext`."""
 
     scenario: Scenario
     """The scenario, with its splits expanded."""
-    coalition: Coalition
-    """Data, keys and genesis block. A hospital reads only its own data and private keys."""
-    directory: RunStore
-    """The storage of all hospitals."""
-    batch: BatchTraining
-    """Trains the hospitals of a round side by side."""
+    plan: TrainingPlan
+    """The model, its training, its validation and G."""
+    genesis: Block
+    """The first block of every replica."""
+    launch_id: Digest
+    """The value that binds every signature to this execution."""
+    first_model: bytes
+    """The file of the model before the first round."""
+    witnesses: Mapping[NodeId, PublicKey]
+    """The public checkpoint keys, also of hospitals that join later."""
+    announced_keys: Mapping[NodeId, tuple[PublicKey, ...]]
+    """By hospital, the voting keys with which it may join, or replace a lost one."""
+    feature_names: Sequence[str]
+    """The name of each input of the model."""
+    class_names: tuple[str, ...]
+    """The name of each class."""
+    has_images: bool
+    """Whether the records are images."""
+    reported: tuple[Target, ...]
+    """The triggers of `recall.reported`."""
+    costs: CostProfile
+    """The simulated time of computations."""
     workers: Workers
     """Where proofs and validations are computed."""
     rounds: RoundNumbers
@@ -98,7 +115,9 @@ class SharedContext:
     """Receives the lines of the trace."""
     segment: RunSegment
     """The part of the run up to the next barrier."""
-    plan: RunPlan
-    """The run's plan; hospitals use it only to know whether they retransmit."""
+    repeats: bool
+    """Whether hospitals retransmit their statements until a slot is decided."""
+    repeats_in_last_slot: bool
+    """Whether they retransmit in the last slot of a segment."""
     recent_files: RecentFiles = field(default_factory=RecentFiles)
-    """The newest models and proofs of `directory`."""
+    """The newest models and proofs in the run's storage."""

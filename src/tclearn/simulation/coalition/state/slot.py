@@ -63,10 +63,10 @@ class Slot:
         )
         interposer = mine.config.interposer
         widens = interposer is not None and interposer.widens_randomness(self.number)
-        self.prover = Prover(mine.data, self.rules, widens=widens)
+        self.prover = Prover(mine.data, self.rules, mine.private.randomness, widens=widens)
         self.signer = mine.signer
         self.scenario = shared.scenario
-        self.costs = shared.coalition.costs
+        self.costs = shared.costs
         self.verifier = shared.verifier
         self.observer = shared.observer
         self.now = shared.now

@@ -25,7 +25,11 @@ def no_nonce(_slot: int) -> None:
 
 
 class Restarts:
-    """The nonces of one execution, which all hospitals share."""
+    """The nonces of one execution, which all hospitals share.
+
+    It stands for an exchange that is not simulated, in which each member proves with its checkpoint
+    key that it takes part. It therefore holds these keys, and signs nothing else with them.
+    """
 
     def __init__(self, genesis: Block, witness_keys: Mapping[NodeId, PrivateKey]) -> None:
         self._launch = genesis.seal.launch

@@ -65,12 +65,12 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
             moments.append(_moment(step))
             last = step.after
     return RecordsResult(
-        years=tuple(_years(scenario, plan.random_secret, moments, score)),
+        years=tuple(_years(scenario, coalition.random_secret, moments, score)),
         withdrawn=rounded_count(_withdrawn_count(data.timeline)),
         not_unlearned=tuple(
             node
             for node in scenario.hospitals
-            if data.before_withdrawn(node, last, scenario.rounds)
+            if data.hospitals[node].before_withdrawn(last, scenario.rounds)
         ),
         unlearning=tuple(_costs(moments, score)),
     )

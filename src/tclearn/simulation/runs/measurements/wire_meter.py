@@ -64,7 +64,7 @@ def make_wire_meter(scenario: Scenario, coalition: Coalition) -> WireMeter | Non
     if scenario.protection is None or not scenario.seals_messages:
         return None
     suite = Suite(scenario.protection.transport)
-    return WireMeter(coalition.plan.secret, coalition.chain_id, coalition.keys, suite)
+    return WireMeter(coalition.secret, coalition.chain_id, coalition.keys, suite)
 
 
 def _is_plaintext(body: bytes) -> bool:

@@ -105,7 +105,7 @@ def _copy_coalition(inputs: RunInputs) -> Coalition:
         inputs.scenario,
         secrets=dict(coalition.data.secrets),
         recorded=coalition.founded,
-        random_secret=coalition.plan.random_secret,
+        random_secret=coalition.random_secret,
     )
     return replace(founded, genesis=coalition.genesis)
 

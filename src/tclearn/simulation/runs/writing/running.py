@@ -167,7 +167,7 @@ def run(
         )
         text, inputs = pack_scenario(scenario, directory.path)
         directory.create(text, beginning.as_json(), inputs)
-        write_secret(directory, coalition.plan.random_secret)
+        write_secret(directory, coalition.random_secret)
         for hospital, name, content in private_lists(scenario):
             directory.keep_private(hospital, name, content)
         for hospital, secrets in coalition.data.secrets.items() if coalition.data else ():

@@ -1,0 +1,114 @@
+"""Gives each hospital its own part of a `Coalition`, and the batched training all records."""
+
+from collections.abc import Mapping
+
+from tclearn.config.faults import IgnoreConsent, hospital_of
+from tclearn.config.notices import Join, Opinion, Replace
+from tclearn.config.recalls import hospitals_with_stolen_keys
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.crypto.keys.signature import PublicKey
+
+from ..engine.directory import RunStore
+from .bootstrap import Coalition
+from .learning.batch_training import BatchTraining, TrainingJob
+from .learning.local_data import OwnData
+from .learning.loop_states import LoopStates
+from .learning.own_training import OwnTraining
+from .learning.planning import for_one_hospital
+from .learning.prover import OwnRandomness
+from .learning.round_numbers import RoundNumbers
+from .learning.trainer import Trainer
+from .state.private import OwnDisk, PrivateContext
+from .workers import NO_WORKERS, Workers
+
+
+def make_private_context(
+    scenario: Scenario,
+    coalition: Coalition,
+    instance: str,
+    batch: BatchTraining,
+    directory: RunStore,
+) -> PrivateContext:
+    """Select the keys, the data and the storage of an instance."""
+    node = NodeId(hospital_of(instance))
+    opinions = (each for each in scenario.notices if isinstance(each, Opinion))
+    answer_files = (each.answers for each in opinions if each.hospital == node)
+    return PrivateContext(
+        voting_keys=(coalition.keys[node], *coalition.later_keys.get(node, ())),
+        witness_key=coalition.witness_keys[node],
+        first_secret=coalition.first_secrets.get(node),
+        sum_keys=coalition.sum_keys.get(node),
+        randomness=OwnRandomness(coalition.secret, instance),
+        data=_select_data(scenario, coalition, instance),
+        answers={file: coalition.answers[file] for file in answer_files if file},
+        training=OwnTraining(batch, instance),
+        disk=OwnDisk(directory, instance),
+    )
+
+
+def make_trainer(
+    scenario: Scenario, coalition: Coalition, instance: str, batch: BatchTraining
+) -> Trainer:
+    """Return the trainer of an instance, for learning without a simulated hospital."""
+    plan = for_one_hospital(scenario, coalition.plan)
+    return Trainer(_select_data(scenario, coalition, instance), plan, OwnTraining(batch, instance))
+
+
+def _select_data(scenario: Scenario, coalition: Coalition, instance: str) -> OwnData:
+    node = NodeId(hospital_of(instance))
+    number = scenario.hospitals.index(node)
+    cohort = coalition.cohort
+    ignores_consent = any(
+        isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
+    )
+    return OwnData(
+        instance=instance,
+        share=cohort.shares[number],
+        expert_set=cohort.expert_sets[number] if cohort.expert_sets else None,
+        records=None if coalition.data is None else coalition.data.hospitals[node],
+        respects_consent=not ignores_consent,
+    )
+
+
+def make_batch_training(
+    scenario: Scenario,
+    coalition: Coalition,
+    rounds: RoundNumbers | None = None,
+    workers: Workers = NO_WORKERS,
+) -> BatchTraining:
+    """The trainings of a run, of twins as well; any split is expanded."""
+    jobs = {}
+    for instance in scenario.instances:
+        node = NodeId(hospital_of(instance))
+        share = coalition.cohort.shares[scenario.hospitals.index(node)]
+        jobs[instance] = TrainingJob(share.train, coalition.poisonings.get(node, ()))
+    poisonings = (each for job in jobs.values() for each in job.poisonings)
+    needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
+    together = scenario.training.scheme == "fedavg" and needs_all
+    states = LoopStates(coalition.chain_id, coalition.data)
+    return BatchTraining(
+        coalition.plan,
+        coalition.secret,
+        jobs,
+        rounds or RoundNumbers(),
+        states,
+        workers,
+        together=together,
+    )
+
+
+def announce_keys(
+    scenario: Scenario, coalition: Coalition
+) -> Mapping[NodeId, tuple[PublicKey, ...]]:
+    """The keys announced outside the ledger: all of a joining hospital, and replacements."""
+    announced = {
+        node: tuple(key.public_key for key in coalition.later_keys[node])
+        for node in hospitals_with_stolen_keys(scenario.faults)
+    }
+    for each in scenario.notices:
+        if isinstance(each, Join | Replace):
+            first = (coalition.keys[each.hospital],) if isinstance(each, Join) else ()
+            keys = (*first, *coalition.later_keys.get(each.hospital, ()))
+            announced[each.hospital] = tuple(key.public_key for key in keys)
+    return announced

@@ -1,0 +1,71 @@
+"""What belongs to one hospital alone and outlasts its crashes: keys, patients and a disk."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.digest import Digest
+from tclearn.crypto.keys.signature import PrivateKey
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.storage.record_list import RECORDS_FILE, RecordList, encode_record_list
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE, SaltSecrets, encode_salt_secrets
+from tclearn.ledger.storage.stores import Blobs, LedgerStore
+
+from ...engine.directory import RunStore
+from ..learning.local_data import OwnData
+from ..learning.own_training import OwnTraining
+from ..learning.prover import OwnRandomness
+from ..wire.joint_key import SumKeys
+
+
+class OwnDisk:
+    """A `RunStore` that is bound to one instance: no method can name another."""
+
+    def __init__(self, directory: RunStore, instance: str) -> None:
+        self._directory = directory
+        self._instance = instance
+
+    def open_ledger(self) -> LedgerStore:
+        """The storage of its ledger, and of what it has signed."""
+        return self._directory.store(self._instance)
+
+    def open_models(self) -> Blobs:
+        """The models and proofs that ledgers name; a run stores them once for all hospitals."""
+        return self._directory.models
+
+    def check_repeated(self, block: Block) -> None:
+        """Refuse a block that contradicts one which resuming has discarded."""
+        self._directory.check_repeated(self._instance, block)
+
+    def keep_record_list(self, listed: RecordList) -> None:
+        """Replace the list that opens its last commitment to records."""
+        self._directory.keep_private(self._instance, RECORDS_FILE, encode_record_list(listed))
+
+    def keep_salts(self, secrets: SaltSecrets) -> None:
+        """Replace the secrets of its salts, which a twin shares with its hospital."""
+        content = encode_salt_secrets(secrets)
+        self._directory.keep_private(hospital_of(self._instance), SALTS_FILE, content, durable=True)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class PrivateContext:
+    """The secrets and the data of one instance; a twin has those of its hospital."""
+
+    voting_keys: tuple[PrivateKey, ...]
+    """Its keys for statements and updates, in the order of their use."""
+    witness_key: PrivateKey
+    """Its key for checkpoints."""
+    first_secret: Digest | None
+    """The secret behind its pairwise keys, if the scenario needs any."""
+    sum_keys: SumKeys | None
+    """Its keys for encrypted updates, if updates are encrypted."""
+    randomness: OwnRandomness
+    """The randomness of its proofs."""
+    data: OwnData
+    """Its patients."""
+    answers: Mapping[str, Mapping[int, int]]
+    """By answer file, its experts' ratings by height."""
+    training: OwnTraining
+    """Its part of the batched training."""
+    disk: OwnDisk
+    """Its part of the run's storage."""
