@@ -20,6 +20,7 @@ from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import OpinionNotice, QualityNotice
+from tclearn.ledger.format.selection import count_tolerated
 from tclearn.ledger.state import ChainState
 from tclearn.simulation.engine.findings import Status
 from tclearn.simulation.runs.errors import ReportError
@@ -135,7 +136,7 @@ def measure(run: RunResult, progress: Callable[[int], None] = lambda _: None) ->
         audit=audit_run(run.path, AuditOptions(Level.L3), progress),
         traffic=traffic,
         tolerated_count=tolerated_count(run.scenario),
-        third_count=(len(hospitals) - 1) // 3,
+        third_count=count_tolerated(len(hospitals)),
         invariants=_invariants(run),
         busy_us=busy_us,
         encrypts_updates=traffic is not None and "encrypt" in set(run.stages["stage"]),

@@ -15,6 +15,7 @@ from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.format.selection import count_tolerated
 from tclearn.loading.scenario import check_code
 from tclearn.simulation.engine.nodes import configure_node
 from tclearn.simulation.engine.own_properties import OwnProperties
@@ -141,7 +142,7 @@ def faulty_count(scenario: Scenario, requested: int | None = None) -> int:
             raise ExplorationError(f"--faulty: expected {wanted}, found {requested}")
         return requested
     twinned = {fault.hospital for fault in scenario.faults if isinstance(fault, Twin)}
-    return len(twinned) or max(1, (len(scenario.hospitals) - 1) // 3)
+    return len(twinned) or max(1, count_tolerated(len(scenario.hospitals)))
 
 
 @cache

@@ -16,6 +16,7 @@ from tclearn.fl.model import Weights, from_bytes
 from tclearn.fl.performance import Evaluation
 from tclearn.fl.scoring import evaluate
 from tclearn.fl.tasks import Tallies
+from tclearn.ledger.format.selection import count_tolerated
 
 from .baselines import ScoredBaselines, measure_baselines, score_run_baselines
 from .bootstrap import Coalition
@@ -117,7 +118,7 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
         faulty: certified_share(
             plan.model, weights, test_set, attack_radius(bound, updates, faulty)
         )
-        for faulty in range(1, (updates - 1) // 3 + 1)
+        for faulty in range(1, count_tolerated(updates) + 1)
     }
 
 
