@@ -1,1 +1,1 @@
-"""Benchmarks: measured by hand or in campaigns, never timed by a test."""
+"""The programs that measure the figures of the manual; README.md lists them."""

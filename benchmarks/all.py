@@ -1,15 +1,13 @@
-"""The main speed figures as one table, next to those of peers or of another revision.
+"""The CPU time of commands, a study and large runs, alone or next to another revision.
 
-    python -m benchmarks.all --quick [--baseline REVISION] [--byzfl FOLDER] [--flower FOLDER]
+    python -m benchmarks.all [--quick] [--only NAME ...] [--baseline REVISION]
 
 With a baseline, both versions run each workload in turn, with this interpreter and its libraries.
-Times are CPU times, the least of several where a workload is repeated. `benchmarks.training` says
-how to install the peers.
+Where a workload is repeated, the table has its least time.
 """
 
 import argparse
 import json
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from math import inf
@@ -17,9 +15,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from .checkout import ROOT, checked_out, existing_folder, megabytes, python, tclearn, write_scenario
+from .checkout import ROOT, checked_out, megabytes, python, tclearn, write_scenario
 
-PAGE: Final = ROOT / "docs" / "performance.md"
 SOURCE_FOLDERS: Final = ("src", "consensus", "crypto", "fl", "ledger", "scenarios", "tclearn")
 """Where this version and the earlier ones keep their modules."""
 REPEATS: Final = 3
@@ -103,28 +100,18 @@ def rows_of(workload: Workload, checkouts: Sequence[Path], repeats: int) -> Iter
         yield f"| {' | '.join([name, *cells, *ratios])} |"
 
 
-def tables(options: argparse.Namespace, baseline: Path | None) -> Iterator[tuple[str, str]]:
-    """Yield lines of Markdown as they are measured, each with the name of its table."""
+def table(options: argparse.Namespace, baseline: Path | None) -> Iterator[str]:
+    """Yield the lines of a Markdown table as they are measured."""
     checkouts = [ROOT, *filter(None, [baseline])]
     for checkout in checkouts:
         packages = filter(Path.is_dir, (checkout / name for name in SOURCE_FOLDERS))
         python(checkout, "-m", "compileall", "-q", *packages)
     columns = ["work", "result", *([baseline.name, "ratio"] if baseline else [])]
-    yield "workloads", f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
+    yield f"| {' | '.join(columns)} |\n|{'---|' * len(columns)}"
     for name, workload in workloads(quick=options.quick).items():
         if not options.only or name in options.only:
             repeats = 1 if options.quick or name in LONG else REPEATS
-            yield from (("workloads", row) for row in rows_of(workload, checkouts, repeats))
-    peers = [f"--{name}={path}" for name in ("byzfl", "flower") if (path := vars(options)[name])]
-    if peers:
-        yield "training", "\n" + python(ROOT, "-m", "benchmarks.training", *peers).output
-
-
-def with_table(page: str, name: str, table: str) -> str:
-    """Replace the table that follows the comment with this name."""
-    mark = f"<!-- benchmarks.all: {name} -->\n"
-    before, after = page.split(mark)
-    return f"{before}{mark}{table.strip()}\n" + re.sub(r"\A(\|.*\n)*", "", after)
+            yield from rows_of(workload, checkouts, repeats)
 
 
 def _format_figure(value: float) -> str:
@@ -132,7 +119,7 @@ def _format_figure(value: float) -> str:
 
 
 def main() -> None:
-    """Print the tables."""
+    """Print the table."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -140,21 +127,11 @@ def main() -> None:
     parser.add_argument(
         "--baseline", default="none", help="a revision or a checkout to compare with"
     )
-    parser.add_argument("--byzfl", type=existing_folder, help="where ByzFL is installed")
-    parser.add_argument("--flower", type=existing_folder, help="where Flower is installed")
     parser.add_argument("--only", nargs="+", choices=workloads(quick=True), help="these workloads")
-    parser.add_argument("--write", action="store_true", help="update docs/performance.md")
     options = parser.parse_args()
-    if options.write and (options.only or options.baseline != "none"):
-        parser.error("--write replaces the whole table; leave out --only and --baseline")
-    measured: dict[str, list[str]] = {}
     with checked_out(options.baseline) as baseline:
-        for name, line in tables(options, baseline):
+        for line in table(options, baseline):
             print(line, flush=True)
-            measured.setdefault(name, []).append(line)
-    if options.write:
-        for name, lines in measured.items():
-            PAGE.write_text(with_table(PAGE.read_text("utf-8"), name, "\n".join(lines)), "utf-8")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,12 @@
 """Compares the tolerance `auto` with the fixed defaults, on four real hospitals that take turns.
 
-    python -m benchmarks.auto_tolerance HEART.csv [SEEDS]
+    python -m benchmarks.auto_tolerance HEART.csv [--seeds 5]
 
 The table is FLamby's heart disease data, with the columns `site` and `fold`. Only the learning
 runs, with every hospital's vote and the ledger's quarantine, so the figures need no network.
 """
 
-import sys
+import argparse
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from statistics import mean
@@ -66,16 +66,20 @@ def describe(outcomes: Sequence[Outcome], attacker: str | None) -> Iterator[str]
     yield f"{mean(each.on_test.coalition for each in outcomes if each.on_test) / 10_000:.1f}"
 
 
-def main(table: str, seeds: str = "5") -> None:
+def main() -> None:
     """Print the table."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("table", type=Path)
+    parser.add_argument("--seeds", type=int, default=5)
+    options = parser.parse_args()
     print("|attack|votes|honest rejected|poisoned rejected|runs with honest quarantined|T, %|")
     print("|---|---|---|---|---|---|")
     for name, attack in ATTACKS.items():
         for kind, votes in VOTES.items():
-            outcomes = [run(Path(table), votes, attack, seed) for seed in range(int(seeds))]
+            outcomes = [run(options.table, votes, attack, seed) for seed in range(options.seeds)]
             cells = describe(outcomes, ATTACKER if attack else None)
             print("", name, kind, *cells, "", sep="|", flush=True)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -1,9 +1,9 @@
 """Marks in images and tables against what leaks go through, and false alarms on real images.
 
-    python -m benchmarks.data_marks IMAGES.npz [--figures FOLDER]
+    python -m benchmarks.data_marks IMAGES.npz [--batches 5] [--names 20000] [--figures FOLDER]
 
 IMAGES is a file of the form of MedMNIST, PneumoniaMNIST for the figures in the documents. Needs
-Pillow for JPEG. Every number is the least of five batches; 4.4 deviations name a destination.
+Pillow for JPEG. Every number is the least of the batches; 4.4 deviations name a destination.
 """
 
 import argparse
@@ -39,8 +39,6 @@ from .mixtures import MIXTURES
 KEY: Final = digest("tclearn/benchmark/v1", "data-marks")
 NAMES: Final = tuple(f"destination-{number}" for number in range(1, 17))
 BATCH: Final = 100
-BATCHES: Final = 5
-TRIALS: Final = 20_000
 QUALITIES: Final = (95, 90, 80, 70, 60, 50, 30)
 COLLUDERS: Final = (1, 2, 3, 5, 8, 10)
 TRAINING: Final = TrainingSpec(10, 32, 0.05)
@@ -106,7 +104,7 @@ def image_row(images: Images, seed: int) -> dict[str, float]:
 
 
 def table_row(seed: int) -> dict[str, float]:
-    """The same for rows of the Wisconsin diagnostic data."""
+    """What is left of a mark after each attack on rows of the Wisconsin diagnostic data."""
     table = breast_cancer().measurements
     rng = np.random.default_rng(seed)
     rows = rng.choice(len(table), BATCH, replace=False)
@@ -136,9 +134,9 @@ def table_row(seed: int) -> dict[str, float]:
     }
 
 
-def false_alarms(images: Images) -> dict[str, float]:
+def false_alarms(images: Images, name_count: int) -> dict[str, float]:
     """How often unused names pass a level, over what the level says."""
-    names = [f"unused-{number}" for number in range(TRIALS)]
+    names = [f"unused-{number}" for number in range(name_count)]
     z_scores = np.array([each.deviations for each in trace_images(images, KEY, names)])
     levels = (0.05, 0.01, 0.001)
     return {f"{level:g}": float((z_scores > -ndtri(level)).mean() / level) for level in levels}
@@ -174,13 +172,13 @@ def least(rows: Sequence[dict[str, float]]) -> dict[str, float]:
     return {name: min(row[name] for row in rows) for name in rows[0]}
 
 
-def curve(row: dict[str, float]) -> LineChart:
+def curve(row: dict[str, float], batch_count: int) -> LineChart:
     """Agreement by the quality of JPEG."""
     needed = math.sqrt(2 * math.log(len(NAMES) / ALPHA))
     return LineChart(
         "image-mark-jpeg",
         "A mark in 100 images after JPEG compression",
-        "Agreement with the signs of the destination; the least of five batches.",
+        f"Agreement with the signs of the destination; the least of {batch_count} batches.",
         ChartAxis("JPEG quality", whole=True),
         ChartAxis("standard deviations", low=0),
         (
@@ -194,6 +192,8 @@ def main() -> None:
     """Print the tables."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0] if __doc__ else "")
     parser.add_argument("images", type=Path)
+    parser.add_argument("--batches", type=int, default=5)
+    parser.add_argument("--names", type=int, default=20_000, help="tried for false alarms")
     parser.add_argument("--figures", type=Path)
     options = parser.parse_args()
     pin()
@@ -201,12 +201,17 @@ def main() -> None:
     arrays = read_arrays(options.images)
     rng = np.random.default_rng(0)
     images = arrays["train_images"]
-    batches = [images[rng.choice(len(images), BATCH, replace=False)] for _ in range(BATCHES)]
+    batches = [
+        images[rng.choice(len(images), BATCH, replace=False)] for _ in range(options.batches)
+    ]
     lowest = least([image_row(batch, seed) for seed, batch in enumerate(batches)])
     for title, rows in (
         (f"images, batches of {BATCH}", lowest),
-        ("tables", least([table_row(seed) for seed in range(BATCHES)])),
-        (f"false alarms of {TRIALS:,} over the nominal rate", false_alarms(batches[0])),
+        ("tables", least([table_row(seed) for seed in range(options.batches)])),
+        (
+            f"false alarms of {options.names:,} over the nominal rate",
+            false_alarms(batches[0], options.names),
+        ),
     ):
         print(f"\n{title}")
         for name, value in rows.items():
@@ -215,7 +220,7 @@ def main() -> None:
     print(f"\naccuracy of a perceptron: {clear:.1f} %, {marked:.1f} % on marked images")
     print(f"{time.process_time() - began:.0f} CPU seconds")
     if options.figures is not None:
-        write_figures([curve(lowest)], options.figures, "svg")
+        write_figures([curve(lowest, options.batches)], options.figures, "svg")
 
 
 if __name__ == "__main__":

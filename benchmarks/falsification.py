@@ -25,7 +25,6 @@ def main() -> None:
     parser.add_argument("--mutant", choices=mutants, action="append", metavar="NAME")
     parser.add_argument("--command", choices=COMMANDS, action="append")
     parser.add_argument("--trace", choices=mutants, metavar="NAME")
-    parser.add_argument("--seconds", help="ignored: each command has its own default limit")
     options = parser.parse_args()
     if options.trace:
         violation = explore(mutants[options.trace]).output["violation"]

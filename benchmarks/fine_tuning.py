@@ -1,8 +1,8 @@
 """What copies of a module and kept outputs save when only the head of a model is trained.
 
-    python -m benchmarks.fine_tuning [--sides 28 64]
+    python -m benchmarks.fine_tuning [--sides 28 64] [--rounds 8]
 
-Four hospitals train for eight rounds on 600 random images. The frozen backbone has the convolutions
+Four hospitals train with FedAvg on 600 random images. The frozen backbone has the convolutions
 of size 3 and 7 of ResNet-18, and random weights, so nothing is downloaded. The run without reuse
 treats the module as one that cannot be copied. Times include the imports.
 """
@@ -30,7 +30,6 @@ def Model(classes):
     return nn.Sequential(body.requires_grad_(False), nn.LayerNorm(512), nn.Linear(512, classes))
 """
 KEYS = {
-    "rounds": 8,
     "data": {"source": "images.npz", "prepare": {"normalise": "channel"}},
     "model": {"kind": "module", "file": "model.py"},
     "training": FEDAVG | {"baselines": "none"},
@@ -43,12 +42,13 @@ with patch("tclearn.fl.template.is_copyable", return_value=False):
 """
 
 
-def measure(folder: Path, side: int) -> str:
+def measure(folder: Path, side: int, rounds: int) -> str:
     """Run without reuse and with it, and return a row of the table."""
     images = np.random.default_rng(0).integers(0, 256, (600, side, side), np.uint8)
     np.savez(folder / "images.npz", features=images, labels=np.arange(600) % 2)
     (folder / "model.py").write_text(MODEL)
-    words = "run", write_case(folder, "head", KEYS), "--allow-code", "--quiet", "--workers", "1"
+    scenario = write_case(folder, "head", {**KEYS, "rounds": rounds})
+    words = "run", scenario, "--allow-code", "--quiet", "--workers", "1"
     outs = [folder / "plain", folder / "reused"]
     plain_s = python(ROOT, "-c", WITHOUT_REUSE, *words, "--out", outs[0]).cpu_s
     reused_s = tclearn(ROOT, *words, "--out", outs[1]).cpu_s
@@ -60,11 +60,12 @@ def main() -> None:
     """Print a Markdown table."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--sides", nargs="+", type=int, default=[28, 64], help="in pixels")
-    sides = parser.parse_args().sides
+    parser.add_argument("--rounds", type=int, default=8)
+    options = parser.parse_args()
     print("| side | CPU seconds without reuse | with | ratio | chain heads |\n" + "|---" * 5 + "|")
-    for side in sides:
+    for side in options.sides:
         with TemporaryDirectory() as folder:
-            print(measure(Path(folder), side), flush=True)
+            print(measure(Path(folder), side, options.rounds), flush=True)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Peak memory of a run with a test set of 2,000 images of 224 x 224 x 3, and a frozen backbone.
 
-    python -m benchmarks.image_memory [--form folder|npz] [--images 2000]
+    python -m benchmarks.image_memory [--images 2000]
 
 The backbone has the stem of a ResNet, whose activations are that network's largest, and one more
 convolution. The images are noise: only memory is measured. It takes a few CPU minutes.
@@ -10,7 +10,7 @@ import argparse
 import json
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 from PIL import Image
@@ -28,36 +28,29 @@ def Model(classes):
 """
 
 
-def write_images(folder: Path, form: str, test_count: int) -> str:
-    """Write the sets train, val and test; return their source."""
+def write_images(folder: Path, test_count: int) -> None:
+    """Write the sets train, val and test, each with a folder for both classes."""
     rng = np.random.default_rng(0)
-    arrays: dict[str, Any] = {}
     for name, count in {"train": 80, "val": 40, "test": test_count}.items():
-        arrays[f"{name}_images"] = rng.integers(0, 256, (count, SIDE, SIDE, 3), np.uint8)
-        arrays[f"{name}_labels"] = np.arange(count) % 2
-        for number, pixels in enumerate(arrays[f"{name}_images"] if form == "folder" else ()):
-            path = folder / "images" / name / str(number % 2) / f"{number}.jpg"
+        for number in range(count):
+            path = folder / name / str(number % 2) / f"{number}.jpg"
             path.parent.mkdir(parents=True, exist_ok=True)
-            Image.fromarray(pixels).save(path)
-    if form == "folder":
-        return "images/"
-    np.savez(folder / "images.npz", **arrays)
-    return "images.npz"
+            Image.fromarray(rng.integers(0, 256, (SIDE, SIDE, 3), np.uint8)).save(path)
 
 
 def main() -> None:
     """Print the peak resident memory, which includes the mapped pixels."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--form", choices=["folder", "npz"], default="folder")
     parser.add_argument("--images", type=int, default=2000)
     options = parser.parse_args()
     with TemporaryDirectory() as name:
         folder = Path(name)
+        write_images(folder / "images", options.images)
         scenario = {
             "scenario": "image-memory",
             "hospitals": 4,
             "rounds": 1,
-            "data": {"source": write_images(folder, options.form, options.images)},
+            "data": {"source": "images/"},
             "model": {"kind": "model.py"},
             "training": {"scheme": "fedavg", "epochs": 1, "baselines": "none"},
             "validation": {"batch_size": 8},

@@ -1,6 +1,6 @@
 """What an archive and a cap on witnesses save in a run of 100 hospitals and 10 rounds.
 
-    python -m benchmarks.large_coalition [--baseline 2fae1ed4] [--hospitals 100]
+    python -m benchmarks.large_coalition [--hospitals 100]
 
 Every row is a process of its own. It takes a few CPU minutes, and 2 GB of disk.
 """
@@ -10,12 +10,13 @@ import shutil
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from .checkout import ROOT, checked_out, megabytes, tclearn, write_scenario
+from .checkout import ROOT, megabytes, tclearn, write_scenario
 
 
-def measure(work: str, checkout: Path, *words: str | Path, written: Path | None = None) -> None:
+def measure(work: str, *words: str | Path, written: Path | None = None) -> None:
     """Print a row; a command that fails, or an audit that is not VALID, ends the benchmark."""
-    used, size = tclearn(checkout, *words), ""
+    used = tclearn(ROOT, *words)
+    size = ""
     if written is not None:
         size = f"{megabytes(written) if written.is_dir() else written.stat().st_size / 1e6:.0f}"
     print(f"| {work} | {used.cpu_s:.1f} | {used.peak_mb:.0f} | {size} |", flush=True)
@@ -24,26 +25,22 @@ def measure(work: str, checkout: Path, *words: str | Path, written: Path | None 
 def main() -> None:
     """Print a Markdown table."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--baseline", default="2fae1ed4", help="a revision, a folder, or none")
     parser.add_argument("--hospitals", type=int, default=100)
     options = parser.parse_args()
-    with checked_out(options.baseline) as baseline, TemporaryDirectory() as name:
+    with TemporaryDirectory() as name:
         run, archive = Path(name, "run"), Path(name, "run.tar.zst")
         scenario = write_scenario(Path(name), {"hospitals": options.hospitals, "rounds": 10})
         running = ("run", scenario, "--out", run, "--quiet")
-        for checkout in filter(None, (baseline, ROOT)):  # a first run compiles the sources
-            tclearn(checkout, *running, "--set", "hospitals=4", "--set", "rounds=1")
-            shutil.rmtree(run)
-        print("| work | CPU seconds | memory, MB | files, MB |\n" + "|---" * 4 + "|")
-        if baseline is not None:
-            measure(f"run of {baseline.name}", baseline, *running, written=run)
-            shutil.rmtree(run)
-        measure("run", ROOT, *running, written=run)
-        measure("pack", ROOT, "pack", run, written=archive)
-        measure("audit", ROOT, "audit", run)
+        # A first run compiles the sources.
+        tclearn(ROOT, *running, "--set", "hospitals=4", "--set", "rounds=1")
         shutil.rmtree(run)
-        measure("audit of the archive", ROOT, "audit", archive)
-        measure("run with 4 witnesses", ROOT, *running, "--set", "ledger.witnesses=4", written=run)
+        print("| work | CPU seconds | memory, MB | files, MB |\n" + "|---" * 4 + "|")
+        measure("run", *running, written=run)
+        measure("pack", "pack", run, written=archive)
+        measure("audit", "audit", run)
+        shutil.rmtree(run)
+        measure("audit of the archive", "audit", archive)
+        measure("run with 4 witnesses", *running, "--set", "ledger.witnesses=4", written=run)
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
 """Was a model trained on marked images? How many of them it takes to see it.
 
-    python -m benchmarks.learnable_marks IMAGES.npz
+    python -m benchmarks.learnable_marks IMAGES.npz [--seeds 5]
 
 IMAGES is a file of the form of MedMNIST, PneumoniaMNIST for the numbers in the documents. Models
 learn 2,000 images, of which nobody's, everybody's or one hospital's of five are marked. The least
-agreement of five seeds, in standard deviations, and the greatest where nobody's are; 4.4 name one
+agreement of the seeds, in standard deviations, and the greatest where nobody's are; 4.4 name one
 of 16 destinations.
 """
 
@@ -29,7 +29,6 @@ NAMES: Final = tuple(f"destination-{number}" for number in range(1, 17))
 IMAGES: Final = 2000
 HOSPITALS: Final = 5
 ROUNDS: Final = 5
-SEEDS: Final = 5
 ALONE: Final = TrainingSpec(epochs=10, batch_size=32, learning_rate=0.02)
 TOGETHER: Final = TrainingSpec(epochs=2, batch_size=32, learning_rate=0.02)
 
@@ -80,13 +79,16 @@ def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0] if __doc__ else "")
     parser.add_argument("images", type=Path)
-    arrays = read_arrays(parser.parse_args().images)
+    parser.add_argument("--seeds", type=int, default=5)
+    options = parser.parse_args()
+    seeds = range(options.seeds)
+    arrays = read_arrays(options.images)
     images, labels = arrays["train_images"], arrays["train_labels"].reshape(-1).astype(np.int64)
     pin()
     columns = ("nobody", "everybody", "a fifth, pooled", "a fifth, averaged")
     print(f"{'marked':16}" + "".join(f"{each:>20}" for each in columns))
     for name, hidden in (("logistic", ()), ("32 hidden units", (32,))):
-        agreements = np.array([agreement(images, labels, hidden, seed) for seed in range(SEEDS)])
+        agreements = np.array([agreement(images, labels, hidden, seed) for seed in seeds])
         cells = (agreements[:, 0].max(), *agreements[:, 1:].min(0))
         print(f"{name:16}" + "".join(f"{each:20.1f}" for each in cells))
 

@@ -1,12 +1,14 @@
 """Audit private training with planted patients: a lower bound on epsilon from a single run.
 
-    python -m benchmarks.privacy_audit
+    python -m benchmarks.privacy_audit [--seeds 20]
 
 Each planted patient has several equal rows and a feature of its own, and takes part with
 probability 1/2. The auditor sees the trained weights and guesses for the clearest cases. The number
 of correct guesses bounds epsilon from below (Steinke, Nasr and Jagielski, "Privacy auditing with
 one (1) training run", 2023).
 """
+
+import argparse
 
 import numpy as np
 import torch
@@ -26,7 +28,6 @@ PATIENTS, ROWS, GUESSES = 1000, 4, 600
 DELTA = 0.1 / PATIENTS
 SAMPLING, STEPS = 0.25, 20
 SIGNIFICANCE = 0.05
-SEEDS = 20
 
 
 def correct_guesses(level: Level, seed: int) -> int:
@@ -59,11 +60,14 @@ def lower_bound(correct: int) -> float:
 
 def main() -> None:
     """Print the range of the lower bounds for both ways of clipping."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", type=int, default=20)
+    seeds = parser.parse_args().seeds
     pin()
     print(f"epsilon {EPSILON:g}, delta {DELTA:g}; {PATIENTS} planted patients of {ROWS} rows")
     for level in ("patient", "record"):
-        bounds = [lower_bound(correct_guesses(level, seed)) for seed in range(SEEDS)]
-        above = f"above epsilon in {sum(each > EPSILON for each in bounds)} of {SEEDS} runs"
+        bounds = [lower_bound(correct_guesses(level, seed)) for seed in range(seeds)]
+        above = f"above epsilon in {sum(each > EPSILON for each in bounds)} of {seeds} runs"
         print(f"clipped by {level}: lower bound {min(bounds):.2f} to {max(bounds):.2f}, {above}")
 
 

@@ -1,14 +1,12 @@
 """How many questions about public networks are settled in 10 seconds, and how fast.
 
-    python -m benchmarks.quorum_analysis [--data FOLDER] [--networks FOLDER …] [--limit 10]
+    python -m benchmarks.quorum_analysis --networks FOLDER … [--limit 10]
 
 The 62 synthetic networks with three analyses each are those of the published comparison of
-python-fbas with fbas_analyzer (``benchmark_results_20251222_172738.csv``). They and the largest
-snapshot (``pubnet_obsrvr.json``, 637 nodes) are in the repository nano-o/python-fbas, in
-``tests/test_data/random`` and ``tests/test_data/pubnet``: name these with ``--networks``.
-``--data`` is a folder with ``stellar/`` and ``synthetic/``. What is not there is counted as absent,
-not as solved. The splitting set is one of all nodes that can agree. Solvers are loaded before the
-first measurement; the times of snapshots are the best of ``--repeat``.
+python-fbas with fbas_analyzer (``benchmark_results_20251222_172738.csv``). They are in the folder
+``tests/test_data/random`` of the repository nano-o/python-fbas. A network that is missing counts as
+absent, not as solved. The splitting set is one of all nodes that can agree. Solvers are loaded
+before the first measurement.
 """
 
 import argparse
@@ -23,12 +21,10 @@ from typing import TypeVar
 from tclearn.analysis.quorums.files import read_trust_file
 from tclearn.consensus.quorums.analysis import (
     Deadline,
-    Engine,
     Fbas,
     Minimum,
     UndecidedError,
     disjoint_quorums,
-    minimal_quorums,
     minimum_blocking_set,
     minimum_splitting_set,
     missing_solvers,
@@ -37,8 +33,7 @@ from tclearn.consensus.quorums.analysis import (
 from tclearn.consensus.quorums.analysis.cp import minimise_true
 from tclearn.consensus.quorums.analysis.sat import Sat
 
-DATA = Path(__file__).parents[2] / "shared" / "data" / "fbas"
-"""Beside the repository, where the public networks are kept."""
+from .checkout import existing_folder
 
 FACTORS = {5: 4, 6: 5, 8: 2, 12: 11, 13: 12, 14: 13, 16: 15}
 """The 62 networks: how many there are (factor 1, 2 …) of each number of organisations."""
@@ -67,18 +62,15 @@ class Row:
 
 
 def main() -> None:
-    """Measure and print the tables."""
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--data", type=Path, default=DATA)
-    parser.add_argument("--networks", type=Path, nargs="*", default=[])
+    """Measure and print the table."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--networks", type=existing_folder, nargs="+", required=True)
     parser.add_argument("--limit", type=float, default=10.0)
-    parser.add_argument("--repeat", type=int, default=1)
     words = parser.parse_args()
     for advice in missing_solvers():
         print(f"without {advice}\n")
     load_solvers()
-    synthetic(known_files([words.data / "synthetic", *words.networks]), words.limit)
-    snapshots(words.data, words.networks, words.limit, words.repeat)
+    synthetic(known_files(words.networks), words.limit)
 
 
 def load_solvers() -> None:
@@ -153,10 +145,10 @@ def measured(name: str, path: Path, limit_s: float) -> Row:
     return Row(short, (times[0], times[1], times[2]), (answers[0], answers[1], answers[2]), solved)
 
 
-def intersects(fbas: Fbas, deadline: Deadline, engine: Engine = Engine.AUTO) -> bool | None:
+def intersects(fbas: Fbas, deadline: Deadline) -> bool | None:
     """Whether every two quorums meet; None at the limit."""
     try:
-        return disjoint_quorums(fbas, deadline, engine) is None
+        return disjoint_quorums(fbas, deadline) is None
     except UndecidedError:
         return None
 
@@ -168,49 +160,11 @@ def shown(minimum: Minimum) -> str:
     return f"{minimum.lower} to {'?' if minimum.upper is None else minimum.upper}"
 
 
-def timed(ask: Callable[[Deadline], _T], limit_s: float, repeat: int = 1) -> tuple[float, _T]:
-    """The answer, and the shortest time it took."""
-    best = float("inf")
-    for _ in range(repeat):
-        begin = time.perf_counter()
-        answer = ask(partial(_is_past, begin + limit_s))
-        best = min(best, time.perf_counter() - begin)
-    return best, answer
-
-
-def _is_past(end: float) -> bool:
-    return time.perf_counter() > end
-
-
-def snapshots(data: Path, folders: list[Path], limit_s: float, repeat: int) -> None:
-    """The table of real networks."""
-    paths = sorted([*data.glob("stellar/*.json"), *data.glob("mobilecoin/*.json")])
-    paths += [path for folder in folders for path in sorted(folder.glob("pubnet_*.json"))]
-    print("| snapshot | nodes | load | intersection | by SAT | minimal quorums | min. splitting |")
-    print("|---|---|---|---|---|---|---|")
-    for path in paths:
-        print(snapshot_row(path, limit_s, repeat), flush=True)
-
-
-def snapshot_row(path: Path, limit_s: float, repeat: int) -> str:
-    """One real network."""
-    load_s, fbas = timed(lambda _: read_trust_file(path).fbas(), limit_s, repeat)
-    meet_s, meets = timed(partial(intersects, fbas), limit_s, repeat)
-    engine = Engine.AUTO if missing_solvers() else Engine.SOLVER
-    sat_s, _ = timed(partial(intersects, fbas, engine=engine), limit_s, repeat)
-    all_s, quorums = timed(partial(minimal_quorums, fbas), limit_s, repeat)
-    able = satisfiable(fbas)
-    split_s, splitting = timed(partial(minimum_splitting_set, able), limit_s, repeat)
-    cells = (
-        path.stem,
-        str(len(fbas.nodes)),
-        f"{1000 * load_s:.1f} ms",
-        f"{'yes' if meets else 'no'}, {1000 * meet_s:.1f} ms",
-        f"{1000 * sat_s:.1f} ms",
-        f"{quorums.count:,} in {len(quorums.orbits)} orbits, {1000 * all_s:.1f} ms",
-        f"{shown(splitting)}, {split_s:.3f} s",
-    )
-    return f"| {' | '.join(cells)} |"
+def timed(ask: Callable[[Deadline], _T], limit_s: float) -> tuple[float, _T]:
+    """The seconds that a question took, and its answer."""
+    start_s = time.perf_counter()
+    answer = ask(lambda: time.perf_counter() > start_s + limit_s)
+    return time.perf_counter() - start_s, answer
 
 
 if __name__ == "__main__":

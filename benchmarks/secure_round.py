@@ -5,13 +5,13 @@
 Five clients train the model of ZKFL-PQ (784-128-64-4, 108,996 parameters; 264, 202, 144, 117 and 73
 samples, three epochs, batches of 32). In a secure round every parameter is proven and hidden.
 Verification, sums and openings are counted once for the round. Factors are of the means of
-processor time, against plain rounds trained by the same loop: they hold on any machine,
-milliseconds do not.
+processor time, against plain rounds trained by the same loop.
 """
 
 import argparse
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import partial
 from itertools import combinations
 from statistics import mean
@@ -22,7 +22,6 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from benchmarks.secure_parts import hidden, joint_key
 from tclearn.crypto import masking
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.homomorphic import bfv, threshold
@@ -47,6 +46,62 @@ NEEDED: Final = 4
 """Members that open a sum where not all are needed: a quorum of five."""
 
 Ints = NDArray[np.int64]
+
+
+@dataclass(frozen=True, slots=True)
+class JointKey:
+    """A key that no member has, with what all of them do with it."""
+
+    packing: bfv.Packing
+    """How updates are encrypted."""
+    count: int
+    """Integers of an update."""
+    public: Any
+    """What they are encrypted to, as SEAL has it."""
+    whole: Sequence[threshold.KeyShare]
+    """Shares of which all are needed to open a sum."""
+    dealt: Sequence[threshold.KeyShare]
+    """Shares of which some suffice."""
+
+    def encrypt(self, payload: Ints) -> bytes:
+        """Encrypt an update, as it is sent."""
+        return bfv.write(bfv.encrypt(self.public, self.packing, payload.reshape(-1)))
+
+    def read(self, ciphertext: bytes) -> Ints:
+        """Read an encrypted update."""
+        return bfv.read(ciphertext, self.packing, self.count)
+
+    def part(
+        self, total: Ints, share: threshold.KeyShare, numbers: Sequence[int], name: Digest
+    ) -> Ints:
+        """Return what the holder of a share adds to the opening of a sum."""
+        exponent = threshold.flooding_exponent(self.packing, len(self.whole))
+        seed = digest("tclearn/benchmark/v1", ["flood", name, share.number])
+        return threshold.partial_decryption(total, share, numbers, exponent, name, seed)
+
+    def opened(self, total: Ints, parts: Sequence[Ints]) -> Ints:
+        """Return the sum behind an encrypted one, int64[count]."""
+        return threshold.open_sum(total, parts, self.packing, self.count)
+
+
+def joint_key(names: Sequence[str], needed: int, count: int) -> JointKey:
+    """Make the joint key of some members for updates of so many integers, with all shares."""
+    epoch = sha256(b"epoch")
+    packing = threshold.packing_for(BOUND, count, len(names))
+    keys = [threshold.member_key(epoch, sha256(name.encode())) for name in names]
+    publics, commitments = [key.public for key in keys], [key.commitment for key in keys]
+    deals = [threshold.deal(key, len(names), needed, sha256(key.commitment)) for key in keys]
+    dealt = [
+        threshold.dealt_share(holder, needed, [deal[holder - 1] for deal in deals])
+        for holder in range(1, len(names) + 1)
+    ]
+    return JointKey(
+        packing=packing,
+        count=count,
+        public=threshold.joint_public_key(epoch, publics, commitments, packing),
+        whole=threshold.pair_members(threshold.whole_shares(keys), epoch),
+        dealt=threshold.pair_members(dealt, epoch),
+    )
 
 
 class Round:
@@ -112,7 +167,7 @@ class Lab:
             apply(MODEL, self.start, fedavg(updates))
 
     def plain_fast(self, here: Round) -> None:
-        """The same by tclearn's own kernel: what a run does that hides nothing."""
+        """Train with tclearn's own kernel, average and apply, as a run without proofs does."""
         updates = []
         for client, name in enumerate(MEMBERS):
             with here.stage("train"):
@@ -156,12 +211,16 @@ class Lab:
             for pair in PAIRS
             if name in pair
         }
-        masked = hidden(self.params, name, own, pairs, NEEDED, opening.payload)
+        mask = masking.derive_mask(self.params, name, own, pairs)
+        words = masking.apply_mask(opening.payload, mask.payload)
+        dealing = masking.deal([own, *pairs.values()], len(MEMBERS), NEEDED, own)
+        for partner, body in zip(pairs, dealing.bodies, strict=False):
+            masking.encrypt_packet(pairs[partner], here.number, name, body)
 
         def encrypt_mask(response: Ints) -> bytes:
-            return sha256(masking.word_bytes(masking.apply_mask(response, masked.mask.response)))
+            return sha256(masking.word_bytes(masking.apply_mask(response, mask.response)))
 
-        return masked.words, masked.digest, encrypt_mask
+        return words, sha256(masking.word_bytes(words)), encrypt_mask
 
     def unmask(self, here: Round, hidden: Sequence[Any]) -> Ints:
         """Take off what the members' own seeds added."""

@@ -5,8 +5,7 @@
 FOLDER holds lists of nodes as `tclearn quorums` reads them. Prints the table of docs/quorums.md.
 """
 
-import sys
-from collections.abc import Iterator
+import argparse
 from pathlib import Path
 
 from tclearn.analysis.quorums.files import read_trust_file
@@ -14,6 +13,8 @@ from tclearn.analysis.quorums.graph import ORGANISATION
 from tclearn.analysis.quorums.probabilities import failure_probabilities, format_probability
 from tclearn.analysis.quorums.report import analyse
 from tclearn.consensus.quorums.analysis import never
+
+from .checkout import existing_folder
 
 EACH = 0.01
 """How likely each node, or each organisation, fails or lies."""
@@ -30,13 +31,17 @@ def row(path: Path) -> str:
     return "| " + " | ".join(cells + ["-"] * (6 - len(cells))) + " |"
 
 
-def lines(folders: list[str]) -> Iterator[str]:
-    """The table."""
-    yield "| snapshot | core | nodes: halted | nodes: split | organisations: halted | split |"
-    yield "|---|---|---|---|---|---|"
+def main() -> None:
+    """Print a Markdown table."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folders", type=existing_folder, nargs="+")
+    folders = parser.parse_args().folders
+    print("| snapshot | core | nodes: halted | nodes: split | organisations: halted | split |")
+    print("|---" * 6 + "|")
     for folder in folders:
-        yield from map(row, sorted(Path(folder).glob("*.json")))
+        for path in sorted(folder.glob("*.json")):
+            print(row(path), flush=True)
 
 
 if __name__ == "__main__":
-    print("\n".join(lines(sys.argv[1:])))
+    main()

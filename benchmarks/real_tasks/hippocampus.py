@@ -1,14 +1,11 @@
 """Segmentation of the hippocampus: tclearn against plain PyTorch on the same split.
 
-    python -m benchmarks.real_tasks.hippocampus FOLDER [--seeds 1 2 3] [--cases …] [--set KEY=VALUE]
-
-FOLDER holds Task04 of the Medical Segmentation Decathlon; `examples/hippocampus.yaml` says where to
-get it. Every model is scored here, by one function, which counts cropped voxels as missed.
+The data are Task04 of the Medical Segmentation Decathlon; `examples/hippocampus.yaml` says where to
+get them. Every model is scored here, by one function, which counts cropped voxels as missed.
 The plain training shares only the split and the U-Net with tclearn. A case takes about two CPU
 minutes per seed.
 """
 
-import argparse
 import copy
 import json
 import time
@@ -32,8 +29,8 @@ from tclearn.loading.data import cohort_seed, divide_dataset, read_data, split_c
 from tclearn.loading.scenario import load
 from tclearn.simulation.runs.reading.results import load_run
 
-from ..checkout import ROOT, existing_folder, tclearn
-from .cases import CASES, DEFAULT_CASES, case_settings
+from ..checkout import ROOT, tclearn
+from .cases import case_settings
 
 EXAMPLE: Final = ROOT / "examples" / "hippocampus.yaml"
 POISONER: Final = "hospital-4"
@@ -105,7 +102,7 @@ def train_plainly(scenario: Scenario) -> nn.Module:
             local = copy.deepcopy(model).train()
             adam = torch.optim.Adam(local.parameters(), training.learning_rate)
             for _ in range(training.epochs):
-                for rows in torch.randperm(len(images)).split(training.batch_size):
+                for rows in torch.split(torch.randperm(len(images)), training.batch_size):
                     adam.zero_grad()
                     torch.autograd.backward(_loss(local(images[rows]), masks[rows]))
                     adam.step()
@@ -174,28 +171,3 @@ def format_results(results: Sequence[Result]) -> Iterator[str]:
             "VALID" if all(each.is_audited for each in own) else "not audited",
         )
         yield f"| {' | '.join(map(str, cells))} |"
-
-
-def main() -> None:
-    """Print each result as it comes, and then their means."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=existing_folder)
-    parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2, 3])
-    parser.add_argument(
-        "--cases", nargs="+", choices=("plain", *CASES), default=("plain", *DEFAULT_CASES)
-    )
-    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
-    parser.add_argument("--no-audit", action="store_true", help="halves the time")
-    options = parser.parse_args()
-    results = []
-    for seed in options.seeds:
-        for case in options.cases:
-            results.append(
-                measure(options.folder, case, seed, options.set, audit=not options.no_audit)
-            )
-            print(results[-1], flush=True)
-    print("", *format_results(results), sep="\n")
-
-
-if __name__ == "__main__":
-    main()

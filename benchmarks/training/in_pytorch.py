@@ -18,7 +18,7 @@ def train(folder: Path, hospital: int, base: torch.Tensor) -> torch.Tensor:
     for _ in range(task.EPOCHS):
         for features, labels in task.batches(folder, hospital):
             optimizer.zero_grad()
-            cross_entropy(module(features), labels).backward()
+            torch.autograd.backward(cross_entropy(module(features), labels))
             optimizer.step()
     return task.submitted(hospital, base, parameters_to_vector(module.parameters()).detach())
 
