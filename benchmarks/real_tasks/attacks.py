@@ -1,6 +1,6 @@
 """Attacks against each defence: all built-in ones on the tables, and some on PneumoniaMNIST.
 
-    python -m benchmarks.real_tasks.attacks DATA [--tasks …] [--seeds …]
+    python -m benchmarks.real_tasks.attacks DATA [--tasks …] [--seeds …] [--set KEY=VALUE]
 
 DATA holds medmnist/pneumoniamnist_28_rebuilt.npz and flamby/. These runs have votes and a norm
 bound, but no messages and no proofs; their models equal those of whole runs.
@@ -53,7 +53,9 @@ def measure_tables(
     return scores
 
 
-def measure_pneumonia(data: Path, coalitions: Iterable[str], seeds: Sequence[int]) -> Scores:
+def measure_pneumonia(
+    data: Path, coalitions: Iterable[str], seeds: Sequence[int], settings: Sequence[str]
+) -> Scores:
     """The scores on T of some coalitions, whose last hospitals attack."""
     scores: Scores = {}
     for name in coalitions:
@@ -68,8 +70,8 @@ def measure_pneumonia(data: Path, coalitions: Iterable[str], seeds: Sequence[int
             "trust-root": ["combination.rules=[trust-root]"],
         }
         source = f"data.source={json.dumps(str(data / IMAGES))}"
-        for defence, settings in defences.items():
-            common = [source, f"hospitals={hospital_count}", *partition, *settings]
+        for defence, defending in defences.items():
+            common = [source, f"hospitals={hospital_count}", *partition, *defending, *settings]
             scores[name, defence] = measure_cases(PNEUMONIA, common, cases, seeds)
             print(name, defence, scores[name, defence], flush=True)
     return scores
@@ -119,11 +121,12 @@ def main() -> None:
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=[*COALITIONS, *TABLES], default=[*COALITIONS])
     parser.add_argument("--seeds", nargs="+", type=int, default=[1, 2])
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()
     tables = [each for each in options.tasks if each in TABLES]
     coalitions = [each for each in options.tasks if each in COALITIONS]
-    scores = measure_tables(options.data, tables, options.seeds)
-    scores |= measure_pneumonia(options.data, coalitions, options.seeds)
+    scores = measure_tables(options.data, tables, options.seeds, options.set)
+    scores |= measure_pneumonia(options.data, coalitions, options.seeds, options.set)
     print("", *format_scores(scores), sep="\n")
 
 

@@ -1,6 +1,6 @@
 """Selection with and without its clipping, on the same seeds and against the same attackers.
 
-    python -m benchmarks.real_tasks.clipping DATA [--tasks …] [--seeds …]
+    python -m benchmarks.real_tasks.clipping DATA [--tasks …] [--seeds …] [--set KEY=VALUE]
 
 DATA holds flamby/. Without clipping means `data.semantics: 3`. These runs have votes and a norm
 bound, but no messages and no proofs; their models equal those of whole runs.
@@ -23,7 +23,9 @@ RULES: Final[Mapping[str, tuple[str, ...]]] = {"no": ("data.semantics=3",), "yes
 CASES: Final = ("honest", "zero-updates", "sign-flip", "just-kept")
 
 
-def measure_task(data: Path, task: str, seeds: Sequence[int]) -> Iterator[str]:
+def measure_task(
+    data: Path, task: str, seeds: Sequence[int], settings: Sequence[str]
+) -> Iterator[str]:
     """Yield a row of the table for each rule."""
     if task == SYNTHETIC:
         file = ROOT / "scenarios" / "selection.yaml"
@@ -35,8 +37,8 @@ def measure_task(data: Path, task: str, seeds: Sequence[int]) -> Iterator[str]:
     cases = {case: case_settings(case, attacker) for case in CASES}
     poison = f"{{kind: poison, hospital: {attacker}, attack: just-kept}}"
     cases["hiding"] = [f"faults=[{poison}, {{kind: hide, hospital: {attacker}}}]"]
-    for clips, settings in RULES.items():
-        scores = measure_cases(file, [*common, *settings, "signature=Ed25519"], cases, seeds)
+    for clips, rule in RULES.items():
+        scores = measure_cases(file, [*common, *rule, "signature=Ed25519", *settings], cases, seeds)
         yield f"|{task}|{clips}|{'|'.join(map(format_mean, scores.values()))}|"
 
 
@@ -47,11 +49,12 @@ def main() -> None:
     parser.add_argument("data", type=existing_folder)
     parser.add_argument("--tasks", nargs="+", choices=tasks, default=tasks)
     parser.add_argument("--seeds", nargs="+", type=int, default=range(901, 909))
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()
     print(f"|task|clipping|{'|'.join(CASES)}|just-kept and hide|")
     print("|---" * (len(CASES) + 3) + "|")
     for task in options.tasks:
-        for row in measure_task(options.data, task, options.seeds):
+        for row in measure_task(options.data, task, options.seeds, options.set):
             print(row, flush=True)
 
 

@@ -22,7 +22,7 @@ import pytest
 
 from docs.generators.figures import draw
 from docs.generators.reference import generated
-from tests.support.documents import DOCUMENTS
+from tests.support.documents import DOCUMENTS, as_anchor
 from tests.support.places import ROOT
 from tests.support.program import tclearn as program
 
@@ -190,9 +190,9 @@ def test_every_link_of_a_document_leads_somewhere(document: Path) -> None:
 
 
 def anchors(document: Path) -> set[str]:
-    """The anchors of a document's headings, as they are made from their words."""
+    """The anchors of a document's headings."""
     headings = re.findall(r"^#+ (.+)$", document.read_text("utf-8"), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", each.lower()).strip().replace(" ", "-") for each in headings}
+    return set(map(as_anchor, headings))
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))

@@ -1,5 +1,20 @@
 """The pages of the manual."""
 
+import re
+
 from tests.support.places import ROOT
 
-DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+DOCUMENTS = sorted(
+    [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), ROOT / "benchmarks" / "README.md"]
+)
+
+
+def as_anchor(heading):
+    """The anchor of a heading, as it is made from its words."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).strip().replace(" ", "-")
+
+
+def read_section(document, anchor):
+    """The text from the heading with this anchor to the next heading."""
+    sections = re.split(r"^##+ ", document.read_text("utf-8"), flags=re.MULTILINE)
+    return "".join(each for each in sections if as_anchor(each.partition("\n")[0]) == anchor)

@@ -1,0 +1,90 @@
+"""A tiny run of each benchmark, with a line that it must print."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Case:
+    command: str
+    """What follows `python -m benchmarks.`; `DATA/` is the folder of the external data sets."""
+    line: str
+    """A whole printed line, with single spaces. `#` is a finite number, and `…` is any text."""
+
+    @property
+    def benchmark(self):
+        return self.command.split()[0]
+
+
+TINY_SCENARIO = """
+scenario: tiny
+hospitals: 4
+rounds: 1
+signature: Ed25519
+model: {kind: logistic}
+protocol: {name: majority}
+training: {scheme: fedavg, epochs: 1}
+"""
+"""Each case finds this as `tiny.yaml`."""
+_XRAYS = "DATA/medmnist/pneumoniamnist_28_rebuilt.npz"
+_ONE_ROUND = "--seeds 1 --set rounds=1"
+_SMALL_MLP = "--set rounds=2 --set model.hidden=[8]"
+
+CASES = (
+    Case("aggregation_speed", "| Krum, 64 x 80,000 | # ms |"),
+    Case("all --quick --only study masked", "| its `audit` | # s |"),
+    Case("all --quick --only list --baseline ROOT/", "| `list` | # s | # s | # |"),
+    Case("attack_detection --seeds 1 --rounds 5", "5 nan # 100.0% #% to 100.0% …"),
+    Case("auto_tolerance DATA/flamby/heart.csv --seeds 1", "|sign-flip|auto|# of #|# of #|#|#|"),
+    Case("barriers --rounds 4 --every 2", "ratio: #"),
+    Case("consensus_speed --sizes 4 --seconds 0", "| pbft | 4 | # | # |"),
+    Case("cost_profile --repeat 1", "gflop_ns: #"),
+    Case(f"data_marks {_XRAYS} --batches 1 --names 20 --figures .", "JPEG 70 #"),
+    Case("expert_ranking --seeds 1", "own patients - L, median # (# to #)"),
+    Case("falsification --mutant majority-few-votes", "| **caught** | 1 of 1 | 1 | # |"),
+    Case("fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),
+    Case("growth --hospitals --rounds 2", "| 5 | 2 | # | # | # | # | # |"),
+    Case("image_memory --images 8", "8 test images: # MB, # CPU s"),
+    Case("interval_coverage --studies 2", "| given | these | # | # | # | # |"),
+    Case("inversion", "1 | 1.000 | # | # | # | # (# to #)"),
+    Case("large_coalition --hospitals 5", "| run with 4 witnesses | # | # | # |"),
+    Case("large_models --millions 0.1", "| 0.1 | masks, bound 1 | # | # | # | # | VALID |"),
+    Case(f"learnable_marks {_XRAYS} --seeds 1", "32 hidden units # # # #"),
+    Case("model_marks --figures .", "marked 0.0 0.0 0.0"),
+    Case("norm_proof --length 1000 --repeat 1", "| 1,000 | # ms | # ms | # kB | # MB |"),
+    Case("privacy_audit --seeds 1", "clipped by patient: … above epsilon in 0 of 1 runs"),
+    Case("quiet_attackers --seeds 1 --rounds 4", "8 | plain | search | # | # of # | #% | #%"),
+    Case(
+        "quorum_analysis --networks DATA/fbas/synthetic --limit 0.01",
+        "| 5 organisations, factor 2 | … (# s) | … (# s) | … (# s) |",
+    ),
+    Case(
+        f"real_tasks DATA/ --tasks heart tcga-brca --cases sign-flip {_ONE_ROUND}",
+        "|tcga-brca|selection|sign-flip|1|#|#|# of 1|0|#|VALID|",
+    ),
+    Case(
+        f"real_tasks DATA/ --tasks hippocampus --cases honest {_ONE_ROUND}"
+        " --set training.epochs=1 --set data.image_size=[16,16,16]",
+        "| honest | 1 | # | # | # | # | 0 | VALID |",
+    ),
+    Case(f"real_tasks.attacks DATA/ --tasks 2-of-7 {_ONE_ROUND}", "|2-of-7|mean|#|#|# (…)|#|"),
+    Case(f"real_tasks.clipping DATA/ {_ONE_ROUND}", "|heart|yes|#|#|#|#|#|"),
+    Case("real_tasks.sites DATA/ --seeds 1", "|selection|#|#|#|#|#|"),
+    Case(
+        "real_tasks.thresholds DATA/ --tasks heart --seeds 2 --workers 1 --set rounds=1",
+        "|heart, 4 hospitals|selection|1|1|…|#|2|…|",
+    ),
+    Case("recall_drill --seeds 1 --rounds 5", "backdoor, logistic: a recall in 1 of 1 runs"),
+    Case("retraining_distance --seeds 2 --only logistic", "| logistic | # % | # % | # % |"),
+    Case(
+        f"run_costs workers --only masked-rounds {_SMALL_MLP}",
+        "| masked-rounds | # | # | # | # % | equal |",
+    ),
+    Case(f"run_costs estimates --only mlp {_SMALL_MLP}", "| mlp | # | # | # |"),
+    Case("same_results record recorded --only fedavg", "# s 0 audit runs/fedavg --json"),
+    Case("screening --seeds 1", "ageing told the same #%, at least #%; AUC differs by at most #"),
+    Case("secure_round --repeat 1", "flooding of one opening under a joint key of five: 47.6 bits"),
+    Case("sum_differences", "8 | # | # | # | #"),
+    Case("threshold_speed --scenarios tiny.yaml", "threshold tiny.yaml: … finished # times; …"),
+    Case("training", "| plain PyTorch | # % | # s | # | # ms | # |"),
+    Case("trust_chances DATA/fbas/mobilecoin", "| mobilecoin_2021-08-02 | 10 | 0.011 % | … |"),
+)
