@@ -81,9 +81,9 @@ def play(scenario: Scenario, coalition: Coalition) -> Iterator[Round]:
             total = np.array(list(sent.values())).sum(0)
             padding = ((0, 0), (0, params.payload - params.width), (0, 0))
             payload = encode_payload(np.pad(commitment.place(params, total), padding))
-            aggregate = make_candidate(
-                plan, plan.proven_sum(model, payload, len(sent), step, retry=False)
-            )
+            file = plan.proven_sum(model, payload, len(sent), step, retry=False)
+            assert file is not None
+            aggregate = make_candidate(plan, file)
             verdicts = [each.validate(aggregate.file, aggregate.claim) for each in validators]
             if accepted := sum(each.accept for each in verdicts) >= quorum:
                 model = aggregate.file

@@ -98,7 +98,7 @@ def print_workers(folder: Path, names: Sequence[str], settings: Sequence[str]) -
     for name in names:
         scenario = write_case(folder, name, WORKERS[name])
         outs = [folder / f"{name}-{count}" for count in (1, 2)]
-        running = "-c", PRINTING_MAIN_THREAD, "run", scenario, "--quiet", *options
+        running = "-c", PRINTING_MAIN_THREAD, "run", str(scenario), "--quiet", *options
         one = python(ROOT, *running, "--out", outs[0], "--workers", "1")
         two = python(ROOT, *running, "--out", outs[1], "--workers", "2")
         in_workers = 1 - float(two.output) / one.cpu_s
