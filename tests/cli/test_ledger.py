@@ -200,7 +200,7 @@ def test_the_history_and_a_block_can_be_read(run: Path, tmp_path: Path) -> None:
     shown = tclearn("ledger", "log", run, cwd=tmp_path).stdout
     assert shown.count("accepted") == 3
     first = history["blocks"][1]
-    assert f"% {first['accepting']} {first['rejecting']} " in " ".join(shown.split())
+    assert f"% {first['accepting']} " in " ".join(shown.split())
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,9 @@ def ledger_section(run: Path, tree: ChainTree | None) -> PageSection:
     return PageSection(
         "ledger",
         "Ledger",
-        "Select a block; the arrow keys move through the list. Each hospital judges a model on G "
-        "and on L, its own validation patients. To list the blocks of a replica:",
+        "Select a block; the arrow keys move through the list. Each hospital validates a model on "
+        "G and on L, its own patients. The reason 'global-score' means that the score on G fell "
+        "too far, and 'local-score' that the score on L did. To list the blocks of a replica:",
         (tree or Absent("The ledger", "its replicas are unreadable or differ in their genesis"),),
         f"tclearn ledger log {quote_word(str(run))}",
     )

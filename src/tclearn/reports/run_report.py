@@ -55,7 +55,7 @@ All other sections are marked as stated by the run.
 """
 _SCOPE = (
     f"The audit covers the ledger. What is marked '{STATED}' comes from other files, and was not "
-    "checked; tclearn audit --level L5 checks the results that it can repeat."
+    "checked; an audit at level L5 checks the results that it can repeat."
 )
 MARKS: dict[str, tuple[str, Role]] = {
     "held": ("✓ held", "accepted"),

@@ -90,8 +90,8 @@ def _describe_outages(scenario: Scenario) -> Iterator[str]:
     """Yield sentences on the partitions and crashes of a scenario."""
     for fault in scenario.faults:
         if isinstance(fault, Partition) and fault.from_round is None:
-            end = "for good" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
-            yield f"The network was partitioned at {seconds(fault.start_us)} {end}"
+            end = "on" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
+            yield f"The network was partitioned from {seconds(fault.start_us)} {end}"
         elif isinstance(fault, Partition):
             last = "on" if fault.until_round is None else f"to round {fault.until_round}"
             yield f"The network was partitioned from round {fault.from_round} {last}"

@@ -49,7 +49,6 @@ def log_output(replica: Path) -> Output:
             row["proposer"] or "-",
             _describe_content(row),
             str(row["accepting"]),
-            str(row["rejecting"]),
             seconds(row["time_us"]),
             short_digest(row["core_hash"]),
         )
@@ -65,9 +64,10 @@ def log_output(replica: Path) -> Output:
         "proposed at",
         "core hash",
     )
-    parts: list[Part] = [Table(columns, rows)]
+    legend = "'accept' counts the hospitals whose verdict in the block accepts its candidate"
+    parts: list[Part] = [Table(columns, rows), "", legend]
     if proven := [row["proof"] for row in blocks if row["proof"]]:
-        parts += ["", f"{proven[0]} for every update in {plural(len(proven), 'block')}"]
+        parts.append(f"{proven[0]} for every update in {plural(len(proven), 'block')}")
         parts.append(
             "verified by each hospital with a verdict in the block: see tclearn ledger show"
         )

@@ -41,6 +41,10 @@ TYPE_WIDTH: Final = len("membership")
 TRACE_LINES_MAX: Final = 40
 """Lines shown of a minimal trace; the command that repeats it shows all."""
 
+_LEGEND: Final = (
+    "A numbered line is a block: its outcome, proposer, simulated time, score and verdicts.",
+    "G is the validation set that all hospitals share, and T the test set that none of them sees.",
+)
 _SCORE_WIDTH: Final = len("G 100.0 %")
 _NAMES_MAX: Final = 3
 _STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
@@ -96,6 +100,7 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
         (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
         for name, each in (facts.verdicts or {}).items()
     ]
+    yield from ("", *map(dim, _LEGEND))
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")

@@ -32,8 +32,8 @@ def draw_diagrams(part: Diagrams) -> Markup:
     )
     choice = tag("label", "Diagram ", tag("select", *options))
     omitted = (
-        f"{plural(len(part.left_out), 'other slot')} not drawn; the run's report draws any "
-        "with --slot N."
+        f"This page omits {plural(len(part.left_out), 'slot')}. To draw one, give tclearn report "
+        "the run and --slot N."
     )
     return tag(
         "div",
