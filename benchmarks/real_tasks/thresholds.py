@@ -8,7 +8,7 @@ threshold`, which would also try defences and run a fork.
 
 import argparse
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -21,31 +21,29 @@ from tclearn.studies.running import run_study
 from tclearn.studies.tolerance.designs import (
     design_honest,
     design_ledger_study,
-    design_model_study,
     plan_study,
 )
 from tclearn.studies.tolerance.ledger_thresholds import read_ledger_thresholds
 from tclearn.studies.tolerance.memberships import list_memberships
 from tclearn.studies.tolerance.model_threshold import ModelThreshold, find_model_threshold
-from tclearn.studies.tolerance.result import ScoreDrop, Tolerance
-from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer
+from tclearn.studies.tolerance.result import Tolerance
 
 from ..checkout import existing_folder
+from ..defence_table import format_drop, make_scorer
 from .attacks import IMAGES, PNEUMONIA
 from .tabular import TABLES, example_of
 
 TASKS: Final = (*TABLES, "pneumonia")
-MARGIN: Final = "3 %"
 RULES: Final = {"mean": "selection=none", "selection": "selection={}"}
 
 
-def load_task(data: Path, task: str, rule: str) -> Scenario:
+def load_task(data: Path, task: str, rule: str, settings: Sequence[str]) -> Scenario:
     """The scenario of a task; four hospitals share the X-rays."""
     if task in TABLES:
         example, reading = example_of(data / "flamby", task)
-        return load(example, [*reading, RULES[rule]])
+        return load(example, [*reading, RULES[rule], *settings])
     source = f"data.source={json.dumps(str(data / IMAGES))}"
-    return load(PNEUMONIA, [source, "hospitals=4", RULES[rule]])
+    return load(PNEUMONIA, [source, "hospitals=4", RULES[rule], *settings])
 
 
 def measure_ledger(scenario: Scenario, engine: Engine) -> Mapping[str, Tolerance]:
@@ -58,17 +56,7 @@ def measure_ledger(scenario: Scenario, engine: Engine) -> Mapping[str, Tolerance
 
 def measure_model(scenario: Scenario, engine: Engine, seeds: int | None) -> ModelThreshold:
     """The model's threshold."""
-    control = plan_study(design_model_study(scenario, (), MARGIN, 1)).families[0].cell(0)
-    scorer = Scorer(control, RememberingEngine(engine, lambda: False))
-    return find_model_threshold(scorer, seeds, lambda _: None)
-
-
-def format_drop(drop: ScoreDrop) -> str:
-    """Points with their interval, the attack and the attackers."""
-    interval = "no interval"
-    if drop.low is not None and drop.high is not None:
-        interval = f"{drop.low * 100:z.1f} to {drop.high * 100:z.1f}"
-    return f"{drop.value * 100:z.1f} ({interval}), {drop.attack} by {' and '.join(drop.hospitals)}"
+    return find_model_threshold(make_scorer(scenario, engine), seeds)
 
 
 def main() -> None:
@@ -78,14 +66,15 @@ def main() -> None:
     parser.add_argument("--tasks", nargs="+", choices=TASKS, default=TASKS)
     parser.add_argument("--seeds", type=int, help="by default 5 to 20, as needed")
     parser.add_argument("--workers", type=int)
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     options = parser.parse_args()
     print("|task|rule|halt|fork|model|on T|seeds|drop with 1, 2, …|")
     print("|---" * 8 + "|")
     with open_engine("local", options.workers, None, "learning") as engine:
         for task in options.tasks:
-            ledger = measure_ledger(load_task(options.data, task, "mean"), engine)
+            ledger = measure_ledger(load_task(options.data, task, "mean", options.set), engine)
             for rule in RULES:
-                scenario = load_task(options.data, task, rule)
+                scenario = load_task(options.data, task, rule, options.set)
                 model = measure_model(scenario, engine, options.seeds)
                 cells = (
                     f"{task}, {len(scenario.hospitals)} hospitals",

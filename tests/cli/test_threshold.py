@@ -96,6 +96,7 @@ def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
     assert (fork.tolerated, fork.theory, fork.members) == (1, 2, "4 members from block 1")
     assert result.fork_run.forked
     assert result.fork_run.culprits == fork.hospitals
+    assert fork.member_count == 4
     assert "are the 4 members from block 1" in repr(result)
 
 
@@ -113,7 +114,12 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     assert done.returncode == 3, done.stderr
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert not stored["thresholds"]["model"]["decided"]
-    assert re.search(r"^model +\d\? +\d +\N{EN DASH} ", done.stdout, re.MULTILINE)
+    assert re.search(r"^model +\d (or|to) \d \(\d+.\d+ %\) +\d \(", done.stdout, re.MULTILINE)
+    doubt = "the model goes bad (other patients may give another result)"
+    assert re.search(
+        rf"With \d[^.<]*{re.escape(doubt)}", (tmp_path / "out/threshold.html").read_text()
+    )
+    assert "other patients may give" in (tmp_path / "out/threshold.svg").read_text()
     # SCP may be delayed by attackers that go on, which is a note and changes no number.
     halt = stored["thresholds"]["halt"]
     assert (halt["tolerated"], halt["agrees"]) == (1, True)
@@ -121,7 +127,7 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     # The printed interval is that of the stored study.
     study = json.loads((tmp_path / "out/model/results.json").read_text())
     drop = study["thresholds"][-1]["probes"][-1]["drop"]
-    assert f"({drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f})" in done.stdout
+    assert f"{drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f}; more" in done.stdout
     # This check begins after 20 candidates, so it is tried but cannot be advised.
     assert "a vote that learns from earlier candidates" in stored["defence"]["tried"]
     assert "validation.conformal" not in done.stdout

@@ -8,6 +8,7 @@ import pytest
 from tclearn.config.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.running import StudyInterruptedError
+from tclearn.studies.tolerance.designs import design_stand_in, plan_control
 from tclearn.studies.tolerance.measuring import measure_tolerance
 from tests.support.campaign import CAMPAIGN
 from tests.support.covering import covering_set
@@ -50,6 +51,8 @@ def succeed(folder, *words, statuses=(0,)):
 
 def plan_thresholds(file):
     """Let `threshold` plan its studies, and stop it before it measures."""
+    with code_allowed(True):
+        assert plan_control(design_stand_in(load(file))).task.fidelity == "learning"
     with code_allowed(True), pytest.raises(StudyInterruptedError):
         measure_tolerance(
             load(file),

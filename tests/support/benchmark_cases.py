@@ -39,6 +39,11 @@ CASES = (
     Case("consensus_speed --sizes 4 --seconds 0", "| pbft | 4 | # | # |"),
     Case("cost_profile --repeat 1", "gflop_ns: #"),
     Case(f"data_marks {_XRAYS} --batches 1 --names 20 --figures .", "JPEG 70 #"),
+    Case(
+        "defence_table --defences selection --attackers 1 --seeds 2 --search-seeds 1 --workers 1"
+        " --set rounds=1",
+        "|selection|1 of 4|#|…|#|",
+    ),
     Case("expert_ranking --seeds 1", "own patients - L, median # (# to #)"),
     Case("falsification --mutant majority-few-votes", "| **caught** | 1 of 1 | 1 | # |"),
     Case("fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),

@@ -1,7 +1,7 @@
-"""Progress of ``tclearn threshold``: the current attack, and the table whenever it has changed."""
+"""Progress of ``tclearn threshold``: the current attack, the time left, and each new table."""
 
 from tclearn.reports.tolerance import tolerance_table
-from tclearn.studies.tolerance.measuring import ToleranceProgress
+from tclearn.studies.tolerance.progress import ToleranceProgress
 from tclearn.studies.tolerance.result import FaultTolerance
 
 from .bar import Bar
@@ -12,16 +12,22 @@ class ThresholdProgress(ToleranceProgress):
 
     def __init__(self, bar: Bar) -> None:
         self._bar = bar
+        self._task = bar.add_task("starting", total=None)
         self._shown: dict[str, int | None] = {}
 
     def working(self, what: str) -> None:
         """Show the current attack."""
-        self._bar.step(what)
+        self._bar.update(self._task, description=what)
+
+    def advanced(self, done: float, total: float) -> None:
+        """Move the bar, from which the time left follows."""
+        self._bar.update(self._task, completed=done, total=total)
 
     def measured(self, result: FaultTolerance) -> None:
         """Print the table, unless it only confirms the last one."""
         numbers = {name: each.breaks for name, each in result.thresholds.items()}
         if numbers != self._shown and any(each.provisional for each in result.thresholds.values()):
             self._shown = numbers
-            for part in "provisional:", tolerance_table(result.thresholds), "":
+            table = tolerance_table(result.thresholds, len(result.scenario.hospitals))
+            for part in "provisional:", table, "":
                 self._bar.tell(part)

@@ -4,34 +4,27 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from tclearn.formatting.humanize import (
-    abbreviate_names,
-    join_names,
-    percent_of_one,
-    plural,
-)
-from tclearn.formatting.parts import Facts, Part, Table, Text, bad, unsure
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
+from tclearn.formatting.parts import Facts, Part, Span, Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.studies.tolerance.attacks import ADAPTIVE
 from tclearn.studies.tolerance.result import (
     FAILURES,
     DefenceTrial,
     FaultTolerance,
-    ModelScores,
     Tolerance,
     ToleranceFacts,
 )
 
 from .address_space import explain_address_limit
+from .tolerance_model import describe_model, describe_points, list_hospitals, list_plans
 
 PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
-NAMES_MAX: Final = 6
-"""The most hospitals that a row of the table names."""
 _EMPTY: Final = "\N{EN DASH}"
 
 
-def tolerance_table(thresholds: Mapping[str, Tolerance]) -> Table:
+def tolerance_table(thresholds: Mapping[str, Tolerance], hospital_count: int) -> Table:
     """One row for each way to fail; those that are not measured yet say so."""
     rows: list[tuple[Text, ...]] = []
     for name in FAILURES:
@@ -41,15 +34,16 @@ def tolerance_table(thresholds: Mapping[str, Tolerance]) -> Table:
             continue
         has_theory = each.theory is not None or each.agrees is not None
         theory = _or_never(each.theory) if has_theory else _EMPTY
-        tolerated = _EMPTY if each.tolerated is None else str(each.tolerated)
+        size = _count_members(each, hospital_count)
+        breaks = "never" if each.breaks is None else f"{each.breaks}{_share(size, each.breaks)}"
         rows.append(
             (
                 name,
-                tolerated + ("?" if each.provisional and each.is_measured else ""),
-                _or_never(each.breaks) if each.is_measured else _EMPTY,
+                _describe_tolerated(each, size),
+                breaks if each.is_measured else _EMPTY,
                 bad(f"{theory}, differs") if each.agrees is False else theory,
                 name_attack(each.attack) if each.attack else _EMPTY,
-                _list_hospitals(each.hospitals),
+                list_hospitals(each.hospitals) if each.hospitals else _EMPTY,
             )
         )
     return Table(["failure", "tolerated", "breaks", "theory", "attack", "by"], rows)
@@ -61,10 +55,10 @@ def name_attack(attack: str) -> str:
 
 
 def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
-    """Yield the table, the evidence, the files, and last the weakest point with its advice."""
+    """Yield the table, the evidence, the files, the plans, and the weakest point with advice."""
     scenario = result.scenario
     yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
-    yield from (tolerance_table(result.thresholds), "")
+    yield from (tolerance_table(result.thresholds, len(scenario.hospitals)), "")
     rows = list(describe_evidence(result, result.path))
     if scenario.faults:
         rows.append(("faults", "the scenario's own were left out"))
@@ -75,7 +69,13 @@ def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
     else:
         rows.append(("picture", str(result.path / PICTURE_FILE)))
         rows.append(("page", str(result.path / PAGE_FILE)))
-    yield from (Facts(rows), "", describe_weakest(result))
+    yield from (Facts(rows), "")
+    for heading, faults in list_plans(result.scores):
+        yield f"{heading}, to repeat in a scenario:"
+        yield from (Span(line, code=True) for line in faults.splitlines())
+        yield ""
+    yield compare_with_third(result.thresholds, len(scenario.hospitals))
+    yield describe_weakest(result)
     yield from advise(result).splitlines()
 
 
@@ -83,9 +83,11 @@ def describe_evidence(
     result: FaultTolerance | ToleranceFacts, folder: Path
 ) -> Iterator[tuple[str, str]]:
     """Yield the scores, the limits of each threshold and the forking run, each with a name."""
-    yield from _describe_model(result.scores)
+    yield from describe_model(result.scores)
     yield from ((name, each.note) for name, each in result.thresholds.items() if each.note)
     yield from _describe_members(result.thresholds)
+    if (count := result.revealing_colluders) is not None:
+        yield "masks", f"{plural(count, 'colluding member')} can reveal a masked update, in theory"
     halt = result.thresholds.get("halt")
     if halt is not None and halt.case is not None and not halt.members:
         replay = command_line(["--termination", "--case", halt.case])
@@ -95,6 +97,38 @@ def describe_evidence(
         culprits = join_names(run.culprits) if run.culprits else "nobody"
         outcome = "forks" if run.forked else "did not fork, although agreement alone does"
         yield "fork", f"a full run {outcome}; its audit convicts {culprits}: {audit}"
+
+
+def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> str:
+    """Say whether fewer than one third of the hospitals broke anything, and at what shares."""
+    breaks = sorted(
+        (each.breaks / size, each.breaks, size, name)
+        for name, each in thresholds.items()
+        if each.breaks is not None and (size := _count_members(each, hospital_count))
+    )
+    below = [each for each in breaks if each[0] < 1 / 3]
+    rows: dict[str, list[str]] = {}
+    for _, count, size, name in below or [each for each in breaks if each[0] == breaks[0][0]]:
+        rows.setdefault(f"{count} of {size}{_share(size, count)}", []).append(f"'{name}'")
+    clauses = "; ".join(
+        f"{join_names(names)} {'breaks' if len(names) == 1 else 'break'} at {share}"
+        for share, names in rows.items()
+    )
+    answer = "The coalition fails" if below else "Nothing broke"
+    doubt = _describe_doubt(thresholds.get("model"), hospital_count)
+    return f"{answer} below one third of the hospitals{': ' if clauses else ''}{clauses}{doubt}."
+
+
+def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
+    """The clause that keeps a sentence from stating the model's row as a fact."""
+    if model is None or not model.is_measured:
+        return "; the model was not measured"
+    if model.decided:
+        return ""
+    if model.tolerated_here is not None and model.tolerated_here[0] != model.tolerated:
+        fewest = model.tolerated_here[0] + 1
+        return f", but the model may already go bad with {fewest}{_share(hospital_count, fewest)}"
+    return ", but other patients may give the model another result"
 
 
 def describe_weakest(result: FaultTolerance) -> str:
@@ -129,8 +163,8 @@ def _describe_defence(trial: DefenceTrial | None) -> str:
     if trial is None:
         return "No defence was tried: the others do not fit this scenario, or would need full runs."
     scores = f"from {percent_of_one(trial.before)} to {percent_of_one(trial.after)}"
-    gain = _describe_points(trial.after - trial.before, trial.low, trial.high)
-    effect = f"the attacked model's score on T {scores} under {name_attack(trial.attack)}"
+    gain = describe_points(trial.after - trial.before, trial.low, trial.high)
+    effect = f"the attacked model's score on T {scores} under the attack '{trial.attack}'"
     tried = plural(len(trial.tried), "defence")
     if trial.helps:
         return (
@@ -146,34 +180,30 @@ def _as_options(settings: Sequence[str]) -> str:
     return command_line([word for each in settings for word in ("--set", each)])
 
 
-def _describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
-    if scores is None or scores.honest is None:
-        yield "model", "not measured: the scenario has no score on T"
-        return
-    honest = f"on T {percent_of_one(scores.honest)} without attackers"
-    margin = f"margin {scores.margin * 100:g} points"
-    yield "model", f"{honest}; mean of {plural(scores.seeds, 'seed')}, {margin}"
-    for drop in scores.drops:
-        points = _describe_points(drop.value, drop.low, drop.high)
-        attack = f"{name_attack(drop.attack)} by {_list_hospitals(drop.hospitals)}"
-        yield f"with {len(drop.hospitals)}", f"a drop of {points} under {attack}"
-    if scores.drops:
-        attacks = plural(len(scores.tried), "attack")
-        hospitals = plural(len(scores.tried_alone), "single hospital")
-        yield "search", f"{attacks} and {hospitals} were tried, on other seeds"
-        return
-    # Release 0.3.0 stored only the mean scores.
-    for count in sorted({count for each in scores.attacked.values() for count in each}):
-        least = min(each[count] for each in scores.attacked.values() if count in each)
-        yield f"with {count}", f"on T {percent_of_one(least)} under the worst attack"
+def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
+    """The tolerated number with its share; for the model it may be a range."""
+    if tolerance.tolerated is None:
+        return _EMPTY
+    if tolerance.tolerated_here is None:
+        doubt = "?" if tolerance.provisional else ""
+        return f"{tolerance.tolerated}{doubt}{_share(size, tolerance.tolerated)}"
+    least, most = tolerance.tolerated_here
+    if least == most:
+        return f"{least}{_share(size, least)}"
+    return f"{least} {'or' if most == least + 1 else 'to'} {most}{_share(size, least, most)}"
 
 
-def _describe_points(value: float, low: float | None, high: float | None) -> str:
-    """A difference of scores with its interval: ``0.9 points (-1.2 to 3.0)``."""
-    interval = "no interval"
-    if low is not None and high is not None:
-        interval = f"{low * 100:z.1f} to {high * 100:z.1f}"
-    return f"{value * 100:z.1f} points ({interval})"
+def _count_members(tolerance: Tolerance, hospital_count: int) -> int | None:
+    """The hospitals among which a row was measured; None if an earlier release did not store it."""
+    return tolerance.member_count if tolerance.members else hospital_count
+
+
+def _share(size: int | None, *counts: int) -> str:
+    """One count or a range as a percentage in brackets, after a space."""
+    if not size:
+        return ""
+    percentages = "\N{EN DASH}".join(f"{100 * each / size:.0f}" for each in counts)
+    return f" ({percentages} %)"
 
 
 def _describe_members(thresholds: Mapping[str, Tolerance]) -> Iterator[tuple[str, str]]:
@@ -188,10 +218,3 @@ def _describe_members(thresholds: Mapping[str, Tolerance]) -> Iterator[tuple[str
 
 def _or_never(count: int | None) -> str:
     return "never" if count is None else str(count)
-
-
-def _list_hospitals(names: tuple[str, ...]) -> str:
-    """Names for a narrow cell: ``hospital-1, -2, -5``."""
-    if not names:
-        return _EMPTY
-    return abbreviate_names(names, NAMES_MAX).replace(", hospital-", ", -")

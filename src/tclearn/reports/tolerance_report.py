@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
-from tclearn.formatting.parts import Table
+from tclearn.formatting.parts import Span, Table
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import LedgerError
@@ -40,10 +40,11 @@ from .tolerance import (
     PAGE_FILE,
     PICTURE_FILE,
     advise,
+    compare_with_third,
     describe_evidence,
-    name_attack,
     tolerance_table,
 )
+from .tolerance_model import describe_attack, list_plans
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
@@ -86,9 +87,10 @@ def tolerance_page(folder: Path) -> Page:
         StoreError: It cannot be read.
     """
     facts = _read_facts(folder)
-    table = replace(tolerance_table(facts.thresholds), key="thresholds")
+    table = replace(tolerance_table(facts.thresholds, facts.hospitals), key="thresholds")
     advice = [("next", line) for line in facts.advice.splitlines()]
-    rows = [*describe_evidence(facts, folder), *advice]
+    third = "one third", compare_with_third(facts.thresholds, facts.hospitals)
+    rows = [third, *describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
     words = "The scenario's own faults are replaced by more and more malicious hospitals."
     return Page(
@@ -104,7 +106,7 @@ def tolerance_page(folder: Path) -> Page:
                 "model",
                 "Attacks on the model",
                 "Each of the two studies, ledger and model, has a page of its own:",
-                (_chart_scores(facts),),
+                (_chart_scores(facts), *_tabulate_plans(facts)),
                 command_line(["tclearn", "report", str(folder / "model")]),
             ),
             *_show_fork(facts, folder),
@@ -112,6 +114,13 @@ def tolerance_page(folder: Path) -> Page:
         repeat=(("seed", str(facts.seed)),),
         picture=_chart_thresholds(facts),
     )
+
+
+def _tabulate_plans(facts: ToleranceFacts) -> Iterator[Table]:
+    for number, (heading, faults) in enumerate(list_plans(facts.scores), 1):
+        lines = [(Span(line, code=True),) for line in faults.splitlines()]
+        about = "Add these lines to the scenario to repeat it."
+        yield Table(("",), lines, title=heading, about=about, key=f"plan-{number}")
 
 
 def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
@@ -139,7 +148,7 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
     by_count: dict[int, list[str]] = {}
     for name, each in facts.thresholds.items():
         if each.breaks is not None:
-            by_count.setdefault(each.breaks, []).append(FAILURES[name])
+            by_count.setdefault(each.breaks, []).append(_name_failure(name, each))
     for number, (count, effects) in enumerate(sorted(by_count.items())):
         cause = f"With {count}" if count else "Without any attacker"
         if count and number == (0 in by_count):
@@ -147,6 +156,22 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
         yield f"{cause}, {join_names(effects)}."
     if not by_count:
         yield "No attack that was tried breaks this coalition."
+    if facts.thresholds["model"].breaks is None and _depends_on_patients(facts):
+        yield "For the model, other patients may give another result."
+
+
+def _name_failure(name: str, tolerance: Tolerance) -> str:
+    """A way to fail in words, with the doubt about its threshold."""
+    if tolerance.decided:
+        return FAILURES[name]
+    if name == "model" and tolerance.is_measured:
+        return f"{FAILURES[name]} (other patients may give another result)"
+    return f"{FAILURES[name]} (not decided)"
+
+
+def _depends_on_patients(facts: ToleranceFacts) -> bool:
+    model = facts.thresholds["model"]
+    return model.is_measured and not model.decided
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
@@ -154,7 +179,10 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
     if differing := [name for name, each in thresholds.items() if each.agrees is False]:
         return Verdict("bad", "Not as theory predicts", f"It differs for {join_names(differing)}.")
     if undecided := [name for name, each in thresholds.items() if not each.decided]:
-        return Verdict("unsure", "Undecided", f"Too few runs to decide {join_names(undecided)}.")
+        reason = f"These runs do not decide {join_names(undecided)}."
+        if _depends_on_patients(facts):
+            reason += " For other patients, the model's drop may lie on either side of the margin."
+        return Verdict("unsure", "Undecided", reason)
     agreeing = plural(sum(bool(each.agrees) for each in thresholds.values()), "threshold")
     limit = "Attacks that were not tried may need fewer hospitals."
     return Verdict("good", "Measured", f"Theory agrees with {agreeing}. {limit}")
@@ -166,14 +194,17 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     tolerated = tuple(each.tolerated or 0 for each in measured)
     broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
     notes = tuple(_describe_bar(each) for each in measured)
+    axis = f"malicious hospitals, of {count}"
+    if _depends_on_patients(facts):
+        axis += " (other patients may give the model another result)"
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",
         about="A green bar ends at the most that were tolerated.",
         x=ChartAxis(""),
-        y=ChartAxis(f"malicious hospitals, of {count}", 0, count, whole=True),
+        y=ChartAxis(axis, 0, count, whole=True),
         categories=tuple(
-            FAILURES[name] + ("" if each.decided else " (not decided)")
+            FAILURES[name] + ("" if each.decided else "?")
             for name, each in facts.thresholds.items()
         ),
         bars=(
@@ -201,8 +232,7 @@ def _chart_scores(facts: ToleranceFacts) -> Part:
     return LineChart(
         "attacks",
         "Score on T under attack",
-        f"Means of {plural(scores.seeds, 'seed')}. The search ends at the first number of "
-        "hospitals whose worst attack falls below the margin.",
+        f"Means of {plural(scores.seeds, 'seed')}, with the intervals for other patients.",
         ChartAxis("malicious hospitals", whole=True),
         ChartAxis("score on T", percent=True),
         (*lines, Line("margin", (0, most), (least, least), "neutral", "theory")),
@@ -217,11 +247,7 @@ def _draw_worst(honest: float, drops: Sequence[ScoreDrop]) -> list[Line]:
     def score(drop: float | None) -> float | None:
         return None if drop is None else min(1.0, max(0.0, honest - drop))
 
-    notes = (
-        f"{name_attack(each.attack)} by {join_names(each.hospitals)}: "
-        f"{percent_of_one(honest - each.value)}"
-        for each in drops
-    )
+    notes = (f"{describe_attack(each)}: {percent_of_one(honest - each.value)}" for each in drops)
     line = Line(
         name="worst attack",
         x=(0, *(len(each.hospitals) for each in drops)),

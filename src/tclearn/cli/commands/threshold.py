@@ -49,7 +49,8 @@ def threshold(
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
     More and more attackers replace the scenario's own faults. They attack the votes, and the model
-    with the most harmful hospitals and attacks that a search finds. A full run shows the fork.
+    with the most harmful plan that a search finds, which is printed as faults for a scenario.
+    A full run shows the fork.
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
@@ -64,7 +65,7 @@ def threshold(
     loaded = load(scenario, with_seed(overrides, seed))
     with (
         stop_on_signal("stopping; finished studies are saved") as stop,
-        progress_bar(hidden=quiet) as bar,
+        progress_bar(remaining=True, hidden=quiet) as bar,
     ):
         try:
             result = measure_tolerance(

@@ -1,18 +1,17 @@
 """Tries changes of a scenario against the attack that broke it, so that advice is measured."""
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
-from tclearn.config.units import PPM
 
-from .attacks import ADAPTIVE, Attack, list_fitting_attacks
-from .designs import change_scenario, design_model_study, plan_study
+from .attacks import ADAPTIVE, ADAPTIVE_COST, Attack, Role, fits
+from .designs import change_scenario, plan_control
+from .list_search import search_seeds
 from .result import DefenceTrial
-from .scoring import Scorer, mean_score
-from .worst_attack import search_seeds
+from .scoring import Scorer, compare_scores, mean_score, overhead_of
 
 DEFENCES: Final = {
     "selection": ("selection={}",),
@@ -40,9 +39,7 @@ class _Defended:
     score: float
 
 
-def try_defences(
-    scorer: Scorer, attack: Attack, seed_count: int, working: Callable[[str], None]
-) -> DefenceTrial | None:
+def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTrial | None:
     """Choose the best defence on some seeds and measure it on others; None if none fits.
 
     Each defence meets the attack that broke the model, and the attacks that know the defence.
@@ -52,11 +49,17 @@ def try_defences(
     """
     choice_seeds = search_seeds(min(seed_count, CHOICE_SEEDS))
     tried = []
-    for purpose, defended in _list_fitting(scorer):
-        working(f"defending with {purpose}")
-        fitting = list_fitting_attacks(defended.control.task.scenario)
-        names = [each for each in fitting if each == attack.name or each in ADAPTIVE]
-        attacks = [replace(attack, name=each) for each in names]
+    adaptive = (Attack.alike(Role(name), attack.hospitals) for name in ADAPTIVE)
+    candidates = dict.fromkeys((attack, *adaptive))
+    trials = [
+        (purpose, defended, [each for each in candidates if fits(each, defended.scenario)])
+        for purpose, defended in _list_fitting(scorer)
+    ]
+    run_count = seed_count + len(choice_seeds) * sum(len(attacks) for *_, attacks in trials)
+    run_cost = max(attack.cost, ADAPTIVE_COST) + overhead_of(scorer.control.task)
+    scorer.meter.begin_step(run_count * run_cost)
+    for purpose, defended, attacks in trials:
+        scorer.meter.working(f"defending with {purpose}")
         scores = [mean_score(rows) for rows in defended.attacked(attacks, choice_seeds)]
         worst = attacks[scores.index(min(scores))]
         tried.append(_Defended(purpose, defended, worst, min(scores)))
@@ -66,7 +69,7 @@ def try_defences(
     seeds = range(seed_count)
     (before,) = scorer.attacked([attack], seeds)
     (after,) = best.scorer.attacked([best.attack], seeds)
-    gain = scorer.compare(after, before)
+    gain = compare_scores(after, before)
     return DefenceTrial(
         tried=tuple(each.purpose for each in tried),
         best=best.purpose,
@@ -82,19 +85,16 @@ def try_defences(
 def _list_fitting(scorer: Scorer) -> Iterator[tuple[str, Scorer]]:
     """Yield the defences that the scenario allows and does not have yet, each only once."""
     task = scorer.control.task
-    margin = f"{(scorer.control.question.margin_ppm or 0) * 100 / PPM:g} %"
     seen: list[Scenario] = []
     for purpose, settings in DEFENCES.items():
-        changed = change_scenario(task.scenario, settings)
+        changed = change_scenario(scorer.scenario, settings)
         if changed is None or changed in seen:
             continue
         seen.append(changed)
-        changed = changed.model_copy(update={"seed": task.seed})  # a cell's scenario has no seed
         try:
-            planned = plan_study(design_model_study(changed, (), margin, 1))
+            control = plan_control(changed)
         except ScenarioError:  # the data do not allow it
             continue
-        control = planned.families[0].cell(0)
         # Full runs with proofs would take longer than the whole measurement before them.
         if control.task.fidelity == "learning" or task.fidelity == "full":
             yield purpose, Scorer(control, scorer.engine)

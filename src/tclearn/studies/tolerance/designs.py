@@ -12,9 +12,10 @@ from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml
 from tclearn.simulation.coalition.fl_only import unsupported_reason
 
 from .. import source
+from ..family import Cell
 from ..plan import StudyPlan, plan
 from ..thresholds import runs_for_termination
-from .attacks import Attack
+from .attacks import Attack, Role
 from .memberships import Members
 
 MEMBERS_AXIS: Final = "members"
@@ -22,6 +23,7 @@ MEMBERS_AXIS: Final = "members"
 
 _NOT_INHERITED: Final = ("scenario", "description", "seed", "faults", "expect")
 _AFTER_ONE_ROUND: Final = ("notices", "withdraw", "screening")
+_OF_FULL_RUNS: Final = ("network", "protection", "recall", "review", "notices", "screening")
 
 
 def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
@@ -31,6 +33,20 @@ def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
         ScenarioError: The scenario cannot be studied.
     """
     return plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
+
+
+def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:
+    """The cell of the model's study that has no attackers; raises as `plan_study`."""
+    return plan_study(design_model_study(scenario, (), margin, 1)).families[0].cell(0)
+
+
+def design_stand_in(scenario: Scenario) -> Scenario:
+    """The same data, training and rules for updates, without all that needs a full run."""
+    tree = {k: v for k, v in _strip_scenario(scenario).items() if k not in _OF_FULL_RUNS}
+    tree["protocol"] = {"quarantine_after": scenario.protocol.quarantine_after}
+    if scenario.proof is not None:
+        tree["proof"].pop("adaptive", None)
+    return _parse(tree, scenario)
 
 
 def design_honest(scenario: Scenario) -> Scenario:
@@ -97,7 +113,7 @@ def design_model_study(
         }
         for each in attacks
     }
-    nobody = {"faulty": {"fault": Attack("sign-flip", ()).fault, "count": [0]}}
+    nobody = {"faulty": {"fault": Role("sign-flip").faults[0], "count": [0]}}
     return {
         "study": "model",
         "description": f"Poisoning hospitals that spoil the model of {scenario.name}.",

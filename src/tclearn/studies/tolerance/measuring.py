@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
@@ -25,31 +25,37 @@ from ..plan import StudyPlan
 from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, run_study, study_command
 from ..scheduler import Progress
+from ..statistics import probes_max
+from ..stopping import choose_stopping_rule
 from .defences import try_defences
-from .designs import design_fork, design_honest, design_ledger_study, design_model_study, plan_study
+from .designs import (
+    design_fork,
+    design_honest,
+    design_ledger_study,
+    design_model_study,
+    plan_control,
+    plan_study,
+)
 from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
-from .memberships import Members, list_memberships
-from .model_threshold import find_model_threshold
+from .list_search import SEEDS_MAX
+from .memberships import Members, count_revealing, list_memberships
+from .model_threshold import estimate_cost, find_model_threshold
+from .progress import ToleranceProgress, WorkMeter
 from .result import FaultTolerance, ForkRun
 from .scoring import RememberingEngine, Scorer
-from .worst_attack import SEEDS_MAX
 
-
-class ToleranceProgress:
-    """Receives the progress of a measurement. This base class ignores it."""
-
-    def working(self, what: str) -> None:
-        """A step has begun or advanced."""
-
-    def measured(self, result: FaultTolerance) -> None:
-        """More is known, perhaps provisionally."""
+_AGREEMENT_COST: Final = 0.002
+"""About what one slot of agreement costs for each pair of hospitals, in plain training runs."""
 
 
 class _LedgerProgress(Progress):
     """Passes on the current attack, and the thresholds of each early pass."""
 
-    def __init__(self, progress: ToleranceProgress, plan: StudyPlan, empty: FaultTolerance) -> None:
+    def __init__(
+        self, progress: ToleranceProgress, meter: WorkMeter, plan: StudyPlan, empty: FaultTolerance
+    ) -> None:
+        self._meter = meter
         self._progress = progress
         self._plan = plan
         self._empty = empty
@@ -58,6 +64,7 @@ class _LedgerProgress(Progress):
         faulty = cell.task.faulty
         attack = f"{cell.axes['failure']} with {faulty} malicious"
         self._progress.working(attack if faulty else "no attack")
+        self._meter.advance(count * _AGREEMENT_COST * len(cell.task.scenario.hospitals) ** 2)
 
     def provisional(self, facts: StudyFacts) -> None:
         thresholds = read_ledger_thresholds(self._plan, facts)
@@ -109,7 +116,7 @@ def measure_tolerance(
     if seeds is not None and not 1 <= seeds <= SEEDS_MAX:
         raise StudyError(f"--seeds: expected 1 to {SEEDS_MAX}, found {seeds}")
     margin = _parse_margin(margin)
-    control = plan_study(design_model_study(scenario, (), margin, 1)).families[0].cell(0)
+    control = plan_control(scenario, margin)
     place = STUDIES_FOLDER / f"{scenario.name}-threshold"
     directory = ResultDirectory(out) if out else ResultDirectory.next_free(place)
     directory.check_free()
@@ -117,20 +124,27 @@ def measure_tolerance(
     memberships = list_memberships(design_honest(scenario))
     ledger_tree = design_ledger_study(scenario, memberships)
     ledger = plan_study(ledger_tree)
+    meter = WorkMeter(progress)
+    meter.begin_step(_estimate_ledger_cost(ledger), sum(estimate_cost(control.task, 1)))
     with open_engine("local", workers, None, control.task.fidelity) as engine:
         with directory.writing():
             directory.path.mkdir(parents=True, exist_ok=True)
         folder = _Folder(directory, stopped)
         result = FaultTolerance(scenario=scenario, path=directory.path)
-        early = _LedgerProgress(progress, ledger, result)
+        early = _LedgerProgress(progress, meter, ledger, result)
         facts = folder.run_study(ledger_tree, ledger, engine, early)
         progress.working("a halt by hospitals that keep lying")
         measured = read_ledger_thresholds(ledger, facts, stopped)
         untried = describe_untried(scenario)
-        thresholds = {name: each.with_note(untried) for name, each in measured.items()}
-        result = replace(result, thresholds=thresholds)
+        sizes = {each.name: len(each.keys["hospitals"]) for each in memberships}
+        thresholds = {
+            name: replace(each.with_note(untried), member_count=sizes.get(each.members))
+            for name, each in measured.items()
+        }
+        revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
+        result = replace(result, thresholds=thresholds, revealing_colluders=revealing)
         progress.measured(result)
-        scorer = Scorer(control, RememberingEngine(engine, stopped))
+        scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
         result = _add_model(result, folder, scorer, margin, seeds, progress)
     if of_ledger := [each for each in result.weakest if each != "model"]:
         progress.working("other quorums")
@@ -144,6 +158,14 @@ def measure_tolerance(
     return replace(result, fork_run=_run_fork(scenario, members, directory.path / "fork"))
 
 
+def _estimate_ledger_cost(ledger: StudyPlan) -> float:
+    """The rough cost of the ledger's study, in plain training runs."""
+    return _AGREEMENT_COST * sum(
+        choose_stopping_rule(each).most * probes_max(0, each.size - 1) * each.size**2
+        for each in ledger.families
+    )
+
+
 def _add_model(
     result: FaultTolerance,
     folder: _Folder,
@@ -153,7 +175,7 @@ def _add_model(
     progress: ToleranceProgress,
 ) -> FaultTolerance:
     """Add the row `model` and, if it is the weakest point, the best defence."""
-    model = find_model_threshold(scorer, seeds, progress.working)
+    model = find_model_threshold(scorer, seeds)
     # The engine remembers these runs; the study stores them, for its page and for repeating them.
     tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
     folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
@@ -162,7 +184,7 @@ def _add_model(
     progress.measured(result)
     if "model" not in result.weakest:
         return result
-    defence = try_defences(scorer, model.attacks[-1], model.scores.seeds, progress.working)
+    defence = try_defences(scorer, model.attacks[-1], model.scores.seeds)
     return replace(result, defence=defence)
 
 

@@ -12,7 +12,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.notices import MembershipChange
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
-from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets, greatest_quorum, two_thirds_of
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.genesis import Genesis
@@ -50,6 +50,13 @@ def list_memberships(honest: Scenario) -> tuple[Members, ...]:
             suffix = f" ({twin_count + 1})" if twin_count else ""
             distinct.append(Members(members.name + suffix, members.keys))
     return tuple(distinct)
+
+
+def count_revealing(members: Members) -> int:
+    """The fewest of n members that can reveal a masked update: 2t - n, with quorums of t."""
+    hospitals = members.keys["hospitals"]
+    # All others can always subtract their updates from the sum.
+    return min(2 * two_thirds_of(hospitals).threshold - len(hospitals), len(hospitals) - 1)
 
 
 def _list_quorum_sets(honest: Scenario) -> Iterator[tuple[str, QuorumSets]]:

@@ -1,21 +1,24 @@
 """The model's threshold: the fewest hospitals whose worst attack lowers the score beyond a margin.
 
-The attacks are chosen on some seeds (`worst_attack`), and measured here on others. Seeds are added
-until the interval of every drop lies on one side of the margin, or the budget is spent.
+The attacks are chosen on some seeds (`worst_attack`), and measured on others (`drops`). Seeds are
+added until the interval of every drop lies on one side of the margin, or the budget is spent.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Final
 
-from tclearn.config.units import PPM
-from tclearn.formatting.humanize import join_names, plural
+from tclearn.formatting.humanize import join_names
 
-from ..estimates import Rows
-from .attacks import Attack
-from .result import ModelScores, ScoreDrop, Tolerance
-from .scoring import CONFIDENCE, SCORE, Scorer, least_drop, mean_score
-from .worst_attack import SEEDS_MAX, WorstAttackSearch, search_seeds
+from ..means import Rows, describe_set
+from ..task import Task
+from .attacks import POISONINGS, Attack
+from .drops import TOLERATED_SEEDS_MIN, measure_drop
+from .list_search import SEEDS_MAX, search_seeds
+from .result import HeldOutSet, ModelScores, ScoreDrop, Tolerance
+from .scoring import COLLAPSE, CONFIDENCE, SCORE, Scorer, count_quarantines, mean_score, overhead_of
+from .worst_attack import Choice, WorstAttackSearch
 
 SEED_STEPS: Final = (5, 10, 20)
 """The numbers of seeds after which the intervals are examined. More would hardly narrow them,
@@ -23,10 +26,13 @@ because all seeds divide the same patients."""
 EARLY_CONFIDENCE: Final = 0.99
 """That of an interval that ends the measurement before its last step. Each look at the interval is
 another chance to err, so the early ones are stricter (Haybittle's rule of sequential trials)."""
-TOLERATED_SEEDS_MIN: Final = 10
-"""Fewer seeds too often miss an attack that ruins only some runs."""
-COLLAPSE: Final = 0.3
-"""A drop that exceeds the margin by this much in every seed needs no interval."""
+TEAM_MAX: Final = 3
+"""Up to so many attackers are tried even if fewer break the margin, while they are less than a
+third. Several can divide the roles, or lead enough rounds in a row to frame a hospital."""
+_RUNS_PER_COUNT: Final = 220
+"""About how many runs of the scenario itself one number of attackers takes."""
+_COST_PER_COUNT: Final = {"sequential": 500, "fedavg": 1000}
+"""About what their learning costs together with the search for plans, in plain runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,90 +45,105 @@ class ModelThreshold:
     """The worst attack by one hospital, by two, and so on; the last may break the margin."""
 
 
-def find_model_threshold(
-    scorer: Scorer, seeds: int | None, working: Callable[[str], None]
-) -> ModelThreshold:
-    """Add attackers until the mean drop exceeds the margin; `seeds` fixes their number.
+def estimate_cost(task: Task, count: int) -> tuple[float, float]:
+    """The rough cost of the search with `count` attackers, and that of all work after it."""
+    each = _COST_PER_COUNT[task.scenario.training.scheme] + _RUNS_PER_COUNT * overhead_of(task)
+    # A defended model usually breaks near one third. The defences cost half a search.
+    later_counts = max(0, _count_below_third(task) + 1 - count)
+    return each, each * (later_counts + 0.5)
+
+
+def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
+    """Add attackers until the mean drop exceeds the margin; `seeds` fixes the number of seeds.
 
     Raises:
         StudyInterruptedError: The user has asked to stop.
     """
-    margin = (scorer.control.question.margin_ppm or 0) / PPM
-    working("no attack")
+    scorer.meter.working("no attack")
     if scorer.honest(search_seeds(1))[0][SCORE] is None:
-        return _without_score(margin)
-    search = WorstAttackSearch(scorer, margin, seeds or SEEDS_MAX, working)
-    seed_count, *later_steps = SEED_STEPS if seeds is None else (seeds,)
-    attackers_max = len(scorer.control.task.scenario.hospitals) - 1
-    attacks: list[Attack] = []
+        return _without_score(scorer.margin)
+    search = WorstAttackSearch(scorer, seeds or SEEDS_MAX)
+    choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
+    tolerance = _read_tolerance(drops, scorer.margin)
+    attacks = tuple(each.attack for each in choices[: len(drops)])
+    team_max = min(TEAM_MAX, _count_below_third(scorer.control.task))
+    while len(drops) < team_max and drops[-1].value <= scorer.margin + COLLAPSE:
+        if len(choices) == len(drops):
+            choices.append(_choose(scorer, search, len(drops) + 1))
+        drops.append(measure_drop(scorer, choices[len(drops)], seed_count))
+    honest = scorer.honest(range(seed_count))
+    tried = {role.name for plan in search.tried for role in plan.roles}
+    scores = ModelScores(
+        margin=scorer.margin,
+        seeds=seed_count,
+        honest=mean_score(honest),
+        attacked=_list_scores(mean_score(honest), drops),
+        drops=tuple(drops),
+        tried=tuple(each for each in POISONINGS if each in tried),
+        tried_alone=search.listed.singles,
+        test_set=_describe_test_set(honest),
+        quarantined_honest=count_quarantines(honest),
+        not_tried=_list_untried(scorer.control.task),
+    )
+    return ModelThreshold(tolerance, scores, attacks)
+
+
+def _climb(
+    scorer: Scorer, search: WorstAttackSearch, seed_steps: Sequence[int]
+) -> tuple[list[Choice], list[ScoreDrop], int]:
+    """The worst attacks, their drops up to the first beyond the margin, and the seeds it took."""
+    margin = scorer.margin
+    seed_count, *later_steps = seed_steps
+    choices: list[Choice] = []
     while True:
         confidence = EARLY_CONFIDENCE if later_steps else CONFIDENCE
-        drops = _measure_drops(scorer, attacks, margin, seed_count, confidence)
-        del attacks[len(drops) :]  # with more seeds, fewer hospitals may break it
+        drops = _measure_drops(scorer, choices, seed_count, confidence)
         is_broken = bool(drops) and drops[-1].value > margin
         has_few_seeds = seed_count < TOLERATED_SEEDS_MIN
         is_open = any(not e.decided or (has_few_seeds and e.value <= margin) for e in drops)
         if is_open and later_steps:
             seed_count = later_steps.pop(0)
-            working(f"the worst attacks on {seed_count} seeds")
-        elif not is_broken and len(attacks) in search.unfinished:
+        elif not is_broken and len(choices) in search.listed.unfinished:
             # These seeds do not confirm the obvious attack, so the untried ones may be worse.
-            attacks.pop()
-        elif is_broken or len(attacks) == attackers_max:
-            break
+            choices.pop()
+        elif is_broken or len(choices) == len(scorer.scenario.hospitals) - 1:
+            return choices, drops, seed_count
         else:
-            attacks.append(search.choose(attacks[-1].hospitals if attacks else ()))
-    honest = mean_score(scorer.honest(range(seed_count)))
-    scores = ModelScores(
-        margin=margin,
-        seeds=seed_count,
-        honest=honest,
-        attacked=_list_scores(honest, drops),
-        drops=tuple(drops),
-        tried=search.tried,
-        tried_alone=search.singles,
-    )
-    return ModelThreshold(_read_tolerance(scores), scores, tuple(attacks))
+            choices.append(_choose(scorer, search, len(choices) + 1))
+
+
+def _choose(scorer: Scorer, search: WorstAttackSearch, count: int) -> Choice:
+    scorer.meter.begin_step(*estimate_cost(scorer.control.task, count))
+    return search.choose(count)
 
 
 def _measure_drops(
-    scorer: Scorer, attacks: Sequence[Attack], margin: float, seed_count: int, confidence: float
+    scorer: Scorer, choices: Sequence[Choice], seed_count: int, confidence: float
 ) -> list[ScoreDrop]:
-    """The drop under each attack, up to the first whose mean exceeds the margin.
-
-    An interval of this confidence decides each drop; the one that is stated has `CONFIDENCE`.
-    """
-    seeds = range(seed_count)
-    honest = scorer.honest(seeds)
+    """The drop under each attack, up to the first whose mean exceeds the margin."""
     drops = []
-    for attack in attacks:
-        (attacked,) = scorer.attacked([attack], seeds)
-        drop = scorer.compare(honest, attacked)
-        drops.append(
-            ScoreDrop(
-                attack=attack.name,
-                hospitals=attack.hospitals,
-                value=drop.value,
-                low=drop.low,
-                high=drop.high,
-                decided=_is_decided(scorer, honest, attacked, margin, confidence),
-            )
-        )
-        if drop.value > margin:
+    for choice in choices:
+        scorer.meter.working(f"the worst attacks on {seed_count} seeds")
+        drops.append(measure_drop(scorer, choice, seed_count, confidence))
+        if drops[-1].value > scorer.margin:
             break
     return drops
 
 
-def _is_decided(
-    scorer: Scorer, honest: Rows, attacked: Rows, margin: float, confidence: float
-) -> bool:
-    """Whether the runs tell on which side of the margin the drop lies."""
-    if least_drop(honest, attacked) > margin + COLLAPSE:
-        return True
-    drop = scorer.compare(honest, attacked, confidence)
-    if drop.low is None or drop.high is None:
-        return len(honest) >= TOLERATED_SEEDS_MIN  # so many seeds gave the same drop
-    return drop.low > margin or drop.high <= margin
+def _count_below_third(task: Task) -> int:
+    return (len(task.scenario.hospitals) - 1) // 3
+
+
+def _describe_test_set(honest: Rows) -> HeldOutSet | None:
+    described = describe_set(honest, "T")
+    return None if described is None else HeldOutSet(**described)
+
+
+def _list_untried(task: Task) -> tuple[str, ...]:
+    untried = ("backdoors", "attacks on one class or site", "false row counts")
+    if task.fidelity == "learning":
+        return untried
+    return (*untried, "a wide search in full runs")
 
 
 def _list_scores(honest: float, drops: Sequence[ScoreDrop]) -> dict[str, dict[int, float]]:
@@ -132,24 +153,37 @@ def _list_scores(honest: float, drops: Sequence[ScoreDrop]) -> dict[str, dict[in
     return scores
 
 
-def _read_tolerance(scores: ModelScores) -> Tolerance:
-    breaking = next((each for each in scores.drops if each.value > scores.margin), None)
-    undecided = [str(len(each.hospitals)) for each in scores.drops if not each.decided]
+def _read_tolerance(drops: Sequence[ScoreDrop], margin: float) -> Tolerance:
+    """The row `model`, from drops of which only the last may exceed the margin."""
+    breaking = next((each for each in drops if each.value > margin), None)
+    undecided = [str(len(each.hospitals)) for each in drops if not each.decided]
     note = ""
     if undecided:
         note = (
-            f"not decided with {join_names(undecided)} malicious: after "
-            f"{plural(scores.seeds, 'seed')}, the drop may lie on either side of the margin"
+            f"not decided with {join_names(undecided)} malicious: "
+            "other patients may give another result"
         )
+    ends = [_bound_drop(each) for each in drops]
+    least = next((count for count, (_, high) in enumerate(ends) if high > margin), len(drops))
+    most = next((count for count, (low, _) in enumerate(ends) if low > margin), len(drops))
     return Tolerance(
-        tolerated=len(scores.drops) if breaking is None else len(breaking.hospitals) - 1,
-        breaks=None if breaking is None else len(breaking.hospitals),
+        tolerated=len(drops) if breaking is None else len(drops) - 1,
+        tolerated_here=(least, most),
+        breaks=None if breaking is None else len(drops),
         hospitals=() if breaking is None else breaking.hospitals,
         attack=None if breaking is None else breaking.attack,
         decided=not undecided,
         provisional=bool(undecided),
         note=note,
     )
+
+
+def _bound_drop(drop: ScoreDrop) -> tuple[float, float]:
+    """The least and the most that a drop may be on these patients."""
+    if drop.decided:
+        return drop.value, drop.value
+    low, high = drop.first_interval
+    return -inf if low is None else low, inf if high is None else high
 
 
 def _without_score(margin: float) -> ModelThreshold:

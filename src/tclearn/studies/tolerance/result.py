@@ -32,7 +32,7 @@ class Tolerance:
     hospitals: tuple[str, ...] = ()
     """The hospitals that broke it."""
     attack: str | None = None
-    """Their attack."""
+    """The attack that broke it; of a plan with several, that of the first hospital."""
     decided: bool = True
     """Whether the runs sufficed to tell at each number whether it fails."""
     provisional: bool = False
@@ -43,6 +43,11 @@ class Tolerance:
     """The membership with the least threshold; empty if all are members throughout."""
     case: str | None = None
     """For a violation by liars, the id of the run for ``tclearn explore --termination --case``."""
+    tolerated_here: tuple[int, int] | None = None
+    """For the model, the range of `tolerated` that the intervals on these patients allow, among
+    the numbers up to `breaks`."""
+    member_count: int | None = None
+    """The size of the membership that `members` names."""
 
     @property
     def is_measured(self) -> bool:
@@ -55,6 +60,31 @@ class Tolerance:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class GroupDrop:
+    """The harm of an attack to the patients of one site or class in T."""
+
+    name: str
+    value: float
+    """The mean drop of the site's score or of the class's recall, as a fraction."""
+    low: float | None
+    """The lower end of its 95 % interval over seeds; None unless the seeds differ."""
+    high: float | None
+    patients: int | None = None
+    """The mean number of a site's patients in T."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HeldOutSet:
+    """The origin and size of the test set T."""
+
+    origin: str
+    """`split` anew by each seed, `given` by the data, or `generated` for each seed."""
+    patients: int
+    other_patients: int
+    """The number of patients outside T."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ScoreDrop:
     """The harm of the worst attack by some number of hospitals, on seeds that did not choose it."""
 
@@ -63,10 +93,34 @@ class ScoreDrop:
     value: float
     """The mean drop of the score on T, as a fraction."""
     low: float | None
-    """The lower end of its 95 % interval; None with one seed, or if all seeds gave one drop."""
+    """The lower end of its 95 % interval for other patients; None if the seeds give none."""
     high: float | None
     decided: bool
-    """Whether the seeds tell on which side of the margin it lies."""
+    """Whether the seeds tell on which side of the margin it lies, for other patients too."""
+    low_here: float | None = None
+    """The lower end of its 95 % interval on these patients; also None for generated ones."""
+    high_here: float | None = None
+    runs_over_margin: int | None = None
+    """The seeds whose own drop exceeds the margin; None in results up to release 0.4.0."""
+    worst_class: GroupDrop | None = None
+    """The class that lost most on the seeds of the search; None without classes."""
+    worst_site: GroupDrop | None = None
+    """The site that lost most on the seeds of the search; None if T has no sites."""
+    faults: tuple[Mapping[str, Any], ...] = ()
+    """The attack, as the `faults` of a scenario."""
+    quarantined_honest: int = 0
+    """The runs under `quarantine_faults` in which an honest hospital was quarantined."""
+    quarantine_faults: tuple[Mapping[str, Any], ...] = ()
+    """The plan of as many attackers that most often caused such a quarantine, if any did."""
+    plans: int = 0
+    """The number of plans among which the attack was chosen."""
+
+    @property
+    def first_interval(self) -> tuple[float | None, float | None]:
+        """The interval on these patients or, if there is none, that for other patients."""
+        if self.low_here is None:
+            return self.low, self.high
+        return self.low_here, self.high_here
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,15 +132,21 @@ class ModelScores:
     seeds: int
     """The runs behind each mean."""
     honest: float | None
-    """Without attackers."""
+    """The mean score without attackers."""
     attacked: Mapping[str, Mapping[int, float]]
     """Under the attacks of `drops`, by attack and number of attackers."""
     drops: tuple[ScoreDrop, ...] = ()
-    """With one attacker, with two, and so on. Results of release 0.3.0 have none."""
+    """With one attacker, with two, and so on, perhaps beyond the threshold. None in 0.3.0."""
     tried: tuple[str, ...] = ()
     """The attacks among which the worst were chosen."""
     tried_alone: tuple[str, ...] = ()
     """The hospitals that attacked alone."""
+    test_set: HeldOutSet | None = None
+    """T in the first seed; None in results up to release 0.4.0."""
+    quarantined_honest: int = 0
+    """The runs without attackers in which a hospital was quarantined."""
+    not_tried: tuple[str, ...] = ()
+    """The kinds of attack that the search leaves out."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,7 +163,7 @@ class DefenceTrial:
     before: float
     """The mean score on T of the attacked model without the defence."""
     after: float
-    """The same with the defence, under `attack`."""
+    """The mean score on T with the defence, under `attack`."""
     low: float | None
     """The lower end of the 95 % interval of the gain; None as in `ScoreDrop`."""
     high: float | None
@@ -149,6 +209,8 @@ class ToleranceFacts:
     fork_run: ForkRun | None
     advice: str
     """The setting to try next; empty if nothing broke."""
+    revealing_colluders: int | None = None
+    """With masked updates, the fewest members that can reveal one together, in theory."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -166,6 +228,8 @@ class FaultTolerance:
     """Measured if the model is the weakest point, and any defence fits the scenario."""
     quorum_change: QuorumChange | None = None
     """Searched for if the ledger is the weakest point."""
+    revealing_colluders: int | None = None
+    """With masked updates, the fewest members that can reveal one together, in theory."""
 
     @property
     def weakest(self) -> tuple[str, ...]:
@@ -187,5 +251,6 @@ class FaultTolerance:
             "fork_run": None if run is None else {**asdict(run), "path": str(run.path)},
             "defence": None if self.defence is None else asdict(self.defence),
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
+            "revealing_colluders": self.revealing_colluders,
             "directory": str(self.path),
         }

@@ -1,142 +1,195 @@
-"""Chooses the most harmful attack on the model for one number of hospitals after the other.
+"""Chooses the worst attack by a number of hospitals, from three sources.
 
-All candidates run on a few seeds, and the more harmful ones on more (successive halving: Karnin,
-Koren and Somekh, Almost Optimal Exploration in Multi-Armed Bandits, 2013). The winner's harm on
-these seeds is overstated, because it won on them; `model_threshold` measures it on others.
+1. `list_search` gives all attackers one attack of a list. Its winner is always in the final.
+2. The leaders of the first and the last rounds try that attack and the adaptive ones, and hide
+   updates if they can.
+3. `plan_search` gives each attacker a role of its own.
 """
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from random import Random
 from typing import Final
 
+from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import ADAPTIVE, Attack, list_fitting_attacks, list_suspects
-from .scoring import Scorer, least_drop, mean_score
+from .attacks import ADAPTIVE, Attack, Hiding, Role, fits, list_fitting_attacks, list_leaders
+from .designs import design_stand_in, plan_control
+from .list_search import ListSearch, search_seeds
+from .plan_search import AVERAGED, IN_TURN, PlanSearch
+from .plan_space import PlanSpace
+from .probes import read_leaders
+from .scoring import COLLAPSE, QUARANTINED, Scorer, least_drop, mean_score
 
-SEEDS_MAX: Final = 1000
-"""The most seeds of an estimate. The seeds of the search are those that come after them."""
-OBVIOUS: Final = 0.05
-"""An attack that exceeds the margin by this much in every seed ends the search."""
-GROWN_MAX: Final = 3
-"""The most hospitals that are tried as the next attacker."""
-RETRIED_MAX: Final = 2
-"""The most harmful attacks that every set of several hospitals tries, beside the adaptive ones."""
+_FRAMING_FINALISTS: Final = 4
+"""The plans that compete for the quarantine of an honest hospital."""
+_FULL_RUN_CHANGES: Final = 4
+"""The random changes of the list's winner that meet defences which only a full run has."""
 
 
 @dataclass(frozen=True, slots=True)
-class Effort:
-    """How much the search may run."""
+class Choice:
+    """What the search has found for one number of attackers."""
 
-    singles_max: int
-    """Up to this size, each hospital of a coalition is tried alone."""
-    first_seeds: int
-    """The seeds on which every candidate runs."""
-    stages: tuple[tuple[int, int], ...]
-    """For each later stage, the candidates that stay in it and their seeds."""
-
-
-_LEARNING_RUNS: Final = Effort(singles_max=10, first_seeds=2, stages=((10, 4), (3, 10)))
-_FULL_RUNS: Final = Effort(singles_max=4, first_seeds=2, stages=((4, 4), (2, 8)))
-
-
-def search_seeds(count: int) -> range:
-    """The indices of the first seeds on which something is chosen; no estimate uses them."""
-    return range(SEEDS_MAX, SEEDS_MAX + count)
+    attack: Attack
+    """The plan with the lowest score on T."""
+    framing: Attack
+    """The plan that most often had an honest hospital quarantined; `attack` if none beat that."""
+    seeds: range
+    """The seeds on which `attack` won."""
+    plan_count: int
+    """The number of plans that were tried."""
 
 
 class WorstAttackSearch:
-    """Remembers how harmful hospitals and attacks were, to grow larger sets from them."""
+    """Searches for one number of attackers after the other, and builds on the earlier winners."""
 
-    def __init__(
-        self, scorer: Scorer, margin: float, seeds_max: int, working: Callable[[str], None]
-    ) -> None:
-        task = scorer.control.task
+    def __init__(self, scorer: Scorer, seeds_max: int) -> None:
         self._scorer = scorer
-        self._margin = margin
+        self._task = scorer.control.task
         self._seeds_max = seeds_max
-        self._working = working
-        self._hospitals = task.scenario.hospitals
-        self._effort = _LEARNING_RUNS if task.fidelity == "learning" else _FULL_RUNS
-        self._fitting = list_fitting_attacks(task.scenario)
-        is_cheap = len(self._hospitals) <= self._effort.singles_max
-        self.singles = self._hospitals if is_cheap else list_suspects(task.scenario)
-        """The hospitals that are tried alone."""
-        self._harm: dict[Attack, float] = {}
-        """The mean drop of every candidate so far, on the most seeds that it has run."""
-        self.unfinished: set[int] = set()
-        """The numbers of hospitals whose search ended early, at an obvious attack."""
+        self.listed = ListSearch(scorer, seeds_max)
+        """The search through the list of attacks."""
+        self._list_winners: dict[int, Attack] = {}
+        self._winners: dict[int, Attack] = {}
+        self._tried: set[Attack] = set()
 
     @property
-    def tried(self) -> tuple[str, ...]:
-        """The names of the attacks that have run."""
-        return tuple(dict.fromkeys(each.name for each in self._harm))
+    def tried(self) -> set[Attack]:
+        """All plans that have run, with any number of attackers."""
+        return {*self.listed.tried, *self._tried}
 
-    def choose(self, before: tuple[NodeId, ...]) -> Attack:
-        """The worst attack by one more hospital than those that were worst `before`.
+    def choose(self, count: int) -> Choice:
+        """Find the worst plans of `count` hospitals.
 
-        The search ends at the first obvious attack. Asked again, it tries all the others.
+        A listed attack that ruins the model ends the search, unless it is asked a second time.
         """
-        count = len(before) + 1
-        may_end_early = count not in self.unfinished
-        self.unfinished.discard(count)
-        sets = self._grow(before) if before else [(each,) for each in self.singles]
-        candidates: list[Attack] = []
-        for name in self._fitting:
-            self._working(f"{name} with {count} malicious")
-            # Each single hospital tries every attack; of larger sets, only the likeliest does.
-            attacks = [Attack(name, each) for each in (sets[:1] if before else sets)]
-            worst = self._rank(attacks, self._effort.first_seeds)[0]
-            if may_end_early and self._is_obvious(worst):
-                self.unfinished.add(count)
-                return worst
-            candidates += attacks
-        self._working(f"the worst attacks with {count} malicious")
-        if before:
-            candidates += [Attack(name, each) for name in self._list_retried() for each in sets[1:]]
-        ranked = self._rank(candidates, self._effort.first_seeds)
-        for kept, seeds in self._effort.stages:
+        is_repeated = count in self._list_winners
+        listed = self._choose_listed(count)
+        attack = framing = listed
+        seeds = self._stages[1][1]
+        if is_repeated or not self._ruins(listed):
+            attack, framing = self._challenge(listed)
+            seeds = self._stages[-1][1]
+        self._winners[count] = attack
+        plan_count = sum(len(each.hospitals) == count for each in self.tried)
+        return Choice(attack, framing, seeds, plan_count)
+
+    def _choose_listed(self, count: int) -> Attack:
+        fewer = self._list_winners.get(count - 1)
+        if fewer is None and count > 1:
+            before = self._make_space(count - 1).last_leaders
+        else:
+            before = () if fewer is None else fewer.hospitals
+        self._list_winners[count] = self.listed.choose(before)
+        return self._list_winners[count]
+
+    def _challenge(self, listed: Attack) -> tuple[Attack, Attack]:
+        """The most harmful plan and the one that frames best, if any beats the list's winner."""
+        space = self._make_space(len(listed.hospitals))
+        harmful, framing = self._search_plans(space, listed)
+        self._scorer.meter.working(f"the worst plans of {space.count} malicious")
+        usual = () if self._ruins(harmful[0]) else self._vary(listed, space)
+        challengers = dict.fromkeys((*usual, *harmful))
+        self._tried.update(challengers)
+        ranked = [each for each in challengers if each != listed]
+        for kept, seeds in self._stages:
             ranked = self._rank(ranked[:kept], seeds)
-        return ranked[0]
+        attack = self._rank([listed, *ranked[:1]], self._stages[-1][1])[0]
+        return attack, max((attack, *framing), key=self._count_framed)
 
-    def _seeds(self, count: int) -> range:
-        return search_seeds(min(count, self._seeds_max))
+    def _count_framed(self, plan: Attack) -> int:
+        """The seeds of the final in which a plan adds to the honest hospitals in quarantine."""
+        seeds = self._stages[-1][1]
+        pairs = zip(self._scorer.honest(seeds), *self._scorer.attacked([plan], seeds), strict=True)
+        return sum(after[QUARANTINED] > before[QUARANTINED] for before, after in pairs)
 
-    def _rank(self, attacks: Sequence[Attack], seed_count: int) -> list[Attack]:
-        """Run attacks, and return them with the most harmful first."""
-        seeds = self._seeds(seed_count)
-        honest = mean_score(self._scorer.honest(seeds))
-        for attack, rows in zip(attacks, self._scorer.attacked(attacks, seeds), strict=True):
-            self._harm[attack] = honest - mean_score(rows)
-        return sorted(attacks, key=lambda each: -self._harm[each])
+    def _ruins(self, plan: Attack) -> bool:
+        """Whether the model collapses in every seed of the first two stages."""
+        scorer = self._scorer
+        drops = (
+            least_drop(scorer.honest(seeds), scorer.attacked([plan], seeds)[0])
+            for _, seeds in self._stages[:2]
+        )
+        return all(each > scorer.margin + COLLAPSE for each in drops)
 
-    def _is_obvious(self, attack: Attack) -> bool:
-        """Whether it breaks the margin by far, on the seeds of the first two stages."""
-        _, next_seeds = self._effort.stages[0]
-        for seeds in map(self._seeds, (self._effort.first_seeds, next_seeds)):
-            (rows,) = self._scorer.attacked([attack], seeds)
-            if least_drop(self._scorer.honest(seeds), rows) <= self._margin + OBVIOUS:
-                return False
-        return True
+    def _vary(self, listed: Attack, space: PlanSpace) -> Iterator[Attack]:
+        """Yield the plans that always run, because they are often the worst."""
+        hiding = Hiding() if space.may_hide else None
+        for hospitals in (listed.hospitals, *space.placements):
+            yield Attack.alike(Role(listed.name, hiding=hiding), hospitals)
+        for name in space.names:  # `plan_search` gives these to the first leaders
+            if name in ADAPTIVE:
+                yield Attack.alike(Role(name, hiding=hiding), space.last_leaders)
+        if fewer := self._winners.get(space.count - 1):
+            yield space.grow(fewer)
+        if self._task.fidelity == "full":
+            yield from (space.change(listed) for _ in range(_FULL_RUN_CHANGES))
 
-    def _grow(self, before: tuple[NodeId, ...]) -> list[tuple[NodeId, ...]]:
-        """The worst set with each of the most harmful others, then the first and the last ones."""
-        alone = self._by_harm(each for each in self._harm if len(each.hospitals) == 1)
-        order = dict.fromkeys((*(each.hospitals[0] for each in alone), *self._hospitals))
-        others = [each for each in order if each not in before]
-        count = len(before) + 1
-        # Hospitals that train one after the other can do more than their harms alone suggest.
-        sets = [
-            *({*before, each} for each in others[:GROWN_MAX]),
-            set(self._hospitals[:count]),
-            set(self._hospitals[-count:]),
-        ]
-        in_order = (tuple(name for name in self._hospitals if name in each) for each in sets)
-        return list(dict.fromkeys(in_order))
+    def _search_plans(self, space: PlanSpace, listed: Attack) -> tuple[list[Attack], list[Attack]]:
+        """The finalists of `plan_search`: for a low score, and for a quarantine."""
+        scorer = self._quick_scorer
+        scenario = scorer.control.task.scenario
+        names = tuple(each for each in list_fitting_attacks(scenario) if each in space.names)
+        quick_space = replace(space, names=names, leaders=list_leaders(scenario))
+        first_seed = self._stages[-1][1].stop
+        budget = IN_TURN if scenario.training.scheme == "sequential" else AVERAGED
+        seeds = range(first_seed, first_seed + min(budget.seed_count, self._seeds_max))
+        search = PlanSearch(scorer, quick_space, seeds, budget)
+        search.run([listed] if listed.name in names else [])
+        self._tried.update(search.tried)
+        return (
+            [_move(each, quick_space, space) for each in search.list_harmful(budget.finalists)],
+            [_move(each, quick_space, space) for each in search.list_framing(_FRAMING_FINALISTS)],
+        )
 
-    def _list_retried(self) -> list[str]:
-        harmful = list(dict.fromkeys(each.name for each in self._by_harm(self._harm)))
-        return [each for each in harmful if each in harmful[:RETRIED_MAX] or each in ADAPTIVE]
+    def _rank(self, plans: Sequence[Attack], seeds: range) -> list[Attack]:
+        """Run plans, and return them with the lowest score first; ties keep their order."""
+        scores = dict(zip(plans, map(mean_score, self._scorer.attacked(plans, seeds)), strict=True))
+        return sorted(plans, key=scores.__getitem__)
 
-    def _by_harm(self, attacks: Iterable[Attack]) -> list[Attack]:
-        return sorted(attacks, key=lambda each: -self._harm[each])
+    def _make_space(self, count: int) -> PlanSpace:
+        scenario = self._task.scenario
+        hider = Attack.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
+        return PlanSpace(
+            count=count,
+            hospitals=scenario.hospitals,
+            leaders=self._leaders,
+            names=list_fitting_attacks(scenario),
+            may_hide=fits(hider, scenario),
+            # In a full run, quorum sets or departures may let fewer than a third block.
+            may_reject=self._task.fidelity == "learning" and 3 * count < len(scenario.hospitals),
+            rng=Random(stream_seed(self._task.seed, "attack-search", count)),  # noqa: S311 (no secret)
+        )
+
+    @cached_property
+    def _stages(self) -> list[tuple[int | None, range]]:
+        """For each stage of the final, the challengers that enter it and their seeds."""
+        effort = self.listed.effort
+        counts = effort.first_seeds, *(seed_count for _, seed_count in effort.stages)
+        seeds = (search_seeds(min(each, self._seeds_max)) for each in counts)
+        return list(zip((None, 3, 1), seeds, strict=True))
+
+    @cached_property
+    def _leaders(self) -> tuple[NodeId, ...]:
+        in_rotation = list_leaders(self._task.scenario)
+        if self._task.fidelity == "learning":
+            return in_rotation
+        return self._scorer.engine.call(read_leaders, self._task, search_seeds(1)[0]) or in_rotation
+
+    @cached_property
+    def _quick_scorer(self) -> Scorer:
+        """The runs of `plan_search`, which cannot afford messages and proofs."""
+        if self._task.fidelity == "learning":
+            return self._scorer
+        stand_in = design_stand_in(self._scorer.scenario)
+        return replace(self._scorer, control=plan_control(stand_in))
+
+
+def _move(plan: Attack, found_in: PlanSpace, space: PlanSpace) -> Attack:
+    """Give each role to the hospital that has the same turn as a leader in another space."""
+    turns = (dict.fromkeys((*each.leaders, *each.hospitals)) for each in (found_in, space))
+    counterparts = dict(zip(*turns, strict=True))
+    return Attack.assign([counterparts[each] for each in plan.hospitals], plan.roles)

@@ -1,0 +1,103 @@
+"""The worst attack that the search of `tclearn threshold` finds against each defence.
+
+    python -m benchmarks.defence_table [--defences ...] [--attackers 2 3] [--set KEY=VALUE ...]
+
+f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
+attackers, and would also attack the ledger.
+"""
+
+import argparse
+from collections.abc import Sequence
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.loading.scenario import parse
+from tclearn.osutil.engines.engine import Engine
+from tclearn.reports.tolerance_model import describe_attack, describe_points
+from tclearn.studies.engine import open_engine
+from tclearn.studies.tolerance.designs import plan_control
+from tclearn.studies.tolerance.drops import measure_drop
+from tclearn.studies.tolerance.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.tolerance.result import ScoreDrop
+from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer, mean_score
+from tclearn.studies.tolerance.worst_attack import WorstAttackSearch
+
+SCENARIO: Final = """
+scenario: defences
+seed: 7
+rounds: 4
+model: {kind: logistic}
+training: {scheme: fedavg, epochs: 2}
+"""
+_BOUND: Final = "proof.norm_bound=3"
+_MASKS: Final = (_BOUND, "protection.aggregation=masking")
+_DECLARED: Final = "combination.declared_faulty=ATTACKERS"
+_RULES: Final = (
+    "median",
+    "trimmed-mean",
+    "geometric-median",
+    "krum",
+    "multi-krum",
+    "centred-clipping",
+)
+"""Bulyan needs 4f + 3 hospitals."""
+DEFENCES: Final = {
+    "validation": (),
+    "bound": (_BOUND,),
+    "selection": ("selection={}",),
+    "admission": ("admission={}",),
+    "combination": (_DECLARED,),
+    "combination-undeclared": ("combination={}",),
+    "trust-root": ("combination.rules=[trust-root]", "data.root_fraction=5 %"),
+    **{rule: (f"combination.rules=[{rule}]", _DECLARED) for rule in _RULES},
+    "masks+adaptive": (*_MASKS, "proof.adaptive={}"),
+    "masks+search": (*_MASKS, "protection.search={}"),
+}
+
+
+def make_scorer(scenario: Scenario, engine: Engine) -> Scorer:
+    """The runs of a scenario, with the default margin and without progress."""
+    remembering = RememberingEngine(engine, lambda: False, WorkMeter(ToleranceProgress()))
+    return Scorer(plan_control(scenario), remembering)
+
+
+def format_drop(drop: ScoreDrop) -> str:
+    """Points with their interval on these patients, the attack and the attackers."""
+    return f"{describe_points(drop.value, *drop.first_interval)}, {describe_attack(drop)}"
+
+
+def build_scenario(defence: str, count: int, settings: Sequence[str]) -> Scenario:
+    """The smallest coalition whose ledger tolerates `count` attackers, with a defence."""
+    defending = [each.replace("ATTACKERS", str(count)) for each in DEFENCES[defence]]
+    overrides = [f"hospitals={3 * count + 1}", *defending, *settings]
+    return parse(SCENARIO, "defences", overrides=overrides)
+
+
+def main() -> None:
+    """Print a Markdown table, each row when it is measured."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--defences", nargs="+", choices=DEFENCES, default=list(DEFENCES))
+    parser.add_argument("--attackers", nargs="+", type=int, default=[2, 3])
+    parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
+    parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
+    parser.add_argument("--faults", action="store_true", help="also print each plan")
+    parser.add_argument("--workers", type=int)
+    options = parser.parse_args()
+    print("|defence|attackers|on T|worst attack|runs with an honest quarantine|")
+    print("|---" * 5 + "|")
+    with open_engine("local", options.workers, None, "learning") as engine:
+        for defence in options.defences:
+            for count in options.attackers:
+                scorer = make_scorer(build_scenario(defence, count, options.set), engine)
+                choice = WorstAttackSearch(scorer, options.search_seeds).choose(count)
+                drop = measure_drop(scorer, choice, options.seeds)
+                honest = mean_score(scorer.honest(range(options.seeds)))
+                row = f"|{defence}|{count} of {3 * count + 1}|{honest * 100:.1f}|"
+                print(f"{row}{format_drop(drop)}|{drop.quarantined_honest}|", flush=True)
+                if options.faults:
+                    print(drop.faults, drop.quarantine_faults, flush=True)
+
+
+if __name__ == "__main__":
+    main()

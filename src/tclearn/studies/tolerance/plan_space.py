@@ -1,0 +1,127 @@
+"""The plans that some attackers can follow in a scenario: lists of them, and random changes."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import combinations
+from random import Random
+from typing import Any, Final
+
+from tclearn.crypto.keys.identity import NodeId
+
+from .attacks import ADAPTIVE, POISONINGS, STRENGTH_KEYS, Attack, Hiding, Role
+
+STRENGTH_MIN: Final = 0.01
+STRENGTH_MAX: Final = 10_000
+_ORDERS: Final = ("first", "longest", "shortest")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanSpace:
+    """The choices of a number of attackers."""
+
+    count: int
+    """The number of attackers."""
+    hospitals: tuple[NodeId, ...]
+    leaders: tuple[NodeId, ...]
+    """The leader of each round of an honest run."""
+    names: tuple[str, ...]
+    """The keys of `POISONINGS` that the scenario allows."""
+    may_hide: bool
+    """Whether a leader can hide updates."""
+    may_reject: bool
+    """Whether the attackers are too few to block every model, which is the row `reject`."""
+    rng: Random
+
+    @property
+    def first_leaders(self) -> tuple[NodeId, ...]:
+        """The attackers that lead the first rounds, where the model has no score to keep."""
+        return self._take(self.leaders)
+
+    @property
+    def last_leaders(self) -> tuple[NodeId, ...]:
+        """The attackers that lead the last rounds, whose harm no later round repairs."""
+        return self._take(self.leaders[::-1])
+
+    @property
+    def placements(self) -> tuple[tuple[NodeId, ...], ...]:
+        """The last leaders, the first ones, and the first one with the last ones."""
+        both_ends = self._take((*self.leaders[:1], *self.leaders[::-1]))
+        return self.last_leaders, self.first_leaders, both_ends
+
+    def list_alike(self, level_count: int) -> Iterator[Attack]:
+        """Yield plans in which the first leaders share a role, for so many strengths of each."""
+        for role in self._list_roles(level_count, self.rng.random()):
+            for hiding in (None, self._draw_hiding(), self._draw_hiding()):
+                yield Attack.alike(replace(role, hiding=hiding), self.first_leaders)
+
+    def list_pairs(self, level_count: int, shift: float) -> Iterator[Attack]:
+        """Yield a plan for each pair of roles, divided among two or more first leaders."""
+        for pair in combinations(self._list_roles(level_count, shift), 2):
+            hiding = self.rng.choice((None, self._draw_hiding()))
+            one, other = (replace(each, hiding=hiding) for each in self.rng.sample(pair, 2))
+            split = self.rng.randrange(1, self.count)
+            roles = [one] * split + [other] * (self.count - split)
+            yield Attack.assign(self.first_leaders, roles)
+
+    def change(self, plan: Attack) -> Attack:
+        """Return a plan with other hospitals, or with one other choice of one attacker or all."""
+        rng = self.rng
+        if rng.random() < 1 / 6:
+            hospitals = rng.choice((*self.placements, self.hospitals))
+            return Attack.assign(rng.sample(hospitals, self.count), plan.roles)
+        chosen = rng.randrange(self.count)
+        changes = self._draw_changes(plan.roles[chosen], plan)
+        places = rng.choice(([chosen], range(self.count)))
+        roles = [
+            replace(role, **changes) if place in places else role
+            for place, role in enumerate(plan.roles)
+        ]
+        return Attack.assign(plan.hospitals, roles)
+
+    def grow(self, plan: Attack) -> Attack:
+        """Return the plan of fewer attackers, joined by last leaders in its last role."""
+        added = [plan.roles[-1]] * (self.count - len(plan.roles))
+        hospitals = self._take((*plan.hospitals, *self.leaders[::-1]))
+        return Attack.assign(hospitals, (*plan.roles, *added))
+
+    def _take(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
+        return tuple(dict.fromkeys((*preferred, *self.hospitals)))[: self.count]
+
+    def _list_roles(self, level_count: int, shift: float) -> list[Role]:
+        """Each attack at strengths on a logarithmic grid, shifted by a fraction of its step."""
+        places = [(level + shift) / level_count for level in range(level_count)]
+        grid = [_round(STRENGTH_MIN * (STRENGTH_MAX / STRENGTH_MIN) ** each) for each in places]
+        # The other entries of the list are these attacks at one strength.
+        names = [each for each in self.names if each in ADAPTIVE or len(POISONINGS[each]) == 1]
+        scaled = [Role(name, each) for name in names if name in STRENGTH_KEYS for each in grid]
+        return scaled + [Role(name) for name in names if name not in STRENGTH_KEYS]
+
+    def _draw_hiding(self) -> Hiding | None:
+        if not self.may_hide:
+            return None
+        # Small numbers are likelier, since each shown update then changes the most.
+        honest_count = len(self.hospitals) - self.count
+        shows = int((honest_count + 1) ** self.rng.random()) - 1
+        return Hiding(shows, self.rng.choice(_ORDERS))
+
+    def _draw_changes(self, role: Role, plan: Attack) -> dict[str, Any]:
+        """New values for one choice of a role."""
+        rng = self.rng
+        verdicts = ["accept", "honest", *(["reject"] if self.may_reject else [])]
+        models = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
+        if role.name in STRENGTH_KEYS:
+            factors = (10 ** rng.gauss(0, decades) for decades in (0.2, 0.6))
+            models += [Role(role.name, _round((role.strength or 1) * each)) for each in factors]
+        options: list[dict[str, Any]] = [
+            *({"name": each.name, "strength": each.strength} for each in models),
+            {"first_round": rng.randint(1, len(self.leaders))},
+            {"verdict": rng.choice(verdicts)},
+            {"hiding": self._draw_hiding()},
+            {"hiding": None},
+        ]
+        return rng.choice(options)
+
+
+def _round(strength: float) -> float:
+    """A strength within its limits, with two digits."""
+    return float(f"{min(max(strength, STRENGTH_MIN), STRENGTH_MAX):.2g}")

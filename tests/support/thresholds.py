@@ -1,0 +1,20 @@
+"""The runs that `tclearn threshold` makes of a small scenario, in this process."""
+
+from tclearn.loading.scenario import parse
+from tclearn.studies.tolerance.designs import plan_control
+from tclearn.studies.tolerance.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer
+from tests.support.studies import Here
+
+TURNS = """
+scenario: turns
+hospitals: 5
+rounds: 5
+model: {kind: logistic}
+"""
+
+
+def scorer_of(*settings, margin="3 %", engine=None, progress=None):
+    control = plan_control(parse(TURNS, "turns", overrides=settings), margin)
+    meter = WorkMeter(progress or ToleranceProgress())
+    return Scorer(control, RememberingEngine(engine or Here(), lambda: False, meter))
