@@ -54,16 +54,7 @@ def log_output(replica: Path) -> Output:
         )
         for row in blocks
     ]
-    columns = (
-        "height",
-        "type",
-        "proposer",
-        "content",
-        "accept",
-        "reject",
-        "proposed at",
-        "core hash",
-    )
+    columns = ("height", "type", "proposer", "content", "accept", "proposed", "core hash")
     legend = "'accept' counts the hospitals whose verdict in the block accepts its candidate"
     parts: list[Part] = [Table(columns, rows), "", legend]
     if proven := [row["proof"] for row in blocks if row["proof"]]:
