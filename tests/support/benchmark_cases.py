@@ -64,7 +64,7 @@ CASES = (
     ),
     Case(
         f"real_tasks DATA/ --tasks heart tcga-brca --cases sign-flip {_ONE_ROUND}",
-        "|tcga-brca|selection|sign-flip|1|#|#|# of 1|0|#|VALID|",
+        "| tcga-brca | selection | sign-flip | 1 | # | # | # of 1 | 0 | # | VALID |",
     ),
     Case(
         f"real_tasks DATA/ --tasks hippocampus --cases honest {_ONE_ROUND}"
