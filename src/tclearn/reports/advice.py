@@ -32,18 +32,18 @@ class Advice:
     """A likely cause, and a change that removes it."""
 
     why: str
-    """One sentence."""
+    """The likely cause, in one sentence."""
     settings: tuple[str, ...]
-    """The change, as ``--set`` takes it; empty if no setting is known to help."""
+    """The proposed change, as ``--set`` takes it; empty if no setting is known to help."""
 
     @property
     def options(self) -> str:
-        """The change as options of the command."""
+        """The proposed change as ``--set`` options for the command line."""
         return command_line(word for each in self.settings for word in ("--set", each))
 
 
 def advise(run: RunResult, fault_origins: Sequence[int] = ()) -> list[Advice]:
-    """Explain each invariant that surprised the scenario's author; end with how to expect it.
+    """Explain each unexpected status of an invariant, and then say how to declare it expected.
 
     Args:
         fault_origins: The index of each fault in the scenario's file, which is the one that
@@ -87,7 +87,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
 
 
 def _missing_quorum(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advice]:
-    """Hospitals that stop for good, if they leave a running one without a quorum."""
+    """Yield advice if hospitals that stop for good leave a running one without a quorum."""
     stops = {index: each for index, each in enumerate(scenario.faults) if each.stops}
     stopped = {node for each in stops.values() for node in each.subjects}
     running = frozenset(scenario.founders) - stopped
@@ -168,7 +168,7 @@ def _explain_missed_deadlines(scenario: Scenario) -> Advice:
 
 
 def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
-    """A poisoner whose update enters every average unchecked."""
+    """Yield advice if a poisoner's update enters every average unchecked."""
     poisoners = {each.hospital for each in scenario.faults if isinstance(each, Poison)}
     if not poisoners or scenario.training.scheme != "fedavg":
         return

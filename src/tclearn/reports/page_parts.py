@@ -26,7 +26,7 @@ class Verdict:
     """The headline of a page."""
 
     state: Literal["good", "bad", "unsure", "warning", "none"]
-    """As expected, not as expected, undecided, a warning about the page, or nothing to show."""
+    """The kind of headline: as expected, unexpected, undecided, a warning, or none at all."""
     words: str
     """The headline in a few words."""
     reason: str

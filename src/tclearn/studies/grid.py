@@ -62,7 +62,7 @@ class _Own(Section):
 
 
 class Combination:
-    """One value of each axis: what the cells of a family say, and where they say it."""
+    """The settings that one value of each axis gives, with their places in the study file."""
 
     def __init__(self, file: StudyFile, points: Sequence[Point], read: "Read | None") -> None:
         self._file = file
@@ -88,10 +88,10 @@ class Combination:
         anchor_paths(self._scenario, FILES, file.folder)
 
     def family(self, number: int) -> Family:
-        """Return the family.
+        """Check the combined settings, and return their family of cells.
 
         Raises:
-            ScenarioError: Something in it is faulty.
+            ScenarioError: The scenario, the question or the faults are invalid.
         """
         try:
             scenario = check(self._scenario)
@@ -143,7 +143,7 @@ class Combination:
             raise self._fault(report(self._own, error, grammar())) from None
 
     def _check_learns(self, scenario: Scenario) -> None:
-        """Check that a study of learning alone leaves out nothing that its scenario says."""
+        """Refuse a scenario with features that the fidelity `learning` does not simulate."""
         if self._file.study.fidelity != "learning":
             return
         from tclearn.simulation.coalition.fl_only import unsupported_reason
@@ -204,7 +204,7 @@ class Combination:
     def _code(
         self, scenario: Scenario, faulty: FaultySection | None, question: Question
     ) -> Mapping[str, bytes]:
-        """The files of Python that users wrote for the cells."""
+        """Read the users' Python files that the family's cells need, by their paths."""
         faults = self._list_faults({} if faulty is None else faulty.fault or {})
         attacks = [str(f[key]) for f in faults for key in ("attack", "kind", "file") if key in f]
         try:
@@ -254,7 +254,7 @@ class Combination:
         return tuple(sorted(counts))
 
     def _check_chance(self, section: FaultySection, family: Family) -> None:
-        """Check what draws faulty hospitals, and the fault of all of them."""
+        """Check the settings that draw faulty hospitals at random, and the fault that they get."""
         path: YamlPath = ("faulty",)
         scenario = family.task.scenario
         if section.count != "all":
@@ -271,7 +271,7 @@ class Combination:
         self._check_faults(replace(family, counts=(1,)))
 
     def _around_theory(self, family: Family) -> tuple[int, ...]:
-        """None, and the numbers between which theory has the threshold."""
+        """The numbers of faulty hospitals to try: 0, and those around theory's threshold."""
         located = family_theory(replace(family, counts=tuple(range(family.size))))
         if located is None:
             wanted = "expected numbers: theory has no prediction for this question"
@@ -318,7 +318,7 @@ class Combination:
             build_trial(scenario)
 
     def _report_fault(self, error: ValidationError, own_count: int) -> str:
-        """Word the errors of the faults that the study fills in, once each."""
+        """Describe the errors in the faults that the study fills in, without repeating any."""
         lines: dict[str, None] = {}
         for path, sentence in describe_errors(error, scenario_grammar()):
             match path:
@@ -330,7 +330,7 @@ class Combination:
         return "\n".join(lines)
 
     def _check_decides(self, family: Family) -> None:
-        """Check that so many replications can decide a probe at all."""
+        """Check that the family has enough replications to decide a probe of its threshold."""
         wanted = family.replications
         if isinstance(wanted, PrecisionSection):
             return
@@ -347,7 +347,7 @@ class Combination:
         return self._fault(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
 
     def _fault(self, sentences_: str) -> ScenarioError:
-        """Say in which cell something is faulty, if there is more than one."""
+        """Return an error whose every line names the cell, if the study has several."""
         if not self._labels:
             return StudyError(sentences_)
         cell = f" (with {name_cell(self._labels)})"
@@ -360,13 +360,13 @@ def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
 
 
 def _able(adversaries: tuple[str, ...], hospitals: int) -> tuple[str, ...]:
-    """Those who can attack so many hospitals: the exploration is for small coalitions."""
+    """Keep the adversaries that suit a coalition's size; `exploration` needs a small one."""
     small = hospitals <= HOSPITALS_MAX
     return tuple(each for each in adversaries if small or each != "exploration")
 
 
 def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
-    """The number of replications of these cells, by the last matching entry."""
+    """The replications of a family: by the last match in `replications_where`, or the default."""
     for each in reversed(study.replications_where):
         if matches(labels, each.where):
             return each.count

@@ -51,7 +51,7 @@ BATCH_MAX: Final = 10_000
 """The most replications of a batch."""
 
 EXPECTATIONS_MAX: Final = 200
-"""The most expectations."""
+"""The most expectations of a study."""
 
 SCENARIO_KEYS: Final = tuple(field.alias or name for name, field in Scenario.model_fields.items())
 """The top-level scenario keys that an axis may set."""
@@ -68,7 +68,7 @@ BuiltInAdversary: TypeAlias = Literal[
 """The adversaries of `studies.portfolio`."""
 
 ADVERSARIES: Final[tuple[BuiltInAdversary, ...]] = get_args(BuiltInAdversary)
-"""The portfolio: all of them."""
+"""The names of all built-in adversaries, which `adversaries: portfolio` selects."""
 
 Adversary: TypeAlias = or_plugin(ADVERSARIES, "an adversary")  # type: ignore[valid-type]
 
@@ -77,13 +77,13 @@ class CountRange(Section):
     """A range of numbers of faulty hospitals."""
 
     first: Annotated[int, Field(ge=0, le=HOSPITALS_MAX, alias="from")] = 0
-    """The least number."""
+    """The smallest number of faulty hospitals in the range."""
 
     last: Annotated[int, Field(ge=0, le=HOSPITALS_MAX, alias="to")]
-    """The greatest number."""
+    """The largest number of faulty hospitals in the range."""
 
     step: Annotated[int, Field(ge=1, le=HOSPITALS_MAX)] = 1
-    """The step size."""
+    """The step between two numbers of the range."""
 
 
 def _form_of_count(value: object) -> str:
@@ -165,10 +165,10 @@ class VerdictsSection(Section):
     """The probability that an honest hospital accepts a model, in studies without training."""
 
     good_ppm: FractionPpm = Field(default=yaml_default("100 %"), alias="good")
-    """For a clean model."""
+    """The probability that an honest hospital accepts a clean model."""
 
     poisoned_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="poisoned")
-    """For a poisoned model."""
+    """The probability that an honest hospital accepts a poisoned model."""
 
     asked: bool = True
     """Whether hospitals exchange verdicts. If not, the justified values are given to them, and only
@@ -252,7 +252,7 @@ class QuestionSection(Section):
 
 
 class OtherReplications(Section):
-    """Cells with another number of replications."""
+    """A selection of cells with their own number of replications."""
 
     where: Where
     """The cells, selected by axis values."""
@@ -262,7 +262,7 @@ class OtherReplications(Section):
 
 
 class PrecisionSection(Section):
-    """Replications until a rate is known precisely enough."""
+    """A target precision of a rate, at which the replications of a cell stop."""
 
     precision_ppm: OpenFractionPpm = Field(alias="precision")
     """The target half-width of the confidence interval."""
@@ -303,7 +303,7 @@ class AppendixSection(Section):
     norm_bounds: Annotated[
         tuple[Annotated[float, Field(ge=0.01, le=1000)], ...], Listed, Field(max_length=20)
     ] = Field(default=yaml_default([1, 2, 5, 10, 50]))
-    """With `zkfl-pq`: the thresholds of the ablation."""
+    """With `zkfl-pq`: the norm bounds of the ablation."""
 
     attackers: Annotated[
         tuple[Annotated[int, Field(ge=1, le=4)], ...], Listed, Field(max_length=4)

@@ -47,7 +47,7 @@ from .axes import Axis, read_axes
 from .schema import SCENARIO_KEYS, Study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
-"""How the path of a calibration ends."""
+"""The suffixes that the file of a calibration may have."""
 
 WHAT: Final = "study"
 
@@ -61,28 +61,28 @@ _OWNED: Final[Mapping[str, str]] = {
 """Keys of a scenario that a study does not set."""
 
 _LEFT_OUT: Final = (*_OWNED, "description", "expect")
-"""Keys of a scenario that say nothing in a study."""
+"""The keys of a scenario that have no effect in a study."""
 
 
 @dataclass(frozen=True, slots=True)
 class StudyFile:
-    """A study as it was read."""
+    """A checked study with its axes and base scenario, and the file that it came from."""
 
     study: Study
     axes: tuple[Axis, ...]
     scenario: Mapping[str, Any]
     """The scenario of all cells: the base with its changes, and with absolute paths."""
     document: Document
-    """The places of its keys."""
+    """The parsed file, which knows the place of each key for error messages."""
     folder: Path
-    """The folder that its paths are relative to."""
+    """The folder to which the study's paths are relative."""
 
 
 def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
     """Read a study file or a study of the library, with overrides such as ``replications=5``.
 
     Raises:
-        ScenarioError: The file or an override is faulty; one sentence a line.
+        ScenarioError: The file or an override is invalid; each problem has a line in the message.
     """
     return study_from(open_document(source, WHAT), overrides)
 
@@ -90,7 +90,7 @@ def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
 def parse(
     text: str, name: str, folder: Path | None = None, overrides: Sequence[str] = ()
 ) -> StudyFile:
-    """Like `load`, for YAML text that messages call `name`, with paths relative to `folder`."""
+    """Read a study from YAML text; messages call it `name`, and paths are relative to `folder`."""
     return study_from(read_document(text, name, WHAT, folder or Path()), overrides)
 
 
@@ -172,7 +172,7 @@ def _nest_dotted_keys(document: Document) -> None:
 
 
 def _of_study(setting: str, sweep: object) -> str:
-    """Turn a setting of a scenario key into one for all cells, replacing an axis of it."""
+    """Rewrite an override of a scenario key for a study: for all cells, or as that key's axis."""
     key, equals, value = setting.partition("=")
     key = key.strip()
     first = key.partition(".")[0]
@@ -184,7 +184,7 @@ def _of_study(setting: str, sweep: object) -> str:
 
 
 def _has_dots(path: YamlPath) -> bool:
-    """Whether keys are paths themselves: those of a sweep, of its variants, of a selection."""
+    """Whether the keys below `path` may be dotted, as those of a sweep or a selection are."""
     in_sweep = path[:1] == ("sweep",) and len(path) in (1, 3)
     return in_sweep or path[-1:] == ("where",)
 
@@ -197,7 +197,7 @@ _ATTACKS[("question", "adversaries", "*")] = (SUFFIX,)
 
 
 def _anchor_sweep(document: Document, folder: Path) -> None:
-    """Make the paths of files absolute that axes set."""
+    """Make every file path that an axis sets absolute."""
     sweep = document.tree.get("sweep")
     for axis, points in sweep.items() if isinstance(sweep, dict) else ():
         if isinstance(points, list):
@@ -237,7 +237,7 @@ def _refuse_owned(document: Document, study: Study) -> None:
 
 
 def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
-    """Return the base with what the study changes in it."""
+    """Return the study's base scenario, with the study's changes applied."""
     changes = deepcopy(dict(study.scenario))
     if study.base is None:
         return changes
@@ -260,7 +260,7 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
 
 
 def _merge(below: Tree, above: Tree) -> Tree:
-    """Lay a tree over another: keys of both from above, unless they make it another kind."""
+    """Merge two trees, with `above` winning; a section of another kind is replaced as a whole."""
     if isinstance(below, list) and isinstance(above, dict):  # as from `faults.0.factor`
         entries = {str(index): entry for index, entry in enumerate(below)}
         if above and above.keys() <= entries.keys():

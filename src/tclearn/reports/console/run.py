@@ -36,10 +36,10 @@ if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow
 
 TYPE_WIDTH: Final = len("membership")
-"""Characters of the longest block type."""
+"""The number of characters in the longest name of a block type."""
 
 TRACE_LINES_MAX: Final = 40
-"""Lines shown of a minimal trace; the command that repeats it shows all."""
+"""The most lines shown of a minimal trace; the command that repeats it shows all."""
 
 _LEGEND: Final = (
     "A numbered line is a block: its outcome, proposer, simulated time, score and verdicts.",
@@ -60,7 +60,11 @@ def run_output(result: RunResult, repeat: str, fault_origins: Sequence[int] = ()
 
 
 def exit_status(result: RunResult) -> int:
-    """0 as expected, 1 not, 3 undecided; 128 + its number if a signal stopped the run."""
+    """Return the exit status of a run.
+
+    It is 0 if all invariants are as expected, 3 if the unexpected ones are all undecided, and 1
+    otherwise. If a signal stopped the run, it is 128 plus the signal's number.
+    """
     if result.stopped_by is not None:
         return 128 + result.stopped_by
     verdicts = {each.verdict for each in result.facts.unexpected.values()}
