@@ -133,9 +133,9 @@ def attacked(
             adopt(coalition, weights)
 
 
-def wilson(hits: int, count: int) -> tuple[float, float]:
+def wilson(caught: int, count: int) -> tuple[float, float]:
     """Wilson's interval for a rate."""
-    rate = hits / count
+    rate = caught / count
     middle = rate + Z * Z / (2 * count)
     spread = Z * math.sqrt(rate * (1 - rate) / count + Z * Z / (4 * count * count))
     scale = 1 + Z * Z / count
@@ -163,12 +163,12 @@ def main() -> None:
     print("round  attack      strength  refused   95 % interval      commonest judgement")
     for number in options.rounds:
         for attack in ATTACKS:
-            hits = refusals[number, attack]
-            low, high = wilson(hits, options.seeds)
+            caught = refusals[number, attack]
+            low, high = wilson(caught, options.seeds)
             (reason, _), *_ = reasons[number, attack].most_common()
             name, strength = ("honest", "") if attack is None else (attack.kind, attack.strength)
             print(
-                f"{number:5d}  {name:10}  {strength!s:>8}  {hits / options.seeds:7.1%}"
+                f"{number:5d}  {name:10}  {strength!s:>8}  {caught / options.seeds:7.1%}"
                 f"  {low:6.1%} to {high:6.1%}   {reason}"
             )
 

@@ -93,9 +93,9 @@ def four_squares(stream: Stream, total: int) -> tuple[int, int, int, int]:
         thirds = np.arange(math.isqrt(rest) + 1, dtype=np.int64)
         squares = rest - thirds * thirds
         fourths = np.rint(np.sqrt(squares.astype(np.float64))).astype(np.int64)
-        hits = np.flatnonzero(fourths * fourths == squares)
-        if hits.size:
-            place = int(hits[below(stream, int(hits.size))])
+        solutions = np.flatnonzero(fourths * fourths == squares)
+        if solutions.size:
+            place = int(solutions[below(stream, int(solutions.size))])
             signs = [1 - 2 * below(stream, 2) for _ in range(4)]
             return (
                 a * signs[0],

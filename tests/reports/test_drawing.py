@@ -48,9 +48,11 @@ CHARTS: tuple[Chart, ...] = (
     ),
     LineChart("band", "", "", X, Y, (BAND,)),
     BarChart("bars", "", "", X, ChartAxis("n", whole=True), (1, 2), BARS, stacked=True),
-    BarChart("lying", "", "", ChartAxis(""), ChartAxis("n"), ("a", HOSTILE), BARS, lying=True),
+    BarChart(
+        "horizontal", "", "", ChartAxis(""), ChartAxis("n"), ("a", HOSTILE), BARS, horizontal=True
+    ),
     HeatMap("heat", "", "", X, Y, ("1", HOSTILE), ("r",), ((0.1, None),), Y, ((HOSTILE, ""),)),
-    BarChart("dots", "", "", ChartAxis(""), Y, ("a", HOSTILE), BARS, lying=True, dots=True),
+    BarChart("dots", "", "", ChartAxis(""), Y, ("a", HOSTILE), BARS, horizontal=True, dots=True),
     QuorumChart("quorums", HOSTILE, "", NODES, {"a": QuorumSet(1, ("a",))}),
     QuorumChart("nobody", "", "", {}, {}),
     RadarChart("radar", HOSTILE, "", ("a", HOSTILE), BARS),

@@ -122,7 +122,7 @@ class BarChart:
     """The data series, each with one bar for each category."""
     stacked: bool = False
     """Whether the bars of one category are stacked."""
-    lying: bool = False
+    horizontal: bool = False
     """Whether the bars are horizontal, for categories with long names."""
     dots: bool = False
     """Whether each bar is drawn as a point at its end, so that the axis need not start at 0."""

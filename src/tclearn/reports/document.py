@@ -200,7 +200,7 @@ def _chart(chart: Chart, mark: Markup | None = None) -> Markup:
 
 def _is_wide(chart: Chart) -> bool:
     match chart:
-        case HeatMap(columns=places) | BarChart(lying=False, categories=places):
+        case HeatMap(columns=places) | BarChart(horizontal=False, categories=places):
             return len(places) > HALF_PLACES_MAX
         case _:
             return isinstance(chart, QuorumChart)

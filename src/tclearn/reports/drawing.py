@@ -124,7 +124,7 @@ def _drawable(value: Any) -> Any:
 
 def _paper_width(chart: Chart) -> int:
     match chart:
-        case BarChart(lying=False):
+        case BarChart(horizontal=False):
             places = len(chart.categories)
         case HeatMap():
             places = len(chart.columns)

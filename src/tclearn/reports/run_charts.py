@@ -398,5 +398,5 @@ def _stages(stages: "pd.DataFrame", kind: str, column: str) -> Iterator[BarChart
         ChartAxis(unit),
         names,
         (bars,),
-        lying=True,
+        horizontal=True,
     )

@@ -140,7 +140,7 @@ def _chart(key: str, title: str, unit: str, rows: Mapping[str, SiteScore]) -> Ba
         ChartAxis(unit, percent=True),
         tuple(rows),
         (coalition, *baselines),
-        lying=True,
+        horizontal=True,
         dots=True,
     )
 

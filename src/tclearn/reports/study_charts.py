@@ -279,7 +279,7 @@ def _draw_estimate_bars(
         scale.axis,
         tuple(map(value_words, categories)),
         tuple(drawn),
-        lying=True,
+        horizontal=True,
     )
 
 

@@ -126,7 +126,7 @@ def _draw_bars(results: StudyThresholds) -> Chart | None:
             Bars("measured", tuple(each.located for each in thresholds), "series-1"),
             Bars("theory", tuple(each.theory for each in thresholds), "faint"),
         ),
-        lying=True,
+        horizontal=True,
     )
 
 

@@ -212,7 +212,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
             Bars("fails", broken, "rejected", notes),
         ),
         stacked=True,
-        lying=True,
+        horizontal=True,
     )
 
 

@@ -10,13 +10,15 @@ from .axes import Spec, by_name, names_axis, quantity, shape_of
 
 def bar_chart(chart: BarChart, width_px: int) -> Spec:
     """Return the Vega-Lite specification of a bar chart."""
-    along, across = ("y", "x") if chart.lying else ("x", "y")
+    along, across = ("y", "x") if chart.horizontal else ("x", "y")
     zero = [] if chart.y.log or chart.dots else [0]
     values = quantity(chart.y, chain(zero, *(bars.values for bars in chart.bars)))
     if not chart.dots:
         values["scale"] |= {"zero": True, "padding": 0}
     encoding: Spec = {
-        along: names_axis("place", chart.categories, chart.x, None if chart.lying else width_px),
+        along: names_axis(
+            "place", chart.categories, chart.x, None if chart.horizontal else width_px
+        ),
         across: {"field": "value", **values, "stack": "zero" if chart.stacked else None},
         "order": {"field": "number"},
         "description": {"field": "note"},
@@ -37,7 +39,7 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         mark = {"type": "rule", "aria": False, "color": colour_of("text"), "opacity": 0.7}
         layers.insert(0 if chart.dots else 1, {"mark": mark, "encoding": ends})
     spec: Spec = {"data": {"values": rows}, "encoding": encoding, "layer": layers}
-    if chart.lying:
+    if chart.horizontal:
         thick = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars)) + 8
         spec["height"] = max(40, len(chart.categories) * max(24, thick))
     return spec
