@@ -38,15 +38,14 @@ def test_thresholds_are_drawn_against_the_number_of_hospitals_with_theory_beside
 def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     page = study_page(load_study(make_study(tmp_path, threshold_results())))
     assert page.story == (
-        "Agreement at worst breaks with 3 faulty hospitals of 7 (protocol 'majority'), and at best "
-        "breaks with 2 faulty hospitals of 4 (protocol 'scp'). Theory agrees with 4 of 4 "
-        "thresholds."
+        "Agreement at worst breaks with 3 faulty hospitals of 7 (43 %), and at best breaks with 2 "
+        "faulty hospitals of 4 (50 %). Theory agrees with 4 of 4 thresholds."
     )
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (
-        "The median latency is lowest with hospitals 4, protocol 'majority', loss 0: 400 ms (360 "
-        "to 440). It is highest with hospitals 10, protocol 'scp', loss 0.1: 1,000 ms (900 to "
+        "The median latency is lowest with 4 hospitals, protocol 'majority', loss 0: 400 ms (360 "
+        "to 440). It is highest with 10 hospitals, protocol 'scp', loss 0.1: 1,000 ms (900 to "
         "1,100)."
     )
 

@@ -51,6 +51,15 @@ def test_results_without_pairs_are_ranked_by_their_intervals(shared, start):
     assert describe_finding(stored).startswith(start)
 
 
+def test_an_axis_that_sets_only_faults_holds_attacks_whatever_its_name():
+    knows = (
+        "sweep.knows={little: {faults: [{kind: poison, hospital: last, attack: sign-flip}]},"
+        " much: {faults: [{kind: poison, hospital: last, attack: within}]}}"
+    )
+    results = summarise([95, 40] * 3 + [80, 70] * 3, planned(STUDY, knows))
+    assert describe_finding(results).startswith("Of 2 methods, 'b'")
+
+
 def test_one_seed_ranks_nothing():
     assert describe_finding(summarise([90] * 3 + [50] * 3, seeds=1)).startswith(CANNOT_TELL)
 

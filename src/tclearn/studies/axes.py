@@ -57,6 +57,12 @@ class Axis:
         """The labels of the axis's values, in order."""
         return tuple(point.label for point in self.points)
 
+    @property
+    def sets_only_faults(self) -> bool:
+        """Whether its values differ in nothing but their faults and their faulty hospitals."""
+        paths = (setting.path for point in self.points for setting in point.settings)
+        return all(path.startswith(("faults", "faulty")) for path in paths)
+
 
 def read_axes(
     sweep: Mapping[str, Any], written: Mapping[str, Any] | None = None

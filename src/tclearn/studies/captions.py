@@ -6,10 +6,12 @@ from typing import Final
 from tclearn.formatting.humanize import percent_of_one, plural
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
-from .axes import format_label, shorten_axis
+from .axes import FAULTY_AXIS, format_label, shorten_axis
 from .measures import Quantity, find_measure
 from .results_schema import Origin, QuestionAsked, StudyFacts
 
+_COUNTED: Final = {FAULTY_AXIS: "faulty hospital", "hospitals": "hospital", "rounds": "round"}
+"""What the values of some axes count."""
 _COVERED: Final[Mapping[Origin, str]] = {
     "split": "The intervals are widened because all seeds share the same patients.",
     "given": "The intervals allow for other patients in T, but not for other training data.",
@@ -56,14 +58,20 @@ def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
 
 
 def name_point(point: Mapping[str, object]) -> str:
-    """Name the values of some axes in a sentence: `attack 'within', hospitals 4`."""
-    return ", ".join(f"{shorten_axis(axis)} {_quote(value)}" for axis, value in point.items())
+    """Name the values of some axes in a sentence: `attack 'within', 4 hospitals`."""
+    return ", ".join(_name_value(axis, value) for axis, value in point.items())
+
+
+def _name_value(axis: str, value: object) -> str:
+    if axis in _COUNTED and isinstance(value, int):
+        return plural(value, _COUNTED[axis])
+    return f"{shorten_axis(axis)} {_quote(value)}"
 
 
 def name_method(point: Mapping[str, object]) -> str:
     """Name a method by its labels, and by their axes only where a label says nothing alone."""
     return " with ".join(
-        _quote(value) if _is_name(format_label(value)) else f"{shorten_axis(axis)} {_quote(value)}"
+        _quote(value) if _is_name(format_label(value)) else _name_value(axis, value)
         for axis, value in point.items()
     )
 

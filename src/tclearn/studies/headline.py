@@ -7,6 +7,7 @@ from typing import Final
 from tclearn.formatting.humanize import (
     abbreviate_names,
     join_names,
+    percent_of_one,
     plural,
 )
 
@@ -79,14 +80,17 @@ def _describe_thresholds(results: StudyFacts) -> str:
 def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
     """The lowest and the highest threshold of one property, by their shares of the hospitals."""
 
-    def describe(each: ThresholdResult) -> str:
-        axes = {
+    def describe(one: ThresholdResult) -> str:
+        words = _describe_break(one)
+        tied = [each for each in thresholds if _describe_break(each) == words]
+        # An axis on which tied thresholds differ makes no difference, and the size is in the words.
+        shared = {
             name: value
-            for name, value in each.axes.items()
-            if value != each.hospitals or name != "hospitals"
+            for name, value in one.axes.items()
+            if name != "hospitals" and all(each.axes[name] == value for each in tied)
         }
-        place = _locate(axes, [other.axes for other in thresholds])
-        return f"{_describe_break(each)} ({place})" if place else _describe_break(each)
+        place = _locate(shared, [each.axes for each in thresholds])
+        return f"{words} for {place}" if place else words
 
     ordered = sorted(thresholds, key=_breaking_share)
     subject = capitalise(find_measure(ordered[0].of).heading)
@@ -102,6 +106,8 @@ def _describe_break(threshold: ThresholdResult) -> str:
         return "has an undecided threshold"
     if threshold.broken is None:
         return f"did not break with up to {plural(threshold.held or 0, 'faulty hospital')}{size}"
+    if threshold.hospitals:
+        size += f" ({percent_of_one(threshold.broken / threshold.hospitals, 0)})"
     return f"breaks with {plural(threshold.broken, 'faulty hospital')}{size}"
 
 

@@ -39,16 +39,15 @@ def list_varying_axes(results: StudyFacts) -> list[str]:
 def find_attack_axes(results: StudyFacts) -> list[str]:
     """The varying axes whose values an attacker chooses; the most explicit one comes first."""
     varying = list_varying_axes(results)
-    named = [name for name in varying if "attack" in name.lower() or name.startswith("fault")]
-    named.sort(key=lambda name: ("attack" not in name.lower(), name != FAULTY_AXIS))
+    named = [name for name in varying if "attack" in name.lower()]
+    declared = results.question.worst_over or "", *named, FAULTY_AXIS, *(results.fault_axes or ())
     poisoned = [cell for cell in results.cells if is_poisoned(cell)]
     switching = [
         name
         for name in varying
         if poisoned and {e.axes[name] for e in poisoned} != {e.axes[name] for e in results.cells}
     ]
-    chosen = dict.fromkeys((results.question.worst_over or "", *named, *switching))
-    return [name for name in chosen if name in varying]
+    return [name for name in dict.fromkeys((*declared, *switching)) if name in varying]
 
 
 def is_poisoned(cell: CellResult) -> bool:
@@ -62,8 +61,9 @@ def rank_methods(results: StudyFacts) -> list[Method]:
     attacks = find_attack_axes(results)
     names = [name for name in list_varying_axes(results) if name not in attacks]
     is_comparison = results.question.kind == "mean" and measure.learning and measure.better
-    # Of several axes without an attack, nothing tells which are methods and which are conditions.
-    if not is_comparison or (len(names) > 1 and not attacks):
+    # Several axes name the methods only if the attacks are known to be on other axes.
+    knows_attacks = bool(attacks) and results.fault_axes is not None
+    if not is_comparison or (len(names) > 1 and not knows_attacks):
         return []
     cells = [cell for cell in results.cells if cell.estimate.value is not None]
     groups: dict[str, list[CellResult]] = {}

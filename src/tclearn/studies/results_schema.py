@@ -290,6 +290,8 @@ class StudyFacts(_Shape):
     """A note on how few runs an early pass has made; None after the last pass."""
     notes: list[str] = []
     """Remarks on users' protocols that refute nothing."""
+    fault_axes: list[str] | None = None
+    """The axes that set nothing but faults; None in the results of earlier releases."""
     outranked: list[str] | None = None
     """The id of the worst cell of each method that did worse than the best one, beyond doubt."""
 

@@ -77,6 +77,7 @@ def summarise_rows(
         axes=[AxisValues(name=name, values=list(values)) for name, values in plan.axes],
         cells=cells,
         thresholds=thresholds,
+        fault_axes=[axis.name for axis in plan.file.axes if axis.sets_only_faults],
     )
     if (outranked := find_outranked(measured, compared.paired)) is not None:
         measured = measured.model_copy(update={"outranked": outranked})

@@ -135,6 +135,8 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         for of, counts in cell.violations.items()
         if counts["count"] and counts["first"]
     ]
+    if violated and results.thresholds:
+        yield "The search adds faulty hospitals until a run fails. To see those runs:"
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
         words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
         often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
@@ -160,7 +162,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         for each in results.thresholds[:rows_max]
     ]
     axes = [*map(shorten_axis, names), *(["hospitals"] if sized else [])]
-    return Table([*axes, "property", "holds", "breaks", "theory", ""], rows)
+    return Table([*axes, "property", "holds", "breaks", "theory", "result"], rows)
 
 
 def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from tclearn.ledger.wire import Purpose
 from tclearn.simulation.engine.payload import Work
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
 
 from .definition import NUMBER, RATE, SCORE, SIZE, TIME, Fidelity, Measure, OfRun
 
@@ -20,14 +21,7 @@ if TYPE_CHECKING:
     from ..trial_readings import TrialReadings
 
 BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
-    {
-        "test_score": {
-            "test_global": "G alone",
-            "test_local": "hospital alone",
-            "test_local_with_global": "hospital with G",
-            "test_pooled": "pooled",
-        }
-    }
+    {"test_score": {f"test_{key}": name for key, name in BASELINE_NAMES.items()}}
 )
 """The baselines that tables show next to a measure on T, with their names."""
 
@@ -102,9 +96,11 @@ def _score_on_t(what: str, compute: OfRun, detail: str = "") -> Measure:
 
 def _baseline(name: str, detail: str) -> dict[str, Measure]:
     key = f"test_{name}"
-    what = f"score of the baseline '{BESIDE['test_score'][key]}'"
+    what = f"score of the baseline '{BASELINE_NAMES[name]}'"
     return {
-        key: _score_on_t(what, lambda run: run.on_test and run.on_test.without.get(name), detail)
+        key: _score_on_t(
+            what, lambda run: run.on_test.without.get(name) if run.on_test else None, detail
+        )
     }
 
 
@@ -257,12 +253,12 @@ _MODEL: Final = {
         learning=lambda run: run.outcome.rejected_count,
     ),
     "test_score": _score_on_t(
-        "score of the final model", lambda run: run.on_test and run.on_test.coalition
+        "score of the final model", lambda run: run.on_test.coalition if run.on_test else None
     ),
     "test_auroc": _score_on_t("AUROC of the final model", lambda run: run.score_auroc()),
     "test_recall": _score_on_t(
         "recall of the worst class",
-        lambda run: run.on_test and min(run.on_test.recalls.values(), default=None),
+        lambda run: min(run.on_test.recalls.values(), default=None) if run.on_test else None,
     ),
     "trigger_rate": Measure(
         "success of the backdoor on the test set T",
@@ -270,7 +266,7 @@ _MODEL: Final = {
         "lower",
         detail="It is the share of the targeted patients who get the attacker's class.",
         measured_on="T",
-        learning=lambda run: run.on_test and run.on_test.triggered,
+        learning=lambda run: run.on_test.triggered if run.on_test else None,
     ),
     **_baseline("global", "Its model is trained on the validation set G."),
     **_baseline("local", "It is the mean of hospitals that train on their own patients."),
