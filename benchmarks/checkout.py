@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tarfile
 import time
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -44,10 +44,10 @@ def import_path(checkout: Path) -> str:
     return os.pathsep.join([str(checkout / "src"), str(checkout)])
 
 
-def python(checkout: Path, *words: str | Path, statuses: Container[int] = (0,)) -> Usage:
+def python(checkout: Path, *words: str | Path) -> Usage:
     """Run Python in an empty folder, with cached bytecode as an installation has it.
 
-    Any exit status but the given ones ends the benchmark.
+    Any exit status but 0 ends the benchmark.
     """
     variables = {**os.environ, "PYTHONPATH": import_path(checkout), "PYTHONDONTWRITEBYTECODE": ""}
     start_s = time.monotonic()
@@ -60,7 +60,7 @@ def python(checkout: Path, *words: str | Path, statuses: Container[int] = (0,)) 
         assert process.stdout is not None
         output = process.stdout.read()
         _, status, used = os.wait4(process.pid, 0)
-    if os.waitstatus_to_exitcode(status) not in statuses:
+    if os.waitstatus_to_exitcode(status) != 0:
         sys.exit(f"{output}\n{checkout}: failed: python {' '.join(map(str, words))}")
     return Usage(
         cpu_s=used.ru_utime + used.ru_stime,
@@ -70,9 +70,9 @@ def python(checkout: Path, *words: str | Path, statuses: Container[int] = (0,)) 
     )
 
 
-def tclearn(checkout: Path, *words: str | Path, statuses: Container[int] = (0,)) -> Usage:
+def tclearn(checkout: Path, *words: str | Path) -> Usage:
     """Run a command of tclearn."""
-    return python(checkout, "-c", "import tclearn; tclearn.main()", *words, statuses=statuses)
+    return python(checkout, "-c", "import tclearn; tclearn.main()", *words)
 
 
 @contextmanager

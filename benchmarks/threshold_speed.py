@@ -1,17 +1,16 @@
-"""How soon thresholds are known, as CPU time and in multiples of `tclearn run quickstart`.
+"""How soon thresholds are known, as CPU time and in multiples of a run of the scenario.
 
-    python -m benchmarks.threshold_speed [--scenarios quickstart ...] [--whole [KEY=VALUE ...]]
+    python -m benchmarks.threshold_speed [--scenarios quickstart ...]
 
-With `--whole`, the study two-thirds runs to its end, here and in the baseline. That takes most of
-an hour, unless settings make the study smaller.
+Each time is that of a whole process with one worker, and includes the imports.
 """
 
 import argparse
 import json
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from .checkout import ROOT, checked_out, python, tclearn
+from .checkout import ROOT, python, tclearn
 
 UNTIL_FIRST_TABLE: Final = """
 import sys
@@ -52,34 +51,12 @@ def time_threshold(scenario: str) -> None:
     )
 
 
-def time_study(checkout: Path, *options: str) -> tuple[float, list[Any]]:
-    """The CPU seconds of the study two-thirds, and its thresholds."""
-    words = "study", "two-thirds", "--workers", "1", "--json", *options
-    done = tclearn(checkout, *words, statuses=(0, 3))  # `--quick` leaves the expectations open
-    return done.cpu_s, [each["interval"] for each in json.loads(done.output)["thresholds"]]
-
-
 def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--scenarios", nargs="*", default=["quickstart", "federated-trust"])
-    parser.add_argument("--whole", nargs="*", metavar="KEY=VALUE")
-    parser.add_argument("--baseline", default="2fae1ed4")
-    options = parser.parse_args()
-    for scenario in options.scenarios:
+    parser.add_argument("--scenarios", nargs="+", default=["quickstart"])
+    for scenario in parser.parse_args().scenarios:
         time_threshold(scenario)
-    if options.whole is None:
-        run_s = tclearn(ROOT, "run", "quickstart", "--quiet").cpu_s
-        quick_s, thresholds = time_study(ROOT, "--quick")
-        print(f"two-thirds --quick: {len(thresholds)} thresholds in {quick_s / run_s:.1f} runs")
-        return
-    settings = [f"--set={each}" for each in options.whole]
-    whole_s, thresholds = time_study(ROOT, *settings)
-    print(f"two-thirds: {len(thresholds)} thresholds in {whole_s:.0f} s", flush=True)
-    with checked_out(options.baseline) as baseline:
-        if baseline:
-            before_s, before = time_study(baseline, *settings)
-            print(f"{whole_s / before_s:.2f} of the baseline; same result: {before == thresholds}")
 
 
 if __name__ == "__main__":
