@@ -38,6 +38,8 @@ SHOWN = (
 COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
 OMITTED = "…"
+CAVEAT = re.compile(r"warning|not |  - |These are stated|(others|search|faults) |halt +this")
+"""The beginning of a line that the README must not omit."""
 
 FORMS = (
     (r"sha256/[0-9a-f]{2}/", "sha256/"),
@@ -48,10 +50,13 @@ FORMS = (
     (r"-?\d+\.\d points \(-?\d+\.\d to -?\d+\.\d\)", "<points>"),
     (r"\b\d+\.\d\d s\b", "<time>"),
     (
-        r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts|lines)",
+        r"\b\d+ (of \d+ accept|x |events|signatures|distinct|cosignatures|times|verdicts)",
         r"# \1",
     ),
     (r"\b\d+\.\d [kM]B\b", "<size>"),
+    (r"\b\d+ (lines|plans)", r"# \1"),
+    (r"interval is -?\d+\.\d to -?\d+\.\d", "<interval>"),
+    (r"factor: \d+\.\d+", "<factor>"),
     (r" +", " "),
 )
 """What differs between machines and versions, and the form in which it is compared."""
@@ -65,6 +70,8 @@ class Command:
     """What is typed."""
     output: list[str] = field(default_factory=list)
     """The lines that the document shows."""
+    status: int | None = None
+    """Its exit status, once it has run."""
 
 
 def console_blocks(text: str) -> Iterator[str]:
@@ -85,7 +92,7 @@ def commands(block: str) -> list[Command]:
 def sections(document: Path) -> dict[str, list[Command]]:
     """The commands of a document by section, where some are of tclearn."""
     parts = re.split(r"^##? (.+)$", document.read_text("utf-8"), flags=re.MULTILINE)
-    if document in GUIDES:
+    if document in (README, *GUIDES):
         parts[2:] = ["".join(parts[2::2])]
     named = zip(parts[1::2], parts[2::2], strict=True)
     found = {
@@ -121,7 +128,7 @@ def outputs(lines: list[Command], folder: Path) -> Iterator[tuple[Command, list[
             done = program(*given, cwd=folder, variables={"COLUMNS": str(COLUMN_COUNT)})
             told = given[0] in ("study", "explore", "threshold", "examples")  # progress or a note
             assert told or done.stderr == "", done.stderr
-            status = done.returncode
+            status = command.status = done.returncode
             yield command, [line.rstrip() for line in done.stdout.splitlines()]
         elif command.line == "echo $?":
             yield command, [str(status)]
@@ -165,15 +172,27 @@ def test_commands_print_what_the_documents_show(document: Path, title: str, tmp_
     for command, found in outputs(sections(document)[title], tmp_path):
         if command.output:
             assert in_form(command.output) == in_form(excerpt(found, command.output)), command.line
+        if document == README:
+            named = re.search(r"exit status (\d)", command.line)
+            assert command.status == (int(named[1]) if named else 0), command.line
+            caveats = [line for line in found if CAVEAT.match(line)] if command.output else []
+            assert set(in_form(caveats)) <= {*in_form(command.output)}, command.line
 
 
 def test_the_readme_is_short_and_shows_the_main_commands() -> None:
     text = README.read_text("utf-8")
     assert text.count("\n") <= 250
     assert "$ make demo" in text
-    shown = {each.line for lines in sections(README).values() for each in lines}
-    for needed in ("run quickstart", "audit runs/quickstart", "run majority-twin"):
-        assert any(needed in line for line in shown), needed
+    shown = [each.line for lines in sections(README).values() for each in lines]
+    uses = [line.split()[1] for line in shown]
+    assert uses.index("run") < uses.index("audit") < uses.index("replay") < uses.index("threshold")
+
+
+def test_the_table_of_the_readme_has_the_figures_of_the_results() -> None:
+    results = (ROOT / "docs" / "results.md").read_text("utf-8").replace(" ", "")
+    rows = re.findall(r"^\|[^|]*(\| \d.*)$", README.read_text("utf-8"), re.MULTILINE)
+    assert rows
+    assert [row for row in rows if row.replace(" ", "") not in results] == []
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT)))
