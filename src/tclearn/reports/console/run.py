@@ -104,7 +104,8 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
         (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
         for name, each in (facts.verdicts or {}).items()
     ]
-    yield from ("", *map(dim, _LEGEND))
+    yield ""
+    yield from map(dim, _LEGEND)
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
