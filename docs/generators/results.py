@@ -138,13 +138,13 @@ def _trim_cell(cell: Tree, wanted: set[str], directory: Path) -> Tree:
 
 def _rate_of_updates(of: str, rows: Sequence[Tree]) -> Tree:
     """A rate over all updates; the interval treats the updates of one run as a cluster."""
-    hits, counts = ([row[key] for row in rows] for key in RATES[of])
+    counted, counts = ([row[key] for row in rows] for key in RATES[of])
     if of == "detection_rate":
-        hits = [count - each for count, each in zip(counts, hits, strict=True)]
+        counted = [count - each for count, each in zip(counts, counted, strict=True)]
     if not sum(counts):
         return {"mean": None, "low": None, "high": None}
-    interval = clustered_interval(hits, counts, 0.95)
-    return {"mean": sum(hits) / sum(counts), "low": interval.low, "high": interval.high}
+    interval = clustered_interval(counted, counts, 0.95)
+    return {"mean": sum(counted) / sum(counts), "low": interval.low, "high": interval.high}
 
 
 def _without(tree: Tree, *keys: str) -> dict[str, Any]:
