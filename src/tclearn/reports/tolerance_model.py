@@ -80,8 +80,11 @@ def _describe_cost(drop: ScoreDrop, scores: ModelScores) -> str:
     cost = f"the worst attack found costs {describe_points(drop.value, *drop.first_interval)}"
     if scores.test_set is None:
         return cost
-    is_generated = scores.test_set.origin == "generated"
-    return cost + (" on this generator's patients" if is_generated else " on these patients")
+    if scores.test_set.origin == "generated":
+        return f"{cost} on this generator's patients"
+    # If all seeds agree on a given T, only the interval for other patients exists.
+    is_for_others = drop.low_here is None and drop.low is not None
+    return cost + (" on these or other test patients" if is_for_others else " on these patients")
 
 
 def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:

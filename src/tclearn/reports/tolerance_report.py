@@ -119,7 +119,7 @@ def tolerance_page(folder: Path) -> Page:
 def _tabulate_plans(facts: ToleranceFacts) -> Iterator[Table]:
     for number, (heading, faults) in enumerate(list_plans(facts.scores), 1):
         lines = [(Span(line, code=True),) for line in faults.splitlines()]
-        about = "Add these lines to the scenario to repeat it."
+        about = "To repeat it, put these lines in place of the scenario's faults."
         yield Table(("",), lines, title=heading, about=about, key=f"plan-{number}")
 
 
