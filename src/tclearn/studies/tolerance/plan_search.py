@@ -95,6 +95,9 @@ class PlanSearch:
             pairs = space.list_pairs(_PAIR_LEVELS, (number + shift) / budget.pair_screens)
             # Adaptive roles are costly, and adjust to the strength of their partner anyway.
             self._screen(each for each in pairs if number == 0 or not each.adapts)
+        if space.may_hide and _rank_blaming(self._best, self._play_honest()):
+            # A quarantine needs the same victim in several rounds, which random hiding may miss.
+            self._screen(space.list_hidings())
         self._scorer.meter.working(f"improving plans of {space.count} malicious")
         self._compete(starts, next(self._next_seeds))
         cost_max = self._count_cost() + budget.change_cost / (2 if space.count == 1 else 1)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import combinations
+from itertools import combinations, product
 from random import Random
 from typing import Any, Final
 
@@ -13,6 +13,8 @@ from .attacks import ADAPTIVE, POISONINGS, STRENGTH_KEYS, Attack, Hiding, Role
 STRENGTH_MIN: Final = 0.01
 STRENGTH_MAX: Final = 10_000
 _ORDERS: Final = ("first", "longest", "shortest")
+_SHOWS_MAX: Final = 5
+"""The most shown updates in the list of all ways to hide."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +64,14 @@ class PlanSpace:
             split = self.rng.randrange(1, self.count)
             roles = [one] * split + [other] * (self.count - split)
             yield Attack.assign(self.first_leaders, roles)
+
+    def list_hidings(self) -> Iterator[Attack]:
+        """Yield each way in which the first leaders can hide, beside extreme updates of theirs."""
+        names = [each for each in self.names if each in STRENGTH_KEYS]
+        counts = range(1, min(_SHOWS_MAX, len(self.hospitals) - self.count) + 1)
+        hidings = [Hiding(shows, order) for order in _ORDERS for shows in counts]
+        for name, strength, hiding in product(names, (STRENGTH_MIN, STRENGTH_MAX), hidings):
+            yield Attack.alike(Role(name, strength, hiding=hiding), self.first_leaders)
 
     def change(self, plan: Attack) -> Attack:
         """Return a plan with other hospitals, or with one other choice of one attacker or all."""
