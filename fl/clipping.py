@@ -34,9 +34,9 @@ def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> t
     Running statistics have a radius of their own. They can change ten times as much as the weights,
     and an attacker could otherwise spend that length on the weights.
     """
-    statistics = statistics_mask(spec)
-    if not statistics.any():
+    if spec.net is None or not spec.net.statistics:
         return _clip_part(updates, faulty_count)
+    statistics = statistics_mask(spec)
     clipped = torch.empty_like(updates)
     for part in (statistics, ~statistics):
         clipped[:, part] = _clip_part(updates[:, part], faulty_count)
@@ -45,6 +45,6 @@ def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> t
 
 def _clip_part(updates: torch.Tensor, faulty_count: int) -> torch.Tensor:
     # In float64, no finite update has an infinite norm or a factor that underflows.
-    factors = find_factors([l2_norm(update) for update in updates], faulty_count)
-    pairs = zip(updates, factors, strict=True)
-    return torch.stack([(update.double() * factor).float() for update, factor in pairs])
+    precise = updates.double()
+    factors = find_factors([l2_norm(update) for update in precise], faulty_count)
+    return (precise * torch.tensor(factors, dtype=torch.float64)[:, None]).float()

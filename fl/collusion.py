@@ -19,6 +19,8 @@ from .update import add_to_base
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
 """The lengths that `adaptive_attack` tries, in multiples of its goal: 1 % up to 87 times."""
+_STEPS_AT_ONCE = 4
+"""Each trial builds and scores a model, so shorter steps wait until the longer ones have failed."""
 
 Passes = Callable[[torch.Tensor], torch.Tensor]
 """Whether each row of float32[k, n_params] is accepted if all colluders submit it."""
@@ -92,9 +94,11 @@ def min_max(honest: torch.Tensor) -> torch.Tensor:
 
 def adaptive_attack(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
     """Take the longest step toward the attackers' goal that the rules accept, or no step."""
-    steps = torch.tensor(STEPS)[:, None] * wanted
-    let_through = steps[passes(steps)]
-    return let_through[-1] if len(let_through) else torch.zeros_like(wanted)
+    longest_first = torch.tensor(STEPS[::-1])[:, None] * wanted
+    for steps in longest_first.split(_STEPS_AT_ONCE):
+        if len(let_through := steps[passes(steps)]):
+            return let_through[0]
+    return torch.zeros_like(wanted)
 
 
 def make_admission_test(
