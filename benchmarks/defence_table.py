@@ -50,7 +50,7 @@ DEFENCES: Final = {
     "combination-undeclared": ("combination={}",),
     "trust-root": ("combination.rules=[trust-root]", "data.root_fraction=5 %"),
     **{rule: (f"combination.rules=[{rule}]", _DECLARED) for rule in _RULES},
-    "masks+adaptive": (*_MASKS, "proof.adaptive={}"),
+    "masks+adaptive": (*_MASKS, "proof.adaptive.floor=0.1"),
     "masks+search": (*_MASKS, "protection.search={}"),
 }
 

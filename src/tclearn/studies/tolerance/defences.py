@@ -27,6 +27,8 @@ DEFENCES: Final = {
 
 CHOICE_SEEDS: Final = 3
 """The seeds on which the best defence and the worst attack on it are chosen."""
+_FIRST_LOOK_SEEDS: Final = 10
+"""A defence whose gain is unclear even on these patients gets no more seeds than this."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,10 +68,13 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
     if not tried:
         return None
     best = max(tried, key=lambda each: each.score)
-    seeds = range(seed_count)
-    (before,) = scorer.attacked([attack], seeds)
-    (after,) = best.scorer.attacked([best.attack], seeds)
-    gain = compare_scores(after, before)
+    scorer.meter.working(f"the gain of {best.purpose}")
+    for count in (min(seed_count, _FIRST_LOOK_SEEDS), seed_count):
+        (before,) = scorer.attacked([attack], range(count))
+        (after,) = best.scorer.attacked([best.attack], range(count))
+        gain = compare_scores(after, before)
+        if gain.low_here is not None and gain.low_here <= 0:
+            break  # advice needs the much wider interval for other patients to be above zero
     return DefenceTrial(
         tried=tuple(each.purpose for each in tried),
         best=best.purpose,
