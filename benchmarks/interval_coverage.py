@@ -1,4 +1,4 @@
-"""How often each kind of 95 % interval of a score contains the truth; see docs/studies.md.
+"""How often each kind of 95 % interval of a mean contains the truth; see docs/studies.md.
 
     python -m benchmarks.interval_coverage [--studies 1000]
 
@@ -102,6 +102,48 @@ def _make_row(origin: Origin, right: NDArray[np.bool_]) -> dict[str, Any]:
     return row
 
 
+UPDATES: Final = 20
+"""The honest updates of a run."""
+USUAL_CHANCE: Final = 0.02
+CHANCES: Final = {
+    "2 % in every run": [USUAL_CHANCE],
+    "30 % in every run": [0.3],
+    "2 %, but 80 % in one run of ten": [USUAL_CHANCE] * 9 + [0.8],
+    "0 %, but 100 % in one run of five": [0.0] * 4 + [1.0],
+}
+"""For each case, the chances of a false alarm from which a run draws its own."""
+
+
+def measure_share_coverage(case: str, seeds: int, studies: int) -> dict[str, float]:
+    """How often the intervals of a share of updates, and of its difference from 2 %, are right."""
+    rng = np.random.default_rng(seeds)
+    of = "false_alarm_rate"
+    truth = float(np.mean(CHANCES[case]))
+
+    def run(cell: str, chances: list[float]) -> list[dict[str, Any]]:
+        alarms = rng.binomial(UPDATES, rng.choice(chances, seeds))
+        return [{"cell": cell, of: int(each) / UPDATES} for each in alarms]
+
+    covered = Counter[str]()
+    for _ in range(studies):
+        rows = run("measured", CHANCES[case])
+        share = estimate_mean(of, rows, 0.95).interval
+        gap = estimate_difference(of, rows, run("reference", [USUAL_CHANCE]), 0.95).interval
+        covered["share"] += bool(share and share.low <= truth <= share.high)
+        covered["difference"] += bool(gap and gap.low <= truth - USUAL_CHANCE <= gap.high)
+    return {kind: count / studies for kind, count in covered.items()}
+
+
+def _print_shares(studies: int) -> None:
+    headings = (f"share, {seeds} seeds | difference, {seeds} seeds" for seeds in (5, 20))
+    print(f"\n| chance of a false alarm | {' | '.join(headings)} |")
+    print("|---" * 5 + "|")
+    for case in CHANCES:
+        found = [measure_share_coverage(case, seeds, studies) for seeds in (5, 20)]
+        cells = (f"{100 * share:.1f}" for each in found for share in each.values())
+        print(f"| {case} | {' | '.join(cells)} |")
+
+
 def main() -> None:
     """Print the coverage of each kind of interval, in percent."""
     parser = argparse.ArgumentParser(description=main.__doc__)
@@ -114,6 +156,7 @@ def main() -> None:
         for patients in dict.fromkeys(patients for _, patients in found[0]):
             cells = (f"{100 * e[name, patients]:.1f}" for e in found for name in ("score", "drop"))
             print(f"| {origin} | {patients} | {' | '.join(cells)} |", flush=True)
+    _print_shares(studies)
 
 
 if __name__ == "__main__":

@@ -37,6 +37,8 @@ faulty:
 
 question: {kind: mean, of: test_score, against: {rule: 'fixed, 3 %'}}
 replications: 24
+# Even without a false alarm, 24 runs would bound their rate only by 14 %.
+replications_where: [{where: {rule: "conformal, accuracy"}, count: 96}]
 batch: 12
 
 # By likelihood, conformal thresholds exceed their nominal rate on this task, but stay below the fixed one.

@@ -4,7 +4,7 @@ from functools import cache
 
 import pytest
 
-from benchmarks.interval_coverage import measure_coverage
+from benchmarks.interval_coverage import CHANCES, measure_coverage, measure_share_coverage
 from tests.support.campaign import CAMPAIGN, tries
 
 STUDIES = tries(100, 1000)
@@ -26,3 +26,10 @@ measure = cache(measure_coverage)
 @pytest.mark.parametrize(("origin", "patients"), KINDS)
 def test_an_interval_covers_the_truth(origin, patients, estimate, seeds):
     assert measure(origin, seeds, STUDIES)[estimate, patients] >= 0.95 - TOLERANCE
+
+
+@pytest.mark.parametrize("seeds", [5, 20])
+@pytest.mark.parametrize("estimate", ["share", "difference"])
+@pytest.mark.parametrize("case", CHANCES)
+def test_the_interval_of_a_share_of_updates_covers_the_truth(case, estimate, seeds):
+    assert measure_share_coverage(case, seeds, STUDIES)[estimate] >= 0.95 - TOLERANCE

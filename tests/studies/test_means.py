@@ -105,3 +105,23 @@ def test_splits_of_one_data_set_widen_the_interval():
 
 def test_generated_data_have_no_interval_for_these_patients():
     assert estimate_mean("test_score", rows_of("generated", [1, 2, 3]), 0.95).here is None
+
+
+def shares(*values):
+    return [{"detection_rate": each} for each in values]
+
+
+def test_shares_of_all_or_nothing_get_the_interval_of_clopper_and_pearson():
+    found = estimate_mean("detection_rate", shares(1, 0, 0, 0, 0), 0.95).interval
+    assert (found.low, found.high) == pytest.approx((0.00505, 0.71642), abs=1e-5)
+
+
+def test_one_event_does_not_lower_the_upper_limit_of_a_share():
+    never = estimate_mean("detection_rate", shares(0, 0, 0, 0, 0), 0.95)
+    once = estimate_mean("detection_rate", shares(0, 0, 0, 0, 0.05), 0.95)
+    assert once.interval.high > never.interval.high
+
+
+def test_a_defence_that_always_detects_beats_one_that_never_does():
+    gap = estimate_difference("detection_rate", shares(1) * 10, shares(0) * 10, 0.95)
+    assert gap.interval.low > 0

@@ -19,7 +19,13 @@ from typing import Any, TypeAlias
 
 from .measures import JACKKNIFE, MEASURES, SAMPLING, Measure, Quantity
 from .results_schema import Origin, PatientSet
-from .statistics import Interval, mean_interval, t_quantile
+from .statistics import (
+    Interval,
+    bounded_mean_interval,
+    mean_interval,
+    share_difference_interval,
+    t_quantile,
+)
 
 Rows: TypeAlias = Sequence[Mapping[str, Any]]
 """The replications of a cell, in order."""
@@ -77,6 +83,9 @@ def _estimate(
     if len(values) < 2:
         return Mean(fmean(values) if values else None, None, None, origin)
     value = fmean(values)
+    if quantity.is_rate:
+        of_share = _bound_share(values, sides, confidence)
+        return Mean(value, of_share, of_share, origin)
     split = [each for each in sets if each["origin"] == "split"]
     reuse = max((each["patients"] / each["other_patients"] for each in split), default=0.0)
     most = quantity.most if quantity.least == 0 and quantity.most < inf else None
@@ -87,6 +96,16 @@ def _estimate(
     if origin == "generated":
         here = None
     return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin)
+
+
+def _bound_share(
+    values: Sequence[float], sides: Sequence[Rows], confidence: float
+) -> Interval | None:
+    """The interval of a share of updates, which is too skewed for Student's t."""
+    if len(sides) == 1:
+        return bounded_mean_interval(values, confidence, most=1.0)
+    is_own_reference = sides[0] == sides[1]
+    return None if is_own_reference else share_difference_interval(values, confidence)
 
 
 def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:

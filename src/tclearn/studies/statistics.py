@@ -10,7 +10,7 @@ nonasymptotic confidence sequences (2021).
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from math import ceil, inf, isnan, lgamma, log, log2, sqrt
-from statistics import NormalDist
+from statistics import NormalDist, fmean, pvariance
 from typing import Final, Literal, cast
 
 from .errors import StudyError
@@ -192,10 +192,7 @@ def mean_interval(
         return None
     first = float(values[0])
     if all(each == first for each in values):
-        if most is None:
-            return None
-        unseen = highest_rate(0, len(values), (1 + confidence) / 2)
-        return Interval(first * (1 - unseen), first + (most - first) * unseen)
+        return None if most is None else bounded_mean_interval(values, confidence, most)
     import numpy as np
 
     taken = np.asarray(values, dtype=np.float64)
@@ -205,6 +202,52 @@ def mean_interval(
     if most is None:
         return Interval(middle - spread, middle + spread)
     return Interval(max(0.0, middle - spread), min(most, middle + spread))
+
+
+def bounded_mean_interval(values: Sequence[float], confidence: float, most: float) -> Interval:
+    """Return the interval of a mean of values from 0 to `most`, however skewed they are.
+
+    Each limit allows for one further value at its end of the range. If all values lie at the ends,
+    this is the Clopper-Pearson interval. Source: Gaffke's bound, in Learned-Miller and Thomas,
+    A New Confidence Interval for the Mean of a Bounded Random Variable (2019).
+    """
+    tail = (1 - confidence) / 2
+    low = _bootstrap_quantile([*values, 0.0], tail)
+    high = _bootstrap_quantile([*values, most], 1 - tail)
+    # The quantiles are approximate. Values that vary must not seem more certain than equal ones.
+    mean = fmean(values)
+    unseen = highest_rate(0, len(values), 1 - tail)
+    return Interval(min(low, mean * (1 - unseen)), max(high, mean + (most - mean) * unseen))
+
+
+def _bootstrap_quantile(values: Sequence[float], probability: float) -> float:
+    """A quantile of the mean of values under uniformly random weights (Bayesian bootstrap)."""
+    from scipy.special import betaincinv
+
+    least = min(values)
+    width = max(values) - least
+    if not width:
+        return float(least)
+    # A beta distribution with the same range, mean and variance spares us random draws.
+    scaled = [(each - least) / width for each in values]
+    mean = fmean(scaled)
+    variance = pvariance(scaled) / (len(values) + 1)
+    size = mean * (1 - mean) / variance - 1
+    return least + width * float(betaincinv(mean * size, (1 - mean) * size, probability))
+
+
+def share_difference_interval(gaps: Sequence[float], confidence: float) -> Interval:
+    """Return the interval of a mean difference of two shares, from at least two paired runs.
+
+    Few runs may miss a rare large gap. Half a pair is therefore added for each of the four ways in
+    which two shares can be 0 or 1. Agresti and Min do so for binary outcomes, in Simple Improved
+    Confidence Intervals for Comparing Matched Proportions (2005).
+    """
+    count = len(gaps) + 2
+    middle = sum(gaps) / count
+    variance = (sum(each**2 for each in gaps) + 1) / count - middle**2
+    spread = t_quantile(len(gaps) - 1, confidence) * sqrt(variance / count)
+    return Interval(max(-1.0, middle - spread), min(1.0, middle + spread))
 
 
 def t_quantile(degrees: int, confidence: float) -> float:
