@@ -88,6 +88,16 @@ def test_what_combines_a_poisoned_update_is_poisoned() -> None:
     }
 
 
+def test_a_block_that_ends_no_round_does_not_shift_an_attack() -> None:
+    base = scenario(
+        faults=[poison(1, "scaling", factor=3, from_round=3)],
+        training={"scheme": "fedavg", "epochs": 1},
+        notices=[{"kind": "rotate", "hospital": "hospital-2", "from_round": 1}],
+    )
+    found = tally(base, full_outcome(base))
+    assert {name: count for name, (_, count) in found.items()} == {GOOD: 6, "scaling 3": 3}
+
+
 # Many runs
 
 

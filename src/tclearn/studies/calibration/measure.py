@@ -147,7 +147,7 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
     apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
     candidates = {
-        row.height: _named(poisons, row.authors, row.height)
+        row.height: _named(poisons, row.authors, row.round_count)
         for row in outcome.rounds
         if row.authors
     }
@@ -163,14 +163,14 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     return dict(sorted(counts.items()))
 
 
-def _named(poisons: Iterable[Poison], authors: Iterable[str], slot: int) -> str:
+def _named(poisons: Iterable[Poison], authors: Iterable[str], round_number: int) -> str:
     """Name a candidate after the attacks on its updates; `GOOD` if there are none."""
     attacks = {
         _attack(fault)
         for fault in poisons
         if fault.hospital in authors
-        and fault.from_round <= slot
-        and (fault.until_round is None or slot <= fault.until_round)
+        and fault.from_round <= round_number
+        and (fault.until_round is None or round_number <= fault.until_round)
     }
     return " and ".join(sorted(attacks)) or GOOD
 
