@@ -169,7 +169,12 @@ rules-against-attacks:
   rows: [combined by]
   columns: {no attack: {attack: none}, worst attack: {of: worst}, hospital with G: {attack: none, of: test_local_with_global}}
 checks-against-attacks:
-  names: {length of each: filter by length, loss by class of each: filter by class loss, both of each: both filters}
+  names:
+    votes by accuracy: validation by accuracy
+    votes by likelihood: validation by likelihood
+    length of each: filter by length
+    loss by class of each: filter by class loss
+    both of each: both filters
   title: check
   rows: [check]
   columns:
@@ -236,6 +241,7 @@ norm-bound-sweep:
     gain, rate 0.1: {case: rate 0.1, of: test_gain}
     gain with an attacker within the bound: {case: one within the bound, of: test_gain}
 second-source:
+  names: {votes on G and L: validation on G and L}
   title: defence
   rows: [defence]
   columns: {accuracy: {}}

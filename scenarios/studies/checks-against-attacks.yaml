@@ -1,4 +1,4 @@
-# Votes judge the average of the updates; admission filters each update. Two of ten hospitals attack from round 3 on.
+# Validation judges the average of the updates; admission filters each update. Two of ten hospitals attack from round 3 on.
 # Admitted updates are averaged, so the checks are the only defence.
 study: checks-against-attacks
 description: Detection rate and false positives of each check on averaged updates, by attack.
@@ -41,7 +41,7 @@ replications: 24
 batch: 12
 
 # A free rider copies an honest update, which no filter can detect. Wrong labels show in the loss of a class for
-# each update, but hardly in the vote on the average.
+# each update, but hardly in the validation of the average.
 expect:
   - {where: {attack: free ride}, of: detection_rate, at_most: 25 %, based_on: interval}
   - {where: {check: [loss by class of each, both of each], attack: turned labels}, of: detection_rate, at_least: 70 %, based_on: interval}

@@ -1,4 +1,4 @@
-# Some of ten hospitals collude: they poison their updates and accept every model. Seven votes accept a model.
+# Some of ten hospitals collude: they poison their updates and accept every model. Seven verdicts accept a model.
 # Votes, certificates and ledgers stay valid in all runs; the harm shows only on the held-out test set T.
 study: honest-majority
 description: Test accuracy under colluding hospitals, by their number, their knowledge and the aggregation rule.

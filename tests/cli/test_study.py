@@ -321,7 +321,7 @@ def test_what_does_not_come_out_as_expected_is_status_1(tmp_path: Path) -> None:
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", cwd=tmp_path)
     assert done.returncode == 1
     assert "not as expected" in done.stdout.splitlines()
-    assert "2 of 2 not: hospitals=4, adversary=two-faced: holds with 1, broken with 2" in (
+    assert "fails in 2 of 2: 4 hospitals, adversary 'two-faced': holds with 1, broken with 2" in (
         done.stdout
     )
 

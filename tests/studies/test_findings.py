@@ -18,6 +18,7 @@ from tclearn.studies.statistics import rate_interval
 from tclearn.studies.store import RESULTS_FILE, as_json
 from tclearn.studies.thresholds import ProbeCounts, threshold_result
 from tclearn.studies.work import FixedCell, Search, start_job
+from tests.support.program import tclearn
 from tests.support.studies import RATES, SMALL, planned, run
 
 
@@ -168,11 +169,11 @@ RESULTS: dict[str, Any] = {
     ("expected", "met", "found"),
     [
         ({"at_least": 200}, True, "4 of 4"),
-        ({"where": {"hospitals": 4}, "at_most": "0.24 ms"}, False, "protocol.name=scp: 0.25 ms"),
+        ({"where": {"hospitals": 4}, "at_most": "0.24 ms"}, False, "protocol 'scp': 0.25 ms"),
         (
             {"of": "termination", "at_least": "95 %"},
             False,
-            "hospitals=7, protocol.name=pbft: 90.0 %",
+            "7 hospitals, protocol 'pbft': 90.0 %",
         ),
         (
             {"of": "termination", "where": {"protocol.name": "scp"}, "at_least": "95 %"},
@@ -195,20 +196,16 @@ RESULTS: dict[str, Any] = {
                 "less_than": {"where": {"protocol.name": "scp"}},
             },
             False,
-            "1 not: hospitals=7, protocol.name=pbft",
+            "fails in 1 of 2: 7 hospitals, protocol 'pbft'",
         ),
         ({"where": {"hospitals": 4}, "less_than": {"where": {"hospitals": 7}}}, True, "2 of 2"),
         (
             {"where": {"hospitals": 4}, "less_than": {"where": {"hospitals": 7}}, "by": 41},
             False,
-            "1 not: hospitals=4, protocol.name=scp",
+            "fails in 1 of 2: 4 hospitals, protocol 'scp'",
         ),
-        (
-            {"where": {"hospitals": [4, 7]}, "more_than": {"where": {"hospitals": 9}}},
-            True,
-            "no such",
-        ),
-        ({"where": {"hospitals": 9}, "at_least": 1}, True, "there is no such cell in this study"),
+        ({"where": {"hospitals": [4, 9]}, "at_least": 1}, True, "not checked with hospitals 9"),
+        ({"less_than": {"where": {}, "of": "termination"}}, False, "fails in 4 of 4"),
     ],
 )
 def test_an_expectation_of_cells_is_a_sentence(
@@ -218,6 +215,46 @@ def test_an_expectation_of_cells_is_a_sentence(
         [Expectation.model_validate(expected)], StudyFacts.model_validate(RESULTS)
     )
     assert (outcome.met, found in outcome.found) == (met, True), outcome
+
+
+def judge(*expected: dict[str, Any]) -> StudyFacts:
+    facts = StudyFacts.model_validate(RESULTS)
+    outcomes = judge_expectations([Expectation.model_validate(each) for each in expected], facts)
+    return facts.model_copy(update={"expectations": outcomes})
+
+
+@pytest.mark.parametrize(
+    "expected",
+    [
+        {"where": {"hospitals": 9}, "at_least": 1},
+        {"more_than": {"where": {"hospitals": 9}}},
+        {"at_least": 1, "more_than": {"where": {"hospitals": 9}}},
+        {"where": {"hospitals": 9}, "rates": "theory"},
+        {"thresholds": {"where": {"hospitals": 9}, "located": 1}},
+        {"thresholds": {"where": {"hospitals": 9}, "located": "theory"}},
+    ],
+)
+def test_an_expectation_without_its_cells_is_neither_met_nor_refuted(expected) -> None:
+    facts = judge(expected)
+    assert not facts.expectations[0].met
+    assert not facts.refuted
+
+
+def test_a_study_whose_expectations_were_all_removed_claims_nothing(tmp_path: Path) -> None:
+    (tmp_path / "s.yaml").write_text(
+        "study: s\nscenario: {rounds: 1}\nsweep: {hospitals: [4, 5, 6]}\nreplications: 2\n"
+        "question: {kind: mean, of: latency_us}\n"
+        "expect: [{where: {hospitals: 6}, at_most: 1 ms}]\n",
+        "utf-8",
+    )
+    words = "--set", "sweep.hospitals=[4, 5]", "--workers", "1", "--out", "s"
+    done = tclearn("study", "s.yaml", *words, cwd=tmp_path)
+    assert done.returncode == 0
+    assert "skipped  mean latency with 6 hospitals is at most 1 ms" in done.stdout
+    assert "as expected" not in done.stdout
+    assert "Not checked" in tclearn("report", "s", cwd=tmp_path).stdout
+    page = (tmp_path / "s.report.html").read_text("utf-8")
+    assert ">latency of the first decision</option>" in page
 
 
 def test_a_study_is_data_frames(tmp_path: Path) -> None:

@@ -62,7 +62,9 @@ def test_every_study_of_the_library_is_checked_as_a_whole() -> None:
 def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path) -> None:
     study = plan(load(name, REDUCED[name]))
     results = run(study, Here(), tmp_path)
-    assert [each for each in results["expectations"] if not each["met"]] == []
+    checked = [each for each in results["expectations"] if not each.get("skipped")]
+    assert checked
+    assert [each for each in checked if not each["met"]] == []
     assert results["as_expected"]
     assert all(each["decided"] for each in results["thresholds"])
     if study.searches:

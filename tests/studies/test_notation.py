@@ -13,8 +13,8 @@ from tclearn.formatting.parts import Table
 from tclearn.reports.document import render
 from tclearn.reports.study_report import study_page
 from tclearn.studies.means import estimate_mean
-from tclearn.studies.measures import MEASURES, convert_units
-from tclearn.studies.measures.notation import format_estimate
+from tclearn.studies.measures import MEASURES, SCORE, convert_units
+from tclearn.studies.measures.notation import format_compactly, format_estimate
 from tclearn.studies.running import run_study
 from tests.support.studies import SMALL, Here, planned
 
@@ -144,3 +144,7 @@ def test_pdflatex_compiles_every_character_for_which_no_other_engine_is_named(re
     words = ["pdflatex", "-interaction=nonstopmode", "paper.tex"]
     done = subprocess.run(words, cwd=tmp_path, capture_output=True, check=False)
     assert done.returncode == 0, [each for each in done.stdout.splitlines() if each[:1] == b"!"]
+
+
+def test_a_score_at_the_end_of_its_range_shows_both_limits():
+    assert format_compactly({"value": 0, "low": 0, "high": 708_000}, SCORE) == "0.0 (0.0 to 70.8)"

@@ -83,7 +83,11 @@ def test_one_seed_gives_no_interval():
 def test_paired_differences_and_baselines_follow_in_tables_of_their_own():
     def add(cell):
         pooled = 900_000 if cell["axes"]["rule"] == "mean" else 910_000
-        cell["measures"]["test_pooled"] = {"mean": pooled, "low": pooled, "high": pooled + 1000}
+        cell["measures"]["test_pooled"] = {
+            "mean": pooled,
+            "low": pooled - 1000,
+            "high": pooled + 1000,
+        }
         cell["difference"] = {"value": -20_000, "low": -25_000, "high": -15_000}
 
     lines = printed(facts(AXES, add, against={"attack": "none"}))

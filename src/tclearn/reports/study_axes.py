@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
+from types import MappingProxyType
 from typing import Final, TypeAlias, TypeVar
 
 from tclearn.simulation.runs.errors import ReportError
@@ -87,6 +88,7 @@ def draw_selectable(
     axes: Axes,
     used: Sequence[str | None],
     make: Callable[[Mapping[str, Value]], Chart | None],
+    headings: Mapping[tuple[str, Value], str] = MappingProxyType({}),
 ) -> Iterator[Part]:
     """One selectable figure for each combination of the axes that are not in `used`.
 
@@ -94,6 +96,7 @@ def draw_selectable(
         key: The prefix of the figures' ids.
         used: The axes that each figure shows itself.
         make: Draws the figure at a point; None if there is nothing to draw.
+        headings: What the selector shows for an axis and a value; ids keep the value.
     """
     others = [(name, values) for name, values in axes if name not in used]
     single = {name: values[0] for name, values in others if len(values) == 1}
@@ -108,7 +111,10 @@ def draw_selectable(
         chart = make(where)
         if chart is not None:
             words = tuple(map(value_words, point))
-            charts.append((words, replace(chart, key=_make_key(key, words, len(charts)))))
+            shown = tuple(
+                headings.get((name, where[name]), value_words(where[name])) for name, _ in several
+            )
+            charts.append((shown, replace(chart, key=_make_key(key, words, len(charts)))))
     if not charts:
         return
     if len(charts) == 1:

@@ -4,7 +4,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one
-from tclearn.studies.captions import capitalise, describe_coverage, name_point, name_statistic
+from tclearn.studies.captions import (
+    capitalise,
+    describe_coverage,
+    name_measure,
+    name_point,
+    name_statistic,
+)
 from tclearn.studies.measures import RATE, find_measure
 from tclearn.studies.measures.notation import format_estimate, format_value
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
@@ -204,7 +210,10 @@ def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Pa
         rest = {name: value for name, value in where.items() if name != "measure"}
         return _draw_estimates(by_measure[str(where["measure"])], rest, along, lines)
 
-    yield from draw_selectable("measures", chosen, (along, lines), draw)
+    headings: dict[tuple[str, Value], str] = {
+        ("measure", each): name_measure(results, each) for each in measures
+    }
+    yield from draw_selectable("measures", chosen, (along, lines), draw, headings)
 
 
 def _draw_estimates(

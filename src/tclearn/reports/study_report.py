@@ -10,7 +10,7 @@ from tclearn.studies.headline import describe_finding
 from tclearn.studies.measures import find_measure
 from tclearn.studies.overview import has_overview, mean_table, overview_tables
 from tclearn.studies.results import StudyResults
-from tclearn.studies.results_schema import StudyFacts
+from tclearn.studies.results_schema import ExpectationResult, StudyFacts
 from tclearn.studies.store import SUMMARY_FILE, read_json
 from tclearn.studies.tables import (
     ROW_COUNT_MAX,
@@ -65,7 +65,8 @@ def study_page(study: StudyResults) -> Page:
     if compares_scores and (learning := tuple(curve_parts(results))):
         words = (
             "The score of the accepted model on the validation set G. Hospitals decide by G, so "
-            "it can be higher than the score on the test set T."
+            "it can be higher than the score on the test set T. Its metric is that of "
+            "validation, which may differ from the metric on T."
         )
         sections.append(PageSection("learning-curves", "Learning curves", words, learning))
     if tables:
@@ -153,14 +154,18 @@ def _take_figure(parts: list[Part]) -> Chart | Choice | None:
 
 
 def _make_verdict(results: StudyFacts) -> Verdict:
-    expected = results.expectations
+    expected = results.checked_expectations
+    skipped = len(results.expectations) - len(expected)
     met = sum(each.met for each in expected)
+    if skipped and not expected:
+        return Verdict("unsure", "Not checked", "The study lacks the cells of its expectations.")
     if not expected:
         return Verdict("none", "No expectations", "The study only reports its results.")
     if results.as_expected:
         count = f"{met} of {plural(len(expected), 'expectation')} met"
         first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
-        return Verdict("good", "As expected", f"{count}{first}.")
+        rest = f"; {skipped} more skipped for lack of cells" if skipped else ""
+        return Verdict("good", "As expected", f"{count}{first}{rest}.")
     failed = [f'"{each.expects}"' for each in expected if not each.met]
     if not results.refuted:
         return Verdict("unsure", "Undecided", f"Too few runs to confirm {'; '.join(failed)}.")
@@ -194,18 +199,17 @@ def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
         yield "versions", ", ".join(f"{name} {each}" for name, each in environment.items())
 
 
+def _mark_expectation(outcome: ExpectationResult) -> Span:
+    if outcome.skipped:
+        return Span("skipped")
+    if outcome.undecided:
+        return Span("undecided")
+    return Span("✓ met", "accepted") if outcome.met else Span("✕ not met", "rejected")
+
+
 def _tabulate_expectations(results: StudyFacts) -> Part:
     rows = tuple(
-        (
-            Span("undecided")
-            if each.undecided
-            else Span("✓ met", "accepted")
-            if each.met
-            else Span("✕ not met", "rejected"),
-            each.expects,
-            each.found,
-        )
-        for each in results.expectations
+        (_mark_expectation(each), each.expects, each.found) for each in results.expectations
     )
     if not rows:
         return Absent("Expectations", "the author of the study states none")

@@ -89,6 +89,8 @@ def _is_name(label: str) -> bool:
 
 
 def _quote(value: object) -> str:
+    if isinstance(value, tuple):
+        return " or ".join(map(_quote, value))
     is_word = isinstance(value, str) and not value[:1].isdigit()
     return f"'{value}'" if is_word else format_label(value)
 

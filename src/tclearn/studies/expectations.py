@@ -23,7 +23,7 @@ def check_expectations(
 ) -> None:
     """Check that a study's expectations name only axes, values and measures that exist.
 
-    An expectation may name a value that an override removed from its axis; it is then ignored.
+    An expectation may name a value that an override removed from its axis; it is then skipped.
 
     Raises:
         StudyError: An axis, a value or a measure does not exist.

@@ -7,7 +7,8 @@ from typing import Final, Literal
 from tclearn.config.units import PPM
 from tclearn.formatting.humanize import describe_threshold
 
-from .axes import matches, name_cell
+from .axes import matches
+from .captions import name_measure, name_point, name_statistic
 from .claims import Bound, Expectation, Label, OtherCells, ThresholdClaim
 from .measures import MEASURES, find_measure
 from .measures.notation import format_interval, format_value
@@ -36,22 +37,42 @@ def _judge_expectation(
     expected: Expectation, results: StudyFacts, paired: Paired
 ) -> ExpectationResult:
     if expected.rates is not None:
-        sentence, met, finding = _judge_rates(expected.where, results)
+        sentence, status, finding = _judge_rates(expected.where, results)
     elif expected.means is not None:
-        sentence, met, finding = _judge_means(expected.where, results)
+        sentence, status, finding = _judge_means(expected.where, results)
     elif expected.thresholds is None:
-        sentence, met, finding = _judge_cells(expected, results, paired)
+        sentence, status, finding = _judge_cells(expected, results, paired)
     elif isinstance(expected.thresholds, ThresholdClaim):
-        sentence, met, finding = _judge_claim(expected.thresholds, results)
+        sentence, status, finding = _judge_claim(expected.thresholds, results)
     else:
-        sentence, met, finding = _judge_theory({}, results)
-    if met is None:
-        return ExpectationResult(expects=sentence, met=False, found=finding, undecided=True)
-    return ExpectationResult(expects=sentence, met=met, found=finding)
+        sentence, status, finding = _judge_theory({}, results)
+    is_met = status == "met"
+    if is_met and (absent := _find_absent(expected, results)):
+        finding += f"; not checked{_describe_where(absent)}"
+    result = ExpectationResult(expects=sentence, met=is_met, found=finding)
+    return result.model_copy(update={status: True}) if status in _UNSETTLED else result
 
 
-_Judgement = tuple[str, bool | None, str]
-"""The expectation in words, whether it is met (None if undecided), and what was found."""
+_Status = Literal["met", "not met", "undecided", "skipped"]
+_UNSETTLED: Final = ("undecided", "skipped")
+"""The statuses that have a flag of their own in an `ExpectationResult`."""
+
+_Judgement = tuple[str, _Status, str]
+"""The expectation in words, its status, and what was found."""
+
+_NO_CELLS: Final = "the study has no such cells"
+
+
+def _find_absent(expected: Expectation, results: StudyFacts) -> _Where:
+    """The values of axes that an expectation names, and that no cell has."""
+    selections = expected, expected.thresholds, expected.less_than, expected.more_than
+    absent: dict[str, tuple[Label, ...]] = {}
+    for selection in selections:
+        for axis, wanted in getattr(selection, "where", {}).items():
+            for value in wanted if isinstance(wanted, tuple) else (wanted,):
+                if not any(matches(cell.axes, {axis: value}) for cell in results.cells):
+                    absent[axis] = (*absent.get(axis, ()), value)
+    return absent
 
 
 def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
@@ -60,10 +81,12 @@ def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
     chosen = [each for each in results.thresholds if matches(each.axes, where)]
     compared = [each for each in chosen if each.theory_interval is not None]
     apart = [each for each in compared if not each.agrees]
+    if not chosen:
+        return sentence, "skipped", _NO_CELLS
     if not compared:
-        return sentence, False, "theory predicts none of them"
+        return sentence, "not met", "theory predicts none of them"
     if apart and all(each.agrees is None for each in apart):
-        return sentence, None, f"{len(apart)} of {len(compared)} undecided, none differs"
+        return sentence, "undecided", f"{len(apart)} of {len(compared)} undecided, none differs"
     if apart := [each for each in apart if each.agrees is False]:
         shown = [
             f"{_name_cell(each)}: {_format_bracket(each)}, "
@@ -73,14 +96,14 @@ def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
         ]
         return (
             sentence,
-            False,
+            "not met",
             f"{len(apart)} of {len(compared)} do not: {_join_shown(shown, apart)}",
         )
     finding = f"{len(compared)} of {len(compared)} do"
     if provisional := sum(bool(each.provisional) for each in compared):
         finding += f", {provisional} of them provisionally"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{finding}; {silent} without a prediction" if silent else finding
+    return sentence, "met", f"{finding}; {silent} without a prediction" if silent else finding
 
 
 _DOUBT: Final = 0.01
@@ -112,8 +135,10 @@ def _judge_estimates(
     sentence = f"every {what}{_describe_where(where)} matches theory"
     chosen = [each for each in results.cells if matches(each.axes, where)]
     compared = [each for each in chosen if each.estimate.theory is not None]
+    if not chosen:
+        return sentence, "skipped", _NO_CELLS
     if not compared:
-        return sentence, False, "theory predicts none of them"
+        return sentence, "not met", "theory predicts none of them"
     apart = [
         (_name_cell(each), each.estimate) for each in compared if not fits(each, len(compared))
     ]
@@ -125,12 +150,12 @@ def _judge_estimates(
         ]
         return (
             sentence,
-            False,
+            "not met",
             f"{len(apart)} of {len(compared)} do not: {_join_shown(shown, apart)}",
         )
     finding = f"{len(compared)} of {len(compared)} do"
     silent = len(chosen) - len(compared)
-    return sentence, True, f"{finding}; {silent} without a prediction" if silent else finding
+    return sentence, "met", f"{finding}; {silent} without a prediction" if silent else finding
 
 
 def _compute_p_value(cell: CellResult) -> float:
@@ -152,14 +177,15 @@ def _judge_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
     sentence = f"thresholds{_describe_where(claim.where)}: {wanted}"
     apart = [each for each in chosen if not (each.decided and holds(each.held, each.broken))]
     if not chosen:
-        return sentence, True, "there is none in this study"
+        return sentence, "skipped", _NO_CELLS
     if apart:
         shown = [f"{_name_cell(each)}: {_format_bracket(each)}" for each in apart[:SHOWN_MAX]]
-        met = False if any(each.decided or _breaks_below(claim, each) for each in apart) else None
-        return sentence, met, f"{len(apart)} of {len(chosen)} not: {_join_shown(shown, apart)}"
+        is_refuted = any(each.decided or _breaks_below(claim, each) for each in apart)
+        finding = f"fails in {len(apart)} of {len(chosen)}: {_join_shown(shown, apart)}"
+        return sentence, "not met" if is_refuted else "undecided", finding
     return (
         sentence,
-        True,
+        "met",
         _summarise_met([f"{_name_cell(each)}: {_format_bracket(each)}" for each in chosen]),
     )
 
@@ -195,7 +221,6 @@ def _interpret_claim(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, 
 def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> _Judgement:
     chosen = [each for each in results.cells if matches(each.axes, expected.where)]
     of = expected.of or results.question.of or "the measure"
-    rests = f" ({expected.based_on}s)"
     tests: list[tuple[str, Iterator[tuple[bool | None, str]]]] = []
     if expected.at_least is not None:
         words = f"at least {_format_value(_scale_bound(expected.at_least, of), of)}"
@@ -205,27 +230,38 @@ def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> 
         tests.append((words, _check_bound(expected, results, chosen, "high")))
     for other, word in ((expected.less_than, "less"), (expected.more_than, "more")):
         if other is not None:
-            by = (
-                ""
-                if expected.by is None
-                else f" by {_format_gap(_scale_bound(expected.by, of), of)}"
-            )
-            words = f"{word} than{_describe_where(other.where)}{by}"
+            words = _describe_reference(other, word, results)
+            if expected.by is not None:
+                words += f", by at least {_format_gap(_scale_bound(expected.by, of), of)}"
             side: Literal["less", "more"] = "less" if word == "less" else "more"
             tests.append((words, _compare_cells(expected, results, chosen, other, side, paired)))
-    sentence = (
-        f"{of}{_describe_where(expected.where)}: {' and '.join(words for words, _ in tests)}{rests}"
-    )
-    if not chosen:
-        return sentence, True, "there is no such cell in this study"
-    outcomes = [outcome for _, test in tests for outcome in test]
-    apart = [finding for met, finding in outcomes if not met]
-    if apart:
-        return sentence, False, f"{len(apart)} not: {_join_shown(apart[:SHOWN_MAX], apart)}"
-    shown = [finding for _, finding in outcomes]
-    if not shown:
-        return sentence, True, "there are no such cells in this study"
-    return sentence, True, _summarise_met(shown)
+    subject = _name_subject(expected.of, results) + _describe_where(expected.where)
+    sentence = f"{subject} is {' and '.join(words for words, _ in tests)}"
+    if expected.based_on == "interval":
+        sentence += ", judged by intervals"
+    by_test = [list(test) for _, test in tests]
+    outcomes = [outcome for each in by_test for outcome in each]
+    if apart := [finding for met, finding in outcomes if not met]:
+        shown = _join_shown(apart[:SHOWN_MAX], apart)
+        return sentence, "not met", f"fails in {len(apart)} of {len(outcomes)}: {shown}"
+    if not all(by_test):
+        return sentence, "skipped", "the study has no cell to compare with" if chosen else _NO_CELLS
+    return sentence, "met", _summarise_met([finding for _, finding in outcomes])
+
+
+def _name_subject(of: str | None, results: StudyFacts) -> str:
+    """Name the estimate of a measure that an expectation is about, such as "median latency"."""
+    is_status = find_measure(of).kind == "status"
+    is_as_asked = not is_status or results.question.status == "held"
+    if of is None or (of == results.question.of and is_as_asked):
+        return name_statistic(results, results.question.of)
+    name = name_measure(results, of)
+    return f"share of runs in which {name} holds" if is_status else f"mean {name}"
+
+
+def _describe_reference(other: OtherCells, word: str, results: StudyFacts) -> str:
+    measure = f" the {_name_subject(other.of, results)}" if other.of else ""
+    return f"{word} than{measure}{_describe_where(other.where)}"
 
 
 def _check_bound(
@@ -255,9 +291,11 @@ def _compare_cells(
         mine = _select_estimate(cell, expected.of, results)
         for against in results.cells:
             rest = {k: v for k, v in cell.axes.items() if k not in other.where}
-            if against is cell or not matches(against.axes, {**rest, **other.where}):
+            if not matches(against.axes, {**rest, **other.where}):
                 continue
             theirs = _select_estimate(against, other.of or expected.of, results)
+            if against is cell and theirs.of == mine.of:
+                continue
             less, more = (mine, theirs) if side == "less" else (theirs, mine)
             exact, of = expected.based_on == "estimate", mine.of
             means = results.question.kind == "mean" and of == theirs.of
@@ -293,17 +331,11 @@ def _select_estimate(cell: CellResult, of: str | None, results: StudyFacts) -> C
 
 
 def _describe_where(where: _Where) -> str:
-    if not where:
-        return ""
-    words = {
-        axis: " or ".join(map(str, value)) if isinstance(value, tuple) else value
-        for axis, value in where.items()
-    }
-    return f" with {name_cell(words)}"
+    return f" with {name_point(where)}" if where else ""
 
 
 def _name_cell(result: CellResult | ThresholdResult) -> str:
-    return name_cell(result.axes) or "the cell"
+    return name_point(result.axes) or "the cell"
 
 
 def _format_bracket(threshold: ThresholdResult) -> str:
@@ -337,7 +369,9 @@ def _format_gap(value: float, of: str) -> str:
 
 
 def _summarise_met(findings: Sequence[str]) -> str:
-    return findings[0] if len(findings) == 1 else f"{len(findings)} of {len(findings)}"
+    return (
+        findings[0] if len(findings) == 1 else f"true in {len(findings)} of {len(findings)} cases"
+    )
 
 
 def _join_shown(shown: Sequence[str], findings: Sequence[object]) -> str:

@@ -61,7 +61,7 @@ class StudyResults(Displayable):
 
     @property
     def as_expected(self) -> bool:
-        """Whether all expectations of the study's author are met."""
+        """Whether all expectations of the study's author are met, except skipped ones."""
         return self.facts.as_expected
 
     @property

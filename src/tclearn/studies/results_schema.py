@@ -238,6 +238,8 @@ class ExpectationResult(_Shape):
     found: str
     undecided: bool = False
     """Whether the expectation is unmet only because the runs were too few to decide it."""
+    skipped: bool = False
+    """Whether the expectation is unmet only because the study lacks the cells that it names."""
 
 
 class QuestionAsked(_Shape):
@@ -296,9 +298,14 @@ class StudyFacts(_Shape):
     """The id of the worst cell of each method that did worse than the best one, beyond doubt."""
 
     @property
+    def checked_expectations(self) -> list[ExpectationResult]:
+        """The expectations that were compared with results."""
+        return [each for each in self.expectations if not each.skipped]
+
+    @property
     def refuted(self) -> bool:
         """Whether an expectation failed for another reason than an undecided threshold."""
-        return any(not (each.met or each.undecided) for each in self.expectations)
+        return any(not (each.met or each.undecided) for each in self.checked_expectations)
 
     @model_validator(mode="after")
     def _has_all_points(self) -> "StudyFacts":

@@ -86,11 +86,13 @@ def summarise_rows(
     if runs_max is not None:
         measured = _mark_provisional(measured, runs_max)
     expectations = [
-        each if each.met or runs_max is None else each.model_copy(update={"undecided": True})
+        each
+        if each.met or each.skipped or runs_max is None
+        else each.model_copy(update={"undecided": True})
         for each in judge_expectations(plan.study.expect, measured, compared.paired)
     ]
     expectations += (*report_breaches(breached), *tallies.expectations())
-    as_expected = all(each.met for each in expectations)
+    as_expected = all(each.met for each in expectations if not each.skipped)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
 
 

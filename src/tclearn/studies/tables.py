@@ -90,13 +90,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
     yield from ((unsure("note   "), f"  {each}") for each in results.notes)
-    for outcome in results.expectations:
-        unmet = unsure("open   ") if outcome.undecided else bad("not met")
-        mark = good("met    ") if outcome.met else unmet
-        yield mark, f"  {outcome.expects}: {outcome.found}"
-    if results.expectations:
-        is_open = not (results.as_expected or results.refuted)
-        yield unsure("undecided") if is_open else expectation(results.as_expected)
+    yield from _list_expectations(results)
     replications = sum(cell.replications for cell in results.cells)
     cell_count = plural(len(results.cells), "cell")
     yield f"computed    {plural(replications, 'replication')} in {cell_count}"
@@ -104,6 +98,20 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if leads_with_overview and (directory / MARKDOWN_FILE).exists():  # old studies have none
         yield f"tables      {quote_word(str(directory / MARKDOWN_FILE))}, {LATEX_FILE}, {CSV_FILE}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
+
+
+def _list_expectations(results: StudyFacts) -> Iterator[Text]:
+    for outcome in results.expectations:
+        if outcome.skipped:
+            mark = dim("skipped")
+        elif outcome.undecided:
+            mark = unsure("open   ")
+        else:
+            mark = good("met    ") if outcome.met else bad("not met")
+        yield mark, f"  {outcome.expects}: {outcome.found}"
+    if results.checked_expectations:
+        is_open = not (results.as_expected or results.refuted)
+        yield unsure("undecided") if is_open else expectation(results.as_expected)
 
 
 def _show_overview(results: StudyFacts) -> Iterator[Part]:
@@ -231,8 +239,10 @@ def worst_table(results: StudyFacts) -> Table | None:
         for each in results.worst[:ROW_COUNT_MAX]
     ]
     confidence = percent_of_one(results.question.confidence, 0)
+    has_intervals = any(each["low"] is not None for each in results.worst)
+    heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
     return Table(
-        [*map(shorten_axis, names), f"worst {axis}", f"mean ({confidence} interval)"],
+        [*map(shorten_axis, names), f"worst {axis}", heading],
         rows,
         key="worst",
         title=capitalise(f"{name_measure(results, results.question.of)}, at worst"),

@@ -8,6 +8,8 @@ from .definition import Quantity
 
 _DECIMALS_MAX: Final = 6
 _SIGNIFICANT_DIGITS: Final = 4
+_SKEW_MAX: Final = 10
+"""The largest ratio of the sides of an interval that is written with ±."""
 _WIDE_POINTS: Final = 10
 """The width of an interval, in points, from which its rate is written without decimals."""
 
@@ -35,7 +37,7 @@ def format_interval(low: float | None, high: float | None, quantity: Quantity) -
 def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     """Write an entry of a table whose title has the unit: `97.1 ± 1.2`, but a rate in full.
 
-    If the range of the measure cuts one side of the interval short, the other side is written.
+    The ± gives the longer side. A nearly one-sided interval shows its limits: `0.0 (0.0 to 7.1)`.
     """
     value, low, high = estimate["value"], estimate["low"], estimate["high"]
     if value is None or quantity.is_rate:
@@ -44,7 +46,10 @@ def format_compactly(estimate: Estimate, quantity: Quantity) -> str:
     text = _write(value, quantity, decimals)
     if low is None or high is None:
         return text
-    return f"{text} ± {_write(max(value - low, high - value), quantity, decimals)}"
+    shorter, longer = sorted((value - low, high - value))
+    if longer <= _SKEW_MAX * shorter:
+        return f"{text} ± {_write(longer, quantity, decimals)}"
+    return "{} ({} to {})".format(*_write_numbers(estimate, quantity))
 
 
 def _write_numbers(estimate: Estimate, quantity: Quantity) -> list[str]:
