@@ -199,8 +199,10 @@ def compare_scores(rows: Rows, others: Rows, confidence: float = CONFIDENCE) -> 
 
 
 def to_fractions(interval: Interval | None) -> tuple[float | None, float | None]:
-    """The ends of an interval of millionths."""
-    return (None, None) if interval is None else (interval.low / PPM, interval.high / PPM)
+    """The ends of an interval of millionths, within what two scores can differ by."""
+    if interval is None:
+        return None, None
+    return max(-1.0, interval.low / PPM), min(1.0, interval.high / PPM)
 
 
 def mean_score(rows: Rows) -> float:
