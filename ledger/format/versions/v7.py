@@ -2,6 +2,7 @@
 
 selection         clips no update, and leaves out the costliest whatever their costs
 comparison        none: only selection demands a number of updates
+run.json          counts a rejected end as a rejected round
 """
 
 from dataclasses import replace
@@ -24,4 +25,4 @@ def _upgrade(core: Map) -> Map:
     return core
 
 
-FORMAT_7 = replace(FORMAT_8, number=7, as_now=_upgrade)
+FORMAT_7 = replace(FORMAT_8, number=7, as_now=_upgrade, counts_rejected_ends=True)

@@ -2,11 +2,13 @@
 
 import pytest
 
+from tclearn.ledger.audit import audit_run
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
 from tclearn.studies.replication import full_outcome
+from tests.support.program import tclearn
 
 SMALL = ["rounds=2", "signature=Ed25519", "training.epochs=1", "training.baselines=none"]
 
@@ -37,3 +39,11 @@ def test_every_round_is_played_first_and_vetoed_ends_are_no_rounds():
 
 def test_one_rejecting_hospital_stops_nothing():
     assert learning_outcome(with_rejecting(1)).findings["termination"].status == "held"
+
+
+def test_the_audit_blames_the_rejecting_hospitals_and_not_the_summary(tmp_path):
+    faults = "faults=[{kind: bias, hospital: [4, 5], verdict: reject}]"
+    settings = (f"--set={each}" for each in (*SMALL, faults))
+    tclearn("run", "quickstart", *settings, "--out", tmp_path / "run")
+    report = audit_run(tmp_path / "run")
+    assert {each.code for each in report.findings} == {"FALSE_VERDICT"}
