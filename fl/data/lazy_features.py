@@ -25,8 +25,8 @@ class LazyFeatures:
     An index converts the chosen rows; `numpy.asarray` converts all of them.
     """
 
-    source: FeatureSource
-    """The data set."""
+    _source: FeatureSource
+    """The whole data set, which also has the rows of other hospitals."""
     rows: npt.NDArray[np.int64]
     """The numbers of these rows in the data set."""
     width: int
@@ -41,7 +41,7 @@ class LazyFeatures:
 
     def __reduce__(self) -> tuple[type["LazyFeatures"], tuple[Any, ...]]:
         """A worker process receives these rows, and not those of other hospitals."""
-        own = self.source.restricted_to(self.rows)
+        own = self._source.restricted_to(self.rows)
         return LazyFeatures, (own, np.arange(len(self.rows)), self.width)
 
     def __len__(self) -> int:
@@ -49,7 +49,7 @@ class LazyFeatures:
 
     def __getitem__(self, index: int | slice | npt.NDArray[Any]) -> npt.NDArray[np.float32]:
         chosen = self.rows[index]
-        return self.source.features(np.ravel(chosen)).reshape(*np.shape(chosen), self.width)
+        return self._source.features(np.ravel(chosen)).reshape(*np.shape(chosen), self.width)
 
     def __array__(
         self, dtype: npt.DTypeLike | None = None, copy: bool | None = None
@@ -71,6 +71,6 @@ def take_features(features: AnyFeatures, rows: npt.NDArray[Any]) -> AnyFeatures:
 def concatenate_features(parts: Sequence[AnyFeatures]) -> AnyFeatures:
     """Return the rows of all parts; lazy ones of one data set stay lazy."""
     lazy = [part for part in parts if isinstance(part, LazyFeatures)]
-    if len(lazy) == len(parts) and len({part.source for part in lazy}) == 1:
+    if len(lazy) == len(parts) and len({part._source for part in lazy}) == 1:
         return replace(lazy[0], rows=np.concatenate([part.rows for part in lazy]))
     return np.concatenate([np.asarray(part) for part in parts])

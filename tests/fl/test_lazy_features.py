@@ -74,7 +74,7 @@ def test_a_pickled_set_holds_its_own_images_only(monkeypatch):
     own = divided(scanners(of_each=30), normalise="channel").shares[0].train
     copy = pickle.loads(pickle.dumps(own))  # noqa: S301 (just written)
     assert samples_digest(copy) == samples_digest(own)
-    assert len(copy.features.source.dataset) == len(own)
+    assert len(copy.features._source.dataset) == len(own)
 
 
 def test_an_array_that_does_not_fit_on_the_disk_is_refused_before_it_is_read():

@@ -14,6 +14,7 @@ OBJECTS_MAX = 200_000
 def walk(root: object, stops_at: Callable[[object], bool]) -> Iterator[tuple[object, str]]:
     """Yield each object that `root` reaches, with the types on a shortest path to it.
 
+    An object at which the walk stops is yielded, but its references are not followed.
     Modules, classes and the globals of functions are not followed: they lead to the whole process.
     """
     seen = {id(root): root}  # holding the objects keeps their ids from being used again
@@ -22,8 +23,10 @@ def walk(root: object, stops_at: Callable[[object], bool]) -> Iterator[tuple[obj
         assert len(seen) < OBJECTS_MAX
         current, path = queue.popleft()
         yield current, path
+        if stops_at(current):
+            continue
         for each in _referents(current):
-            if id(each) not in seen and not stops_at(each):
+            if id(each) not in seen:
                 seen[id(each)] = each
                 queue.append((each, f"{path} > {type(each).__name__}"))
 

@@ -11,6 +11,7 @@ from functools import cache
 import numpy as np
 import pytest
 
+from tclearn.fl.data.lazy_features import LazyFeatures
 from tclearn.loading.data import read_data
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -32,6 +33,7 @@ BOUNDARIES = {
     Pending: "a batch that has begun holds all its inputs; it gives only the instance's result",
     OwnRandomness: "proofs draw from the run's secret; it gives only digests for one instance",
     OwnDisk: "one store has the files of all; its methods concern one instance",
+    LazyFeatures: "a large set of images is held once; the rows that it gives are searched",
     Restarts: "it stands for an exchange after a barrier, and gives only public signatures",
     RunMonitor: "it sees all; a hospital knows it as an `Observer`, whose methods return nothing",
     CLOCK: "the clock has the events of all; the function `SharedContext.now` gives only the time",
@@ -42,6 +44,7 @@ PROOFS = "proof={norm_bound: 1.0}"
 ARRIVALS = "data.arrivals={rounds_per_year: 1, first: 50 %}"
 JOIN = "{kind: join, hospital: last, from_round: 1}"
 ROTATE = "{kind: rotate, hospital: hospital-2, from_round: 2}"
+IMAGES = ("data=centred-lesions", "rounds=1")
 RUNS = {
     "plain": (),
     "proofs": (PROOFS, "rounds=1"),
@@ -60,6 +63,8 @@ RUNS = {
         "recall={}",
     ),
     "arrivals": (ARRIVALS, "data.expert_fraction=10 %"),
+    "images": IMAGES,
+    "lazy images": IMAGES,
     "withdrawals and random salts": (
         "withdraw=[{patients: 20 %, from_round: 2}]",
         "data.random_salts=true",
@@ -105,7 +110,7 @@ def list_rows(scenario, coalition):
         sets.append((node, "experts' set", samples))
     unprepared = read_data(scenario.data).measurements
     for owner, kind, samples in sets:
-        for row in (*samples.features, *unprepared[samples.source_rows]):
+        for row in (*np.asarray(samples.features), *unprepared[samples.source_rows]):
             yield owner, kind, row.tobytes()
     for node, keys in coalition.sum_keys.items():
         yield from ((node, "key share", row.tobytes()) for row in keys.share.values)
@@ -123,6 +128,8 @@ def find_in(value, secrets, rows):
     """The entries of two indexes that one object contains."""
     if isinstance(value, bytes | bytearray):
         return [owners for secret, owners in secrets.items() if secret in value]
+    if isinstance(value, LazyFeatures):
+        value = np.asarray(value)
     if isinstance(value, np.ndarray) and value.ndim and value.size:
         held = (row.tobytes() for row in value.reshape(-1, value.shape[-1]))
         return [rows[each] for each in held if each in rows]
@@ -158,7 +165,10 @@ def search(run, without=None):
     """Search each hospital when it has opened a slot, and when it has decided one."""
     settings = ("secrets=random", "training.scheme=fedavg", "training.baselines=none", *RUNS[run])
     scenario = parse(QUICK, "quick.yaml", overrides=settings)
-    coalition = bootstrap(scenario)
+    with pytest.MonkeyPatch.context() as patch:
+        if run == "lazy images":
+            patch.setattr("tclearn.fl.data.dataset.EAGER_BYTES_MAX", 0)
+        coalition = bootstrap(scenario)
     rows = index_by_value(list_rows(scenario, coalition))
     hospitals = set()
     findings = Findings()
@@ -196,5 +206,6 @@ def test_the_search_finds_every_kind_of_a_hospitals_own_secrets_and_patients(run
 @pytest.mark.slow
 @pytest.mark.parametrize("boundary", BOUNDARIES)
 def test_no_boundary_is_superfluous(boundary):
-    run = "masks" if boundary is OwnDisk else "plain"  # only the keys of masks are on the disk
+    # Only the keys of masks are on the disk.
+    run = {OwnDisk: "masks", LazyFeatures: "lazy images"}.get(boundary, "plain")
     assert search(run, without=boundary).leaks
