@@ -5,11 +5,12 @@ import pytest
 import torch
 
 from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, find_harmful
-from tclearn.fl.baselines import score_baselines
+from tclearn.fl.baselines import train_baselines
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
 from tclearn.fl.model import ModelSpec, initial_weights
 from tclearn.fl.round import Combination
+from tclearn.fl.scoring import evaluate
 from tclearn.fl.tasks import TASKS
 from tclearn.fl.training.numerics import pin
 from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
@@ -73,6 +74,9 @@ def test_an_admission_that_cannot_be_is_refused(times_median: float, class_loss:
 
 def test_pooled_data_teach_more_than_one_hospital_alone() -> None:
     start = initial_weights(SPEC, 1)
-    found = score_baselines(SPEC, start, COHORT, TRAINING, 10, "balanced-accuracy")
+    found = {
+        name: np.mean([evaluate(SPEC, each, COHORT.test_set, "balanced-accuracy") for each in own])
+        for name, own in train_baselines(SPEC, start, COHORT, TRAINING, 10).items()
+    }
     assert found.keys() == {"global", "local", "local_with_global", "pooled"}
     assert found["pooled"] >= found["local"] >= 850_000
