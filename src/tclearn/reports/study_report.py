@@ -85,7 +85,7 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
         words = (
-            "How often the property holds, by the share of faulty hospitals. Dashed lines are "
+            "How often the property holds as more hospitals are faulty. Dashed lines are "
             "theory, not measurements."
         )
         sections.append(PageSection("curves", "Curves", words, tuple(curves)))

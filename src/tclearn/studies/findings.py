@@ -361,7 +361,7 @@ def _describe_estimate(estimate: CellEstimate, based_on: str) -> str:
 
 
 def _format_value(value: Bound | None, of: str | None) -> str:
-    return "none" if value is None else format_value(value, find_measure(of).quantity)
+    return "no value" if value is None else format_value(value, find_measure(of).quantity)
 
 
 def _format_gap(value: float, of: str) -> str:
