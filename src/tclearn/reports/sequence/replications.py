@@ -7,7 +7,7 @@ from typing import Any, Final
 from tclearn.config.errors import ScenarioError, SimulationError
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.studies.axes import name_cell
+from tclearn.studies.captions import name_point
 from tclearn.studies.reproducing import read_cells, record_replication
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import CellResult, StudyFacts
@@ -80,7 +80,7 @@ def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
             f"replication {index} of cell {result.id} does not fail in {of} when this version "
             "repeats it"
         )
-    where = f" with {name_cell(result.axes)}" if result.axes else ""
+    where = f" with {name_point(result.axes)}" if result.axes else ""
     attack = f" The attack is '{row.get('adversary')}'." if cell.task.adversaries else ""
     reason = "" if of in ("agreement", "termination") else f": {violations[of]}"  # else summarised
     finding = f"Replication {index}{where}{reason}.{attack}"
