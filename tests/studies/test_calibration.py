@@ -98,6 +98,17 @@ def test_a_block_that_ends_no_round_does_not_shift_an_attack() -> None:
     assert {name: count for name, (_, count) in found.items()} == {GOOD: 6, "scaling 3": 3}
 
 
+def test_a_collection_of_masked_updates_belongs_to_the_round_that_it_begins() -> None:
+    base = scenario(
+        faults=[poison(1, "sign-flip")],
+        training={"scheme": "fedavg", "epochs": 1},
+        proof={"norm_bound": 1.0},
+        protection={"aggregation": "masking"},
+        rounds=1,
+    )
+    assert set(tally(base, full_outcome(base))) == {"sign-flip 1"}
+
+
 # Many runs
 
 

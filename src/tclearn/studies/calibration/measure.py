@@ -146,8 +146,9 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     scenario = expand_faults(scenario)
     poisons = [fault for fault in scenario.faults if isinstance(fault, Poison)]
     apart = {*lying_hospitals(scenario.faults), *(fault.hospital for fault in poisons)}
+    ended_counts = {row.height: row.round_count for row in outcome.rounds}
     candidates = {
-        row.height: _named(poisons, row.authors, row.round_count)
+        row.height: _named(poisons, row.authors, ended_counts.get(row.height - 1, 0) + 1)
         for row in outcome.rounds
         if row.authors
     }
