@@ -190,6 +190,7 @@ def test_the_readme_is_short_and_shows_the_main_commands() -> None:
 
 def test_the_table_of_the_readme_has_the_figures_of_the_results() -> None:
     results = (ROOT / "docs" / "results.md").read_text("utf-8").replace(" ", "")
+    results = re.sub(r"(?<=\))\|`[^|]*", "", results)  # the README omits the columns of attacks
     rows = re.findall(r"^\|[^|]*(\| \d.*)$", README.read_text("utf-8"), re.MULTILINE)
     assert rows
     assert [row for row in rows if row.replace(" ", "") not in results] == []
