@@ -97,7 +97,7 @@ def test_runs_of_different_genesis_have_no_common_chain(one: Path, other: Path) 
     parting = compare([load_run(one), load_run(other)]).parting
     assert parting is not None
     assert (parting.common_height, parting.height) == (-1, 0)
-    assert "different genesis blocks" in parting.sentence
+    assert parting.sentence.endswith("they begin with different genesis blocks")
 
 
 def test_the_same_chain_is_said_to_be_the_same(one: Path, tmp_path: Path) -> None:

@@ -75,11 +75,11 @@ def find_fork_point(first: Path, second: Path) -> ReplicaDivergence:
 
 def _describe_fork(name: str, common: int, one: ChainStep, other: ChainStep) -> ReplicaDivergence:
     divergence = first_divergence(one.block.core, other.block.core)
-    field = "" if divergence is None else f": {divergence}"
     if common < 0:
-        sentence = (
-            f"the runs have different genesis blocks (another coalition or another run){field}"
-        )
+        sentence = "the ledgers have no block in common: they begin with different genesis blocks"
+        if divergence is not None and divergence.field != "body.run":  # a digest explains nothing
+            sentence += f", where {divergence}"
         return ReplicaDivergence(name, common, 0, sentence, divergence)
+    field = "" if divergence is None else f": {divergence}"
     sentence = f"the chains of {name} diverge at height {common + 1}{field}"
     return ReplicaDivergence(name, common, common + 1, sentence, divergence)
