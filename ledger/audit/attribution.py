@@ -50,10 +50,19 @@ class ProvenFault:
 
 
 def group_by_cause(findings: Iterable[Finding]) -> list[FindingGroup]:
-    """Group the findings of one rule that have the same culprits, replica, or else result."""
+    """Group the findings of one rule that have the same culprits, replica, or else result.
+
+    Replicas that have the same findings at the same heights share one group.
+    """
     groups: dict[tuple[str, object], list[Finding]] = {}
     for each in findings:
         groups.setdefault((each.code, each.culprits or each.node or each.found), []).append(each)
+    merged: dict[object, list[Finding]] = {}
+    for group in groups.values():
+        content = tuple(
+            (each.code, each.culprits, each.height, each.expected, each.found) for each in group
+        )
+        merged.setdefault(content, []).extend(group)
     return [
         FindingGroup(
             same[0],
@@ -61,7 +70,7 @@ def group_by_cause(findings: Iterable[Finding]) -> list[FindingGroup]:
             tuple(sorted({each.node for each in same if each.node is not None})),
             _height_range(each.height for each in same),
         )
-        for same in groups.values()
+        for same in merged.values()
     ]
 
 
