@@ -2,6 +2,8 @@
 
 import pytest
 
+from tclearn.loading.scenario import load
+from tests.support.interruption import stop_at_barrier
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
@@ -41,6 +43,25 @@ def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause)
     cured = run(tmp_path, "quickstart", SMALL + edits + first["settings"], "--json")
     assert cured.returncode == 0
     assert "advice" not in one_object(cured.stdout)
+
+
+def test_advice_after_resuming_names_the_file_that_its_settings_fit(tmp_path):
+    crashes = "faults=[{kind: crash, hospital: [4, 5], at: 1 s}]"
+    scenario = load("quickstart", [*SMALL, crashes, "ledger.barrier_every=1"])
+    stop_at_barrier(scenario, tmp_path / "cut")
+    resumed = tclearn("run", tmp_path / "cut", "--resume", "--json", cwd=tmp_path)
+    cause, numbering, _expectation = one_object(resumed.stdout)["advice"]
+    stored = tmp_path / "cut" / "scenario.yaml"
+    assert str(stored) in numbering["why"]
+    assert run(tmp_path, stored, cause["settings"]).returncode == 0
+
+
+def test_an_audit_states_a_finding_once_that_all_replicas_share(tmp_path):
+    liar = "faults=[{kind: poison, hospital: 2, attack: sign-flip, factor: 20, accepts: true}]"
+    run(tmp_path, "quickstart", [*SMALL, liar])
+    said = tclearn("audit", "runs/quickstart", "--level", "L4", cwd=tmp_path).stdout
+    (line,) = [each for each in said.splitlines() if "VERDICT_DIFFERS" in each]
+    assert "in 5 replicas" in line
 
 
 def test_a_veto_is_blamed_on_the_faults_and_not_on_protocol_or_tolerance(tmp_path):

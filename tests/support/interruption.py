@@ -29,6 +29,27 @@ def stopped_after(out: Path, scenario: Scenario, events: int) -> RunResult:
     return run(scenario, out, stopping=stopping)
 
 
+class AtBarrier:
+    """Stops a run as soon as it has a barrier."""
+
+    def __init__(self, out):
+        self._file = out / "barrier.json"
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        return None
+
+    def signal(self):
+        return 15 if self._file.exists() else None
+
+
+def stop_at_barrier(scenario, out):
+    run(scenario, out, stopping=lambda: AtBarrier(out))
+    return out
+
+
 def run_with_copy(scenario: Scenario, out: Path, copy: Path, height: int) -> RunResult:
     """Run to the end; `copy` is what a kill would have left when a height was first recorded."""
 

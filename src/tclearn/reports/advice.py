@@ -19,6 +19,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
+from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -42,12 +43,13 @@ class Advice:
         return command_line(word for each in self.settings for word in ("--set", each))
 
 
-def advise(run: RunResult, fault_origins: Sequence[int] = ()) -> list[Advice]:
+def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Advice]:
     """Explain each unexpected status of an invariant, and then say how to declare it expected.
 
     Args:
         fault_origins: The index of each fault in the scenario's file, which is the one that
-            `--set` takes. Empty if the file has one entry for each fault.
+            `--set` takes. Empty if the file has one entry for each fault. None if that file is
+            not at hand, as after `--resume`; the advice then refers to the run's own copy.
     """
     origins = fault_origins or range(len(run.scenario.faults))
     unexpected = run.facts.unexpected
@@ -64,6 +66,12 @@ def advise(run: RunResult, fault_origins: Sequence[int] = ()) -> list[Advice]:
             found += _explain_stop(run, origins)
         elif result.verdict == Status.VIOLATED:
             found += _EXPLAIN.get(name, _explain_by_faults)(run)
+    if fault_origins is None and any("faults." in each.why + each.options for each in found):
+        numbering = (
+            f"faults are numbered as in {run.path / SCENARIO_FILE}, where a fault of several"
+            " hospitals has an entry for each; your own file may number them differently"
+        )
+        found.append(Advice(numbering, ()))
     expecting = tuple(f"expect.{name}={each.verdict}" for name, each in unexpected.items())
     return [*dict.fromkeys(found), Advice("this may be what the scenario should show", expecting)]
 

@@ -30,7 +30,8 @@ from tclearn.simulation.coalition.keys import voting_key
 from tclearn.simulation.coalition.wire import restarts
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.runs.stored.walk import walk
-from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.simulation.runs.writing.running import resume
+from tests.support.interruption import stop_at_barrier
 from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
@@ -63,27 +64,6 @@ ledger: {barrier_every: 2}
 AFTER = 3
 """The first slot after the first barrier."""
 H1, H2 = "hospital-1", "hospital-2"
-
-
-class AtBarrier:
-    """Stops a run as soon as it has a barrier."""
-
-    def __init__(self, out):
-        self._file = out / "barrier.json"
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        return None
-
-    def signal(self):
-        return 15 if self._file.exists() else None
-
-
-def stop_at_barrier(scenario, out):
-    run(scenario, out, stopping=lambda: AtBarrier(out))
-    return out
 
 
 def resume_twice(folder):

@@ -50,7 +50,7 @@ _NAMES_MAX: Final = 3
 _STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
 
 
-def run_output(result: RunResult, repeat: str, fault_origins: Sequence[int] = ()) -> Output:
+def run_output(result: RunResult, repeat: str, fault_origins: Sequence[int] | None = ()) -> Output:
     """Show the summary of a run; `repeat` is the command that reproduces it."""
     anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
     data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
