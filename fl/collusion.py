@@ -95,7 +95,7 @@ def min_max(honest: torch.Tensor) -> torch.Tensor:
 def adaptive_attack(wanted: torch.Tensor, passes: Passes) -> torch.Tensor:
     """Take the longest step toward the attackers' goal that the rules accept, or no step."""
     longest_first = torch.tensor(STEPS[::-1])[:, None] * wanted
-    for steps in longest_first.split(_STEPS_AT_ONCE):
+    for steps in torch.split(longest_first, _STEPS_AT_ONCE):
         if len(let_through := steps[passes(steps)]):
             return let_through[0]
     return torch.zeros_like(wanted)

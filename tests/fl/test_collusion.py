@@ -52,6 +52,15 @@ def test_who_has_read_the_rule_goes_as_far_as_it_lets_him() -> None:
         assert (fates[-1] is UpdateStatus.ADMITTED) is fate
 
 
+def test_the_longest_step_that_passes_is_found_beyond_steps_that_fail() -> None:
+    def take_step(*allowed: float) -> float:
+        lengths = torch.tensor(allowed)
+        return float(adaptive_attack(torch.ones(1), lambda rows: torch.isin(rows[:, 0], lengths)))
+
+    assert [take_step(STEPS[0], each) for each in STEPS] == pytest.approx(STEPS)
+    assert take_step() == 0
+
+
 def test_colluders_hand_in_what_they_trained_where_nobody_else_does() -> None:
     scene = AttackerKnowledge(
         torch.zeros(0, 4), torch.ones(2, 4), lambda rows: torch.ones(len(rows)) > 0
