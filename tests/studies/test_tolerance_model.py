@@ -10,21 +10,27 @@ import pytest
 from tclearn.loading.data import split_cohort
 from tclearn.loading.scenario import parse
 from tclearn.reports.tolerance import (
+    advise,
     compare_with_third,
     describe_weakest,
-    name_attack,
-    tolerance_parts,
     tolerance_table,
 )
 from tclearn.reports.tolerance_model import describe_model
 from tclearn.studies.cell import replications
 from tclearn.studies.tolerance.attacks import Attack, Role, list_fitting_attacks, list_suspects
-from tclearn.studies.tolerance.defences import try_defences
+from tclearn.studies.tolerance.defences import list_defences, try_defences
+from tclearn.studies.tolerance.designs import change_scenario
 from tclearn.studies.tolerance.list_search import SEEDS_MAX, ListSearch
 from tclearn.studies.tolerance.model_threshold import SEED_STEPS, find_model_threshold
 from tclearn.studies.tolerance.probes import Probe
 from tclearn.studies.tolerance.progress import ToleranceProgress
-from tclearn.studies.tolerance.result import DefenceTrial, FaultTolerance, Tolerance
+from tclearn.studies.tolerance.result import (
+    DefenceTrial,
+    FaultTolerance,
+    ModelScores,
+    ScoreDrop,
+    Tolerance,
+)
 from tclearn.studies.tolerance.scoring import Scorer, compare_scores, mean_score
 from tests.support.campaign import tries
 from tests.support.studies import Here
@@ -150,7 +156,7 @@ def test_who_pays_is_chosen_on_the_seeds_of_the_search_and_measured_on_others():
     scores = find_model_threshold(given(ChangingVictims, "hospitals=2"), 3).scores
     lines = [line for _, line in describe_model(scores)]
     assert "worst site: north loses 2.0 points (no interval), with 16 patients in T" in lines
-    assert "worst class: ill loses 2.0 points (no interval)" in lines
+    assert "worst class: the recall of 'ill' loses 2.0 points (no interval)" in lines
 
 
 @pytest.mark.parametrize(
@@ -275,7 +281,26 @@ def test_only_attacks_that_fit_the_scenario_are_tried():
     assert {"a-little", "inner-product", "min-max", "mimic"} <= averaged - attacks()
     masked = "proof={norm_bound: 1}", "protection={aggregation: masking, search: {}}"
     assert "evades search" in attacks("training.scheme=fedavg", "hospitals=7", *masked) - averaged
-    assert (name_attack("within"), name_attack("nan")) == ("within (adaptive)", "nan")
+
+
+def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
+    plan = Attack.assign(("a", "b"), (Role("within"), Role("scaling")))
+    named = {"attack": plan.name, "hospitals": plan.hospitals}
+    drop = ScoreDrop(**named, value=0.9, low=None, high=None, decided=True, faults=plan.faults)
+    scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
+    rows = {"model": Tolerance(tolerated=1, breaks=2, **named)}
+    assert "'within', 'scaling'" in tolerance_table(rows, 7, scores).rows[0]
+
+
+@pytest.mark.parametrize("bound", [0.00032, 3, 32_000])
+def test_every_defence_fits_some_scenario(bound):
+    clear = "hospitals=7", "training.scheme=fedavg", f"proof.norm_bound={bound}"
+    variants = clear, (*clear, "protection.aggregation=masking")
+    scenarios = [parse(TURNS, "turns", overrides=each) for each in variants]
+    defences = list_defences(scenarios[0])
+    assert "an adaptive norm bound" in defences
+    for settings in defences.values():
+        assert any(change_scenario(each, settings) for each in scenarios), settings
 
 
 def test_a_large_coalition_tries_its_largest_hospital_and_its_first_and_last_leader():
@@ -302,7 +327,9 @@ def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_kn
 @pytest.mark.parametrize(
     ("after", "low", "words"),
     [
-        (0.9, 0.3, "from 50.0 % to 90.0 % under the attack 'within', a gain of 40.0 points (30.0"),
+        (0.9, 0.3, "With it, the model scores 90.0 % under 'within'"),
+        (0.9, 0.3, "broke the model leaves 50.0 %, so the gain is 40.0 points (30.0"),
+        (0.9, 0.3, "The search has not attacked this defence."),
         (0.6, -0.1, "none helped clearly"),
         (0.5, None, "none helped."),
     ],
@@ -321,7 +348,7 @@ def test_a_setting_is_advised_only_if_it_clearly_helped(after, low, words):
     broken = {"model": Tolerance(tolerated=0, breaks=1)}
     scenario = parse(TURNS, "turns")
     result = FaultTolerance(scenario=scenario, path=Path(), thresholds=broken, defence=trial)
-    *_, weakest, advice = tolerance_parts(result)
-    assert weakest.endswith("the model goes bad.")
+    advice = advise(result)
+    assert describe_weakest(result).endswith("the model goes bad.")
     assert words in advice
     assert ("--set" in advice) == (after == 0.9)

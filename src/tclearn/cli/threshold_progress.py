@@ -28,6 +28,8 @@ class ThresholdProgress(ToleranceProgress):
         numbers = {name: each.breaks for name, each in result.thresholds.items()}
         if numbers != self._shown and any(each.provisional for each in result.thresholds.values()):
             self._shown = numbers
-            table = tolerance_table(result.thresholds, len(result.scenario.hospitals))
+            table = tolerance_table(
+                result.thresholds, len(result.scenario.hospitals), result.scores
+            )
             for part in "provisional:", table, "":
                 self._bar.tell(part)

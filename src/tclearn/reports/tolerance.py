@@ -7,24 +7,32 @@ from typing import Final
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Facts, Part, Span, Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line, quote_word
-from tclearn.studies.tolerance.attacks import ADAPTIVE
 from tclearn.studies.tolerance.result import (
     FAILURES,
     DefenceTrial,
     FaultTolerance,
+    ModelScores,
     Tolerance,
     ToleranceFacts,
 )
 
 from .address_space import explain_address_limit
-from .tolerance_model import describe_model, describe_points, list_hospitals, list_plans
+from .tolerance_model import (
+    describe_model,
+    describe_points,
+    group_attackers,
+    list_hospitals,
+    list_plans,
+)
 
 PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
 _EMPTY: Final = "\N{EN DASH}"
 
 
-def tolerance_table(thresholds: Mapping[str, Tolerance], hospital_count: int) -> Table:
+def tolerance_table(
+    thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
+) -> Table:
     """One row for each way to fail; those that are not measured yet say so."""
     rows: list[tuple[Text, ...]] = []
     for name in FAILURES:
@@ -42,23 +50,26 @@ def tolerance_table(thresholds: Mapping[str, Tolerance], hospital_count: int) ->
                 _describe_tolerated(each, size),
                 breaks if each.is_measured else _EMPTY,
                 bad(f"{theory}, differs") if each.agrees is False else theory,
-                name_attack(each.attack) if each.attack else _EMPTY,
+                (_name_attacks(each, scores) if name == "model" else each.attack) or _EMPTY,
                 list_hospitals(each.hospitals) if each.hospitals else _EMPTY,
             )
         )
     return Table(["failure", "tolerated", "breaks", "theory", "attack", "by"], rows)
 
 
-def name_attack(attack: str) -> str:
-    """The name of an attack for readers, which says if it knows the defence."""
-    return f"{attack} (adaptive)" if attack in ADAPTIVE else attack
+def _name_attacks(model: Tolerance, scores: ModelScores | None) -> str:
+    """All attacks of the plan that broke the model, in quotes; empty if none did."""
+    drops = () if scores is None else scores.drops
+    breaking = next((each for each in drops if len(each.hospitals) == model.breaks), None)
+    names = [model.attack] if breaking is None else group_attackers(breaking)
+    return ", ".join(f"'{name}'" for name in names if name)
 
 
 def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
     """Yield the table, the evidence, the files, the plans, and the weakest point with advice."""
     scenario = result.scenario
     yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
-    yield from (tolerance_table(result.thresholds, len(scenario.hospitals)), "")
+    yield from (tolerance_table(result.thresholds, len(scenario.hospitals), result.scores), "")
     rows = list(describe_evidence(result, result.path))
     if scenario.faults:
         rows.append(("faults", "the scenario's own were left out"))
@@ -147,7 +158,7 @@ def describe_weakest(result: FaultTolerance) -> str:
 
 
 def advise(result: FaultTolerance) -> str:
-    """The changes that help against the weakest point, with their effects; one on each line."""
+    """The changes that help against the weakest point, with their effects, as lines."""
     lines = []
     if "model" in result.weakest:
         lines.append(_describe_defence(result.defence))
@@ -162,14 +173,17 @@ def advise(result: FaultTolerance) -> str:
 def _describe_defence(trial: DefenceTrial | None) -> str:
     if trial is None:
         return "No defence was tried: the others do not fit this scenario, or would need full runs."
-    scores = f"from {percent_of_one(trial.before)} to {percent_of_one(trial.after)}"
     gain = describe_points(trial.after - trial.before, trial.low, trial.high)
-    effect = f"the attacked model's score on T {scores} under the attack '{trial.attack}'"
     tried = plural(len(trial.tried), "defence")
     if trial.helps:
         return (
-            f"Of {tried} tried, the best is {trial.best}. It raises {effect}, a gain of {gain}: "
-            f"{_as_options(trial.settings)}"
+            f"Of {tried} tried, the best is {trial.best}. "
+            f"With it, the model scores {percent_of_one(trial.after)} under '{trial.attack}', "
+            "the worst of a few attacks. "
+            f"Without it, the attack that broke the model leaves {percent_of_one(trial.before)}, "
+            f"so the gain is {gain}.\n"
+            "The search has not attacked this defence. "
+            f"To find its threshold, repeat the command with {_as_options(trial.settings)}"
         )
     if trial.after <= trial.before:
         return f"Of {tried} tried, none helped."

@@ -53,14 +53,18 @@ def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
             yield heading, _write_faults(drop.quarantine_faults)
 
 
-def describe_attack(drop: ScoreDrop) -> str:
-    """Who does what: ``'scaling' by hospital-1 and 'nan' by hospital-2, hiding updates``."""
+def group_attackers(drop: ScoreDrop) -> dict[str, list[str]]:
+    """The hospitals of a plan, by the name of their attack."""
     by_attack: dict[str, list[str]] = {}
     for fault in drop.faults:
         if "attack" in fault:
             by_attack.setdefault(str(fault["attack"]), []).append(str(fault.get("hospital")))
-    if len(by_attack) < 2:
-        by_attack = {drop.attack: list(drop.hospitals)}
+    return by_attack if len(by_attack) > 1 else {drop.attack: list(drop.hospitals)}
+
+
+def describe_attack(drop: ScoreDrop) -> str:
+    """Who does what: ``'scaling' by hospital-1 and 'nan' by hospital-2, hiding updates``."""
+    by_attack = group_attackers(drop)
     roles = join_names([f"'{name}' by {list_hospitals(who)}" for name, who in by_attack.items()])
     hides = any(fault.get("kind") == "hide" for fault in drop.faults)
     return roles + (", hiding updates as leader" if hides else "")
@@ -95,9 +99,9 @@ def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
     yield attack
     if (site := drop.worst_site) is not None:
         patients = plural(site.patients or 0, "patient")
-        yield f"worst site: {_describe_group(site)}, with {patients} in T"
-    if drop.worst_class is not None:
-        yield f"worst class: {_describe_group(drop.worst_class)}"
+        yield f"worst site: {site.name} {_describe_loss(site)}, with {patients} in T"
+    if (label := drop.worst_class) is not None:
+        yield f"worst class: the recall of '{label.name}' {_describe_loss(label)}"
     if drop.quarantined_honest:
         plan = "this attack" if drop.quarantine_faults == drop.faults else "another attack"
         yield (
@@ -106,8 +110,8 @@ def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
         )
 
 
-def _describe_group(group: GroupDrop) -> str:
-    return f"{group.name} loses {describe_points(group.value, group.low, group.high)}"
+def _describe_loss(group: GroupDrop) -> str:
+    return f"loses {describe_points(group.value, group.low, group.high)}"
 
 
 def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:

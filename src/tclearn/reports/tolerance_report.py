@@ -87,8 +87,10 @@ def tolerance_page(folder: Path) -> Page:
         StoreError: It cannot be read.
     """
     facts = _read_facts(folder)
-    table = replace(tolerance_table(facts.thresholds, facts.hospitals), key="thresholds")
-    advice = [("next", line) for line in facts.advice.splitlines()]
+    table = replace(
+        tolerance_table(facts.thresholds, facts.hospitals, facts.scores), key="thresholds"
+    )
+    advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
     third = "one third", compare_with_third(facts.thresholds, facts.hospitals)
     rows = [third, *describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")

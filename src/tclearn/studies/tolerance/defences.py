@@ -20,10 +20,11 @@ DEFENCES: Final = {
     "robust rules": ("combination={}",),
     "robust rules after a check of each update": ("admission={}", "combination={}"),
     "a search for poisoners in masked sums": ("protection.search={}",),
-    "an adaptive norm bound": ("proof.adaptive={}",),
     "a vote that learns from earlier candidates": ("validation.conformal={}",),
 }
 """The settings that may protect the model, by purpose."""
+_BOUND_PER_FLOOR: Final = 32
+"""The adaptive bound that is tried may halve five times."""
 
 CHOICE_SEEDS: Final = 3
 """The seeds on which the best defence and the worst attack on it are chosen."""
@@ -78,7 +79,7 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
     return DefenceTrial(
         tried=tuple(each.purpose for each in tried),
         best=best.purpose,
-        settings=DEFENCES[best.purpose],
+        settings=list_defences(scorer.scenario)[best.purpose],
         attack=best.attack.name,
         before=mean_score(before),
         after=mean_score(after),
@@ -87,11 +88,20 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
     )
 
 
+def list_defences(scenario: Scenario) -> dict[str, tuple[str, ...]]:
+    """The settings of `DEFENCES`, and an adaptive norm bound if the scenario has a fixed one."""
+    defences: dict[str, tuple[str, ...]] = dict(DEFENCES)
+    if (proof := scenario.proof) is not None and proof.adaptive is None:
+        floor = proof.norm_bound / _BOUND_PER_FLOOR
+        defences["an adaptive norm bound"] = (f"proof.adaptive.floor={floor:.2g}",)
+    return defences
+
+
 def _list_fitting(scorer: Scorer) -> Iterator[tuple[str, Scorer]]:
     """Yield the defences that the scenario allows and does not have yet, each only once."""
     task = scorer.control.task
     seen: list[Scenario] = []
-    for purpose, settings in DEFENCES.items():
+    for purpose, settings in list_defences(scorer.scenario).items():
         changed = change_scenario(scorer.scenario, settings)
         if changed is None or changed in seen:
             continue

@@ -96,7 +96,7 @@ def _add_active_attackers(
                 "stopped while searching for a halt; only the ledger's study is kept"
             )
         if search.reason is None:
-            return halted if halted is not silence else _note_search(silence, search)
+            return halted if halted is not silence else _note_search(silence, search, count)
         # Theory concerns silence, so it stays in the row only if silence has refuted it.
         is_refuted = silence.agrees is False
         halted = replace(
@@ -113,11 +113,12 @@ def _add_active_attackers(
     return halted
 
 
-def _note_search(silence: Tolerance, search: HaltSearch) -> Tolerance:
+def _note_search(silence: Tolerance, search: HaltSearch, count: int) -> Tolerance:
     """Say how far attackers that go on were tried, if they did not halt the ledger."""
     scope = search.note
     if search.runs and not scope:
-        scope = f"no halt was found in {plural(search.runs, 'run')} in which attackers kept lying"
+        liars = plural(count, "attacker")
+        scope = f"no halt was found in {plural(search.runs, 'run')} in which {liars} kept lying"
     return replace(silence.with_note(scope), case=search.case)
 
 
