@@ -20,7 +20,7 @@ from .chart import BarChart, Chart, HeatMap, LineChart, QuorumChart, RadarChart
 from .drawing import svg
 from .explorer import draw_explorer
 from .gallery import Gallery, draw_gallery
-from .page_parts import STATED, Absent, Choice, Page, PageSection, Part, Verdict
+from .page_parts import STATED, Absent, Choice, Listing, Page, PageSection, Part, Verdict
 from .sequence.diagram import Diagrams
 from .sequence.viewer import draw_diagrams
 from .trust_player import TrustPart
@@ -169,6 +169,9 @@ def _part(part: Part, mark: Markup | None = None) -> Markup:
     match part:
         case Table():
             return _table(part, mark)
+        case Listing():
+            about = tag("p", part.about, class_="quiet")
+            return tag("div", tag("h3", part.title), about, tag("pre", part.text))
         case Absent():
             return tag("p", f"{part.what}: {part.why}.", class_="absent")
         case Choice():

@@ -55,7 +55,19 @@ class Choice:
     """Each combination of the axes' values, with its chart."""
 
 
-Part: TypeAlias = Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree | Gallery
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """Lines of a file, for the reader to copy."""
+
+    title: str
+    about: str
+    """The sentence between the title and the lines."""
+    text: str
+
+
+Part: TypeAlias = (
+    Listing | Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree | Gallery
+)
 
 
 @dataclass(frozen=True, slots=True)

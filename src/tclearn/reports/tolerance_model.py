@@ -46,10 +46,12 @@ def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     breaking = [each for each in scores.drops if each.value > scores.margin]
     for drop in breaking or scores.drops[-1:]:
         if drop.faults:
-            yield f"The worst attack by {len(drop.hospitals)}", _write_faults(drop.faults)
+            attackers = plural(len(drop.hospitals), "malicious hospital")
+            yield f"The worst attack found with {attackers}", _write_faults(drop.faults)
     for drop in scores.drops:
         if drop.quarantined_honest > scores.quarantined_honest:
-            heading = f"The attack by {len(drop.hospitals)} that quarantines an honest hospital"
+            attackers = plural(len(drop.hospitals), "hospital")
+            heading = f"The attack by {attackers} that quarantines an honest one"
             yield heading, _write_faults(drop.quarantine_faults)
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
-from tclearn.formatting.parts import Span, Table
+from tclearn.formatting.parts import Table
 from tclearn.formatting.shell import command_line
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.errors import LedgerError
@@ -33,7 +33,7 @@ from .chart import BarChart, Bars, ChartAxis, Line, LineChart
 from .document import render
 from .drawing import PAPER_PX, svg
 from .ledger_part import ledger_section
-from .page_parts import Absent, Page, PageSection, Part, Verdict
+from .page_parts import Absent, Listing, Page, PageSection, Part, Verdict
 from .palette import series
 from .sequence.slots import draw_slots, link_slots
 from .tolerance import (
@@ -108,7 +108,7 @@ def tolerance_page(folder: Path) -> Page:
                 "model",
                 "Attacks on the model",
                 "Each of the two studies, ledger and model, has a page of its own:",
-                (_chart_scores(facts), *_tabulate_plans(facts)),
+                (_chart_scores(facts), *_show_plans(facts)),
                 command_line(["tclearn", "report", str(folder / "model")]),
             ),
             *_show_fork(facts, folder),
@@ -118,11 +118,10 @@ def tolerance_page(folder: Path) -> Page:
     )
 
 
-def _tabulate_plans(facts: ToleranceFacts) -> Iterator[Table]:
-    for number, (heading, faults) in enumerate(list_plans(facts.scores), 1):
-        lines = [(Span(line, code=True),) for line in faults.splitlines()]
+def _show_plans(facts: ToleranceFacts) -> Iterator[Listing]:
+    for heading, faults in list_plans(facts.scores):
         about = "To repeat it, put these lines in place of the scenario's faults."
-        yield Table(("",), lines, title=heading, about=about, key=f"plan-{number}")
+        yield Listing(heading, about, faults)
 
 
 def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
@@ -178,9 +177,9 @@ def _depends_on_patients(facts: ToleranceFacts) -> bool:
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
     thresholds = facts.thresholds
-    if differing := [name for name, each in thresholds.items() if each.agrees is False]:
+    if differing := [f"'{name}'" for name, each in thresholds.items() if each.agrees is False]:
         return Verdict("bad", "Not as theory predicts", f"It differs for {join_names(differing)}.")
-    if undecided := [name for name, each in thresholds.items() if not each.decided]:
+    if undecided := [f"'{name}'" for name, each in thresholds.items() if not each.decided]:
         reason = f"These runs do not decide {join_names(undecided)}."
         if _depends_on_patients(facts):
             reason += " For other patients, the model's drop may lie on either side of the margin."
@@ -198,7 +197,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     notes = tuple(_describe_bar(each) for each in measured)
     axis = f"malicious hospitals, of {count}"
     if _depends_on_patients(facts):
-        axis += " (other patients may give the model another result)"
+        axis += "\n(other patients may give\nthe model another result)"
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",

@@ -11,6 +11,7 @@ from tclearn.analysis.history.run_trace import collect_lines, read_history
 from tclearn.analysis.history.steps import History
 from tclearn.config.errors import SimulationError
 from tclearn.config.faults import Crash, Firewall, Silence
+from tclearn.formatting.humanize import join_names
 from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
@@ -108,11 +109,11 @@ def _make_slot_diagram(
 ) -> Diagram:
     blocks = [] if tree is None else [stored for _, _, stored in tree.own_blocks([slot])]
     reason = reason or next((block_look(each).words for each in blocks), "no block")
-    proven = (
-        f"The audit convicts {each.node}: {each.conviction.explanation.rstrip('.')}."
-        for each in (() if tree is None else tree.faults)
-        if each.conviction.slot == slot
-    )
+    culprits: dict[str, list[str]] = {}
+    for fault in () if tree is None else tree.faults:
+        if fault.conviction.slot == slot:
+            culprits.setdefault(fault.conviction.explanation.rstrip("."), []).append(fault.node)
+    proven = (f"The audit convicts {join_names(names)}: {why}." for why, names in culprits.items())
     finding = " ".join(islice(proven, _ALIKE_MAX))
     return replace(
         make_diagram(f"slot-{slot}", f"Slot {slot}: {reason}", history, finding),

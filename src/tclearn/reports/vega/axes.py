@@ -55,7 +55,8 @@ def quantity(axis: ChartAxis, values: Iterable[float | None]) -> Spec:
         scale |= {"domainMin": axis.low, "padding": 0}
     if axis.high is not None:
         scale["domainMax"] = axis.high
-    return {"type": "quantitative", "title": axis.title or None, "axis": shown, "scale": scale}
+    title = axis.title.splitlines() if "\n" in axis.title else axis.title
+    return {"type": "quantitative", "title": title or None, "axis": shown, "scale": scale}
 
 
 def _powers(low: float, high: float) -> list[float]:
