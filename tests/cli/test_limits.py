@@ -50,7 +50,7 @@ def test_a_failed_allocation_in_own_code_is_neither_a_bug_nor_a_finding(place, l
 
 @pytest.mark.parametrize(
     ("failing", "line"),
-    [("runs.measuring.write_tables", "--out full"), ("coalition.bootstrap.bootstrap", "")],
+    [("runs.writing.measuring.write_tables", "--out full"), ("coalition.bootstrap.bootstrap", "")],
 )
 def test_a_failed_allocation_in_torch_is_a_sentence(place, monkeypatch, failing, line):
     monkeypatch.setattr(f"tclearn.simulation.{failing}", lambda *_: torch.empty(2**58))

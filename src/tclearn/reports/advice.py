@@ -51,10 +51,10 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
             `--set` takes. Empty if the file has one entry for each fault. None if that file is
             not at hand, as after `--resume`; the advice then refers to the run's own copy.
     """
-    origins = fault_origins or range(len(run.scenario.faults))
     unexpected = run.facts.unexpected
     if not unexpected or run.status == Ending.INTERRUPTED:
         return []
+    origins = fault_origins or range(len(run.scenario.faults))
     found: list[Advice] = []
     for name, result in unexpected.items():
         if result.verdict == Status.HELD:
