@@ -128,27 +128,20 @@ def test_both_verifiers_refuse_a_cheat_and_another_context() -> None:
 
 JUDGE = """
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from tclearn.crypto.errors import ProofError
-from tclearn.crypto.norm_proof import centre, verify
+from tclearn.crypto.norm_proof import Claim, centre, verify_all
 from tests.vectors.norm_proof.make import CONTEXT, GOLDEN, HERE, centre_of, within_of
-def judge(golden, proof, context):
-    commitment = (HERE / f"{golden.name}.commitment").read_bytes()
-    around = centre(golden.params, centre_of(golden)) if golden.has_centre else None
-    try:
-        verify(golden.params, commitment, proof, context, around=around, within=within_of(golden))
-    except ProofError as error:
-        return error
 claims = []
 for golden in GOLDEN:
+    commitment = (HERE / f"{golden.name}.commitment").read_bytes()
     proof = (HERE / f"{golden.name}.proof").read_bytes()
+    around = centre(golden.params, centre_of(golden)) if golden.has_centre else None
+    good = Claim(golden.params, commitment, proof, CONTEXT, around, within_of(golden))
     middle = len(proof) // 2
     bad = proof[:middle] + bytes([proof[middle] ^ 1]) + proof[middle + 1 :]
-    later = replace(CONTEXT, round=8)
-    claims += [(golden, proof, CONTEXT), (golden, bad, CONTEXT), (golden, proof, later)]
-with ThreadPoolExecutor(int(sys.argv[1])) as threads:
-    print([str(fault) for fault in threads.map(judge, *zip(*claims))])
+    claims += [good, replace(good, proof=bad), replace(good, context=replace(CONTEXT, round=8))]
+print([str(fault) for fault in verify_all(claims, workers=int(sys.argv[1]))])
 """
 
 

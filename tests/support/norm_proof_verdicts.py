@@ -1,7 +1,7 @@
 """The verdict on a norm proof that the verifier and the plain second one agree on."""
 
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict
 
 from tclearn.crypto.norm_proof import Context, HalfSpace, Params, ProofError, centre, verify
 from tclearn.crypto.norm_proof.residues import Ints
@@ -9,16 +9,6 @@ from tclearn.crypto.norm_proof.versions import LATEST
 from tclearn.crypto.norm_proof.wire import encode_commitment, encode_proof
 from tests.support import norm_proof_reference as reference
 from tests.support.norm_proof_forger import CONTEXT, Forgery
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class Claim:
-    """The required arguments of `verify`."""
-
-    params: Params
-    commitment: bytes = field(repr=False)
-    proof: bytes = field(repr=False)
-    context: Context
 
 
 def both_accept(

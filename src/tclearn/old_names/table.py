@@ -27,7 +27,6 @@ MOVED: Final = {
     "consensus.quorums.masks": "consensus.quorums.bitsets",
     "crypto.classical": "crypto.pki",
     "crypto.known_items": "crypto.decode_cache",
-    "crypto.norm_proof.batch": "crypto.norm_proof.verifier",
     "crypto.norm_proof.edition": "crypto.norm_proof.versions",
     "crypto.once": "crypto.identity_cache",
     "crypto.sealed_file": "crypto.encrypted_file",
