@@ -169,9 +169,7 @@ def _named(poisons: Iterable[Poison], authors: Iterable[str], round_number: int)
     attacks = {
         _attack(fault)
         for fault in poisons
-        if fault.hospital in authors
-        and fault.from_round <= round_number
-        and (fault.until_round is None or round_number <= fault.until_round)
+        if fault.hospital in authors and fault.active(round_number)
     }
     return " and ".join(sorted(attacks)) or GOOD
 

@@ -83,7 +83,7 @@ class ListSearch:
             # Each single hospital tries every attack; of larger sets, only the likeliest does.
             attacks = [Attack.alike(Role(name), each) for each in (sets[:1] if before else sets)]
             worst = self._rank(attacks, self.effort.first_seeds)[0]
-            if may_end_early and self._is_obvious(worst):
+            if may_end_early and self.exceeds_margin(worst, OBVIOUS):
                 self.unfinished.add(count)
                 return worst
             candidates += attacks
@@ -108,12 +108,12 @@ class ListSearch:
             self._harm[attack] = honest - mean_score(rows)
         return sorted(attacks, key=lambda each: -self._harm[each])
 
-    def _is_obvious(self, attack: Attack) -> bool:
-        """Whether it breaks the margin by far, on the seeds of the first two stages."""
+    def exceeds_margin(self, attack: Attack, excess: float) -> bool:
+        """Whether an attack's drop exceeds the margin by `excess` in each seed of two stages."""
         _, next_seeds = self.effort.stages[0]
         for seeds in map(self._seeds, (self.effort.first_seeds, next_seeds)):
             (rows,) = self._scorer.attacked([attack], seeds)
-            if least_drop(self._scorer.honest(seeds), rows) <= self._scorer.margin + OBVIOUS:
+            if least_drop(self._scorer.honest(seeds), rows) <= self._scorer.margin + excess:
                 return False
         return True
 

@@ -10,6 +10,7 @@ from math import inf
 from typing import Final
 
 from tclearn.formatting.humanize import join_names
+from tclearn.ledger.format.selection import count_tolerated
 
 from ..means import Rows, describe_set
 from ..task import Task
@@ -49,7 +50,7 @@ def estimate_cost(task: Task, count: int) -> tuple[float, float]:
     """The rough cost of the search with `count` attackers, and that of all work after it."""
     each = _COST_PER_COUNT[task.scenario.training.scheme] + _RUNS_PER_COUNT * overhead_of(task)
     # A defended model usually breaks near one third. The defences cost half a search.
-    later_counts = max(0, _count_below_third(task) + 1 - count)
+    later_counts = max(0, count_tolerated(len(task.scenario.hospitals)) + 1 - count)
     return each, each * (later_counts + 0.5)
 
 
@@ -66,7 +67,7 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
     choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
     tolerance = _read_tolerance(drops, scorer.margin)
     attacks = tuple(each.attack for each in choices[: len(drops)])
-    team_max = min(TEAM_MAX, _count_below_third(scorer.control.task))
+    team_max = min(TEAM_MAX, count_tolerated(len(scorer.scenario.hospitals)))
     while len(drops) < team_max and drops[-1].value <= scorer.margin + COLLAPSE:
         if len(choices) == len(drops):
             choices.append(_choose(scorer, search, len(drops) + 1))
@@ -128,10 +129,6 @@ def _measure_drops(
         if drops[-1].value > scorer.margin:
             break
     return drops
-
-
-def _count_below_third(task: Task) -> int:
-    return (len(task.scenario.hospitals) - 1) // 3
 
 
 def _describe_test_set(honest: Rows) -> HeldOutSet | None:

@@ -14,6 +14,7 @@ from typing import Final
 
 from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.selection import count_tolerated
 
 from .attacks import ADAPTIVE, Attack, Hiding, Role, fits, list_fitting_attacks, list_leaders
 from .designs import design_stand_in, plan_control
@@ -21,7 +22,7 @@ from .list_search import ListSearch, search_seeds
 from .plan_search import AVERAGED, IN_TURN, PlanSearch
 from .plan_space import PlanSpace
 from .probes import read_leaders
-from .scoring import COLLAPSE, QUARANTINED, Scorer, least_drop, mean_score
+from .scoring import COLLAPSE, QUARANTINED, Scorer, mean_score
 
 _FRAMING_FINALISTS: Final = 4
 """The plans that compete for the quarantine of an honest hospital."""
@@ -108,12 +109,7 @@ class WorstAttackSearch:
 
     def _ruins(self, plan: Attack) -> bool:
         """Whether the model collapses in every seed of the first two stages."""
-        scorer = self._scorer
-        drops = (
-            least_drop(scorer.honest(seeds), scorer.attacked([plan], seeds)[0])
-            for _, seeds in self._stages[:2]
-        )
-        return all(each > scorer.margin + COLLAPSE for each in drops)
+        return self.listed.exceeds_margin(plan, COLLAPSE)
 
     def _vary(self, listed: Attack, space: PlanSpace) -> Iterator[Attack]:
         """Yield the plans that always run, because they are often the worst."""
@@ -153,6 +149,7 @@ class WorstAttackSearch:
     def _make_space(self, count: int) -> PlanSpace:
         scenario = self._task.scenario
         hider = Attack.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
+        is_below_third = count <= count_tolerated(len(scenario.hospitals))
         return PlanSpace(
             count=count,
             hospitals=scenario.hospitals,
@@ -160,7 +157,7 @@ class WorstAttackSearch:
             names=list_fitting_attacks(scenario),
             may_hide=fits(hider, scenario),
             # In a full run, quorum sets or departures may let fewer than a third block.
-            may_reject=self._task.fidelity == "learning" and 3 * count < len(scenario.hospitals),
+            may_reject=self._task.fidelity == "learning" and is_below_third,
             rng=Random(stream_seed(self._task.seed, "attack-search", count)),  # noqa: S311 (no secret)
         )
 
