@@ -45,6 +45,7 @@ def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> t
 
 def _clip_part(updates: torch.Tensor, faulty_count: int) -> torch.Tensor:
     # In float64, no finite update has an infinite norm or a factor that underflows.
-    precise = updates.double()
+    precise = updates.to(torch.float64, copy=True)
     factors = find_factors([l2_norm(update) for update in precise], faulty_count)
-    return (precise * torch.tensor(factors, dtype=torch.float64)[:, None]).float()
+    precise *= torch.tensor(factors, dtype=torch.float64)[:, None]  # in place: it can be gigabytes
+    return precise.float()
