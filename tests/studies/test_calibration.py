@@ -98,7 +98,7 @@ def test_a_block_that_ends_no_round_does_not_shift_an_attack() -> None:
     assert {name: count for name, (_, count) in found.items()} == {GOOD: 6, "scaling 3": 3}
 
 
-def test_a_collection_of_masked_updates_belongs_to_the_round_that_it_begins() -> None:
+def test_a_masked_round_counts_the_verdicts_on_its_model_and_not_on_its_collection() -> None:
     base = scenario(
         faults=[poison(1, "sign-flip")],
         training={"scheme": "fedavg", "epochs": 1},
@@ -106,7 +106,8 @@ def test_a_collection_of_masked_updates_belongs_to_the_round_that_it_begins() ->
         protection={"aggregation": "masking"},
         rounds=1,
     )
-    assert set(tally(base, full_outcome(base))) == {"sign-flip 1"}
+    found = tally(base, full_outcome(base))
+    assert {name: count for name, (_, count) in found.items()} == {"sign-flip 1": 3}
 
 
 # Many runs

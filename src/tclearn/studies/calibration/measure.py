@@ -140,7 +140,7 @@ def _group_by_run(counted: Sequence[Counts], names: Sequence[str]) -> tuple[list
 def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     """Count the verdicts of one run, by the attack on the candidate.
 
-    A verdict counts if its hospital is honest and judged a recorded candidate, accepted or not. A
+    A verdict counts if its hospital is honest and judged a recorded model, accepted or not. A
     candidate that combines several updates is poisoned if one of them is.
     """
     scenario = expand_faults(scenario)
@@ -150,7 +150,7 @@ def tally(scenario: Scenario, outcome: Outcome) -> Counts:
     candidates = {
         row.height: _named(poisons, row.authors, ended_counts.get(row.height - 1, 0) + 1)
         for row in outcome.rounds
-        if row.authors
+        if row.global_score is not None  # a collection of masked updates has no model to judge
     }
     counts: dict[str, tuple[int, int]] = {}
     for verdict in outcome.verdicts:
