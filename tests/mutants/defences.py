@@ -842,12 +842,12 @@ _SEARCH_AND_BUDGET = (
         _SEARCHING + "in_a_group_test_the_authors_are_exactly_the_group",
     ),
     Defence(
-        "a resumed run that forgets its privacy loss",
+        "a privacy loss that omits the updates that were held back",
         "src/tclearn/simulation/coalition/collect_results.py",
         "max(member.booked_count,",
         "max(0,",
         "tests/simulation/coalition/test_budget.py::"
-        "test_no_epsilon_exceeds_the_reported_one_in_a_random_life",
+        "test_an_update_that_the_direction_rule_holds_back_costs_as_much_as_one_that_is_sent",
     ),
 )
 

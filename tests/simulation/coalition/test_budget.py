@@ -95,6 +95,25 @@ def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, mo
         )
 
 
+def test_an_update_that_the_direction_rule_holds_back_costs_as_much_as_one_that_is_sent(tmp_path):
+    """The silence of its author depends on the patients too."""
+    poisoner = "{kind: poison, hospital: hospital-2, attack: sign-flip, factor: 50, from_round: 2}"
+    done = run(
+        tmp_path,
+        hospitals=4,
+        rounds=3,
+        training={"scheme": "fedavg", "epochs": 1},
+        privacy=PRIVACY,
+        proof={"norm_bound": 20},
+        protection={"aggregation": "masking", "search": {}},
+        faults=faults(poisoner),
+    )
+    sent = Counter(row.instance for row in done.outcome.updates)
+    assert sent["hospital-2"] < sent["hospital-1"]
+    epsilon = done.outcome.privacy_loss.epsilon
+    assert epsilon["hospital-2"] == epsilon["hospital-1"]
+
+
 def with_extra_turns(folder):
     """A hospital is quarantined, so that the others lead more often than planned."""
     poisoner = "{kind: poison, hospital: hospital-2, attack: nan}"

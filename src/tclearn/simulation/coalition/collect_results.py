@@ -143,7 +143,7 @@ def add_governance(
 def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:
     """The number of updates of each hospital and its twin.
 
-    The budget book also has those from before a resumption; the monitor also sees unbooked ones.
+    The budget book also has those that were held back; the monitor also sees unbooked ones.
     """
     seen = Counter(row.instance for row in monitor.recorder.updates.rows())
     sent: Counter[str] = Counter()
