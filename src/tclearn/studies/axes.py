@@ -59,7 +59,7 @@ class Axis:
 
     @property
     def sets_only_faults(self) -> bool:
-        """Whether its values differ in nothing but their faults and their faulty hospitals."""
+        """Whether the values of the axis differ only in their faults and faulty hospitals."""
         paths = (setting.path for point in self.points for setting in point.settings)
         return all(path.startswith(("faults", "faulty")) for path in paths)
 

@@ -69,15 +69,15 @@ class Role:
     """What one attacker does."""
 
     name: str
-    """Its attack, a key of `POISONINGS`."""
+    """The name of the attack, a key of `POISONINGS`."""
     strength: float | None = None
-    """For the attacks of `STRENGTH_KEYS`; None for the default."""
+    """The value of the attack's key in `STRENGTH_KEYS`; None for the default."""
     first_round: int = 1
-    """The first round in which it poisons its update."""
+    """The first round in which the attacker poisons its update."""
     verdict: Literal["accept", "honest", "reject"] = "accept"
-    """Its verdict on every candidate."""
+    """The attacker's verdict on every candidate."""
     hiding: Hiding | None = None
-    """None if it shows all updates when it leads."""
+    """Which updates the attacker hides when it leads; None if it shows all."""
 
     @property
     def faults(self) -> list[dict[str, Any]]:

@@ -41,7 +41,7 @@ def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:
 
 
 def design_stand_in(scenario: Scenario) -> Scenario:
-    """The same data, training and rules for updates, without all that needs a full run."""
+    """Reduce a scenario to its data, training and rules for updates, which need no full run."""
     tree = {k: v for k, v in _strip_scenario(scenario).items() if k not in _OF_FULL_RUNS}
     tree["protocol"] = {"quarantine_after": scenario.protocol.quarantine_after}
     if scenario.proof is not None:

@@ -30,7 +30,7 @@ class Members:
     """Hospitals that decide some blocks together."""
 
     name: str
-    """For readers, such as ``4 members from block 3``."""
+    """The name that readers see, such as ``4 members from block 3``."""
     keys: Mapping[str, Any]
     """The keys of a scenario file that their agreement depends on."""
 
@@ -93,7 +93,7 @@ def _run_for_memberships(scenario: Scenario) -> tuple[Genesis, tuple[Membership,
 
 
 def _restrict(keys: Mapping[str, Any], sets: QuorumSets, when: str) -> Members:
-    """The same protocol and network among the members alone."""
+    """Restrict a scenario's protocol and network to the members in `sets` that can decide."""
     # A member whose slices have all left can decide nothing, and no quorum counts on it.
     deciding = greatest_quorum(sets.keys(), sets)
     hospitals = [each for each in keys["hospitals"] if each in deciding]

@@ -25,7 +25,7 @@ SEED_STEPS: Final = (5, 10, 20)
 """The numbers of seeds after which the intervals are examined. More would hardly narrow them,
 because all seeds divide the same patients."""
 EARLY_CONFIDENCE: Final = 0.99
-"""That of an interval that ends the measurement before its last step. Each look at the interval is
+"""The confidence level of an interval that ends the measurement early. Each look at the interval is
 another chance to err, so the early ones are stricter (Haybittle's rule of sequential trials)."""
 TEAM_MAX: Final = 3
 """Up to so many attackers are tried even if fewer break the margin, while they are less than a

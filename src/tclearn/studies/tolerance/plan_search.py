@@ -50,7 +50,7 @@ AVERAGED: Final = Budget(
 IN_TURN: Final = Budget(
     seed_count=1, levels=4, pair_screens=0, screened_kept=1, change_cost=4, finalists=1
 )
-"""If hospitals train in turn, no two roles meet in a round."""
+"""The budget of the search if hospitals train in turn, so that no two roles meet in a round."""
 
 _Goal: TypeAlias = Callable[[Probe], tuple[float, float]]
 """Values a result for the attackers; the second number breaks ties."""

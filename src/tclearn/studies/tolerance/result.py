@@ -51,11 +51,11 @@ class Tolerance:
 
     @property
     def is_measured(self) -> bool:
-        """Whether it has a number; the model's has none without a test set."""
+        """Whether the threshold has a number; the model's has none without a test set."""
         return self.tolerated is not None or self.breaks is not None
 
     def with_note(self, note: str) -> Self:
-        """The same threshold with a further limit, if `note` is not empty."""
+        """Return a copy whose note also states the limit `note`, unless that is empty."""
         return replace(self, note="; ".join(filter(None, (self.note, note))))
 
 
@@ -204,7 +204,7 @@ class ToleranceFacts:
     seed: int
     hospitals: int
     thresholds: Mapping[str, Tolerance]
-    """By the names of `FAILURES`."""
+    """The threshold of each failure, by its name in `FAILURES`."""
     scores: ModelScores | None
     fork_run: ForkRun | None
     advice: str
@@ -221,7 +221,7 @@ class FaultTolerance:
     path: Path
     """The folder with both studies and the run."""
     thresholds: Mapping[str, Tolerance] = field(default_factory=dict)
-    """By the names of `FAILURES`; only those measured so far."""
+    """The thresholds that were measured so far, by their names in `FAILURES`."""
     scores: ModelScores | None = None
     fork_run: ForkRun | None = None
     defence: DefenceTrial | None = None

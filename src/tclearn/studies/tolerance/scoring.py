@@ -28,7 +28,7 @@ from .progress import WorkMeter
 SCORE: Final = "test_score"
 QUARANTINED: Final = "quarantined_honest"
 CONFIDENCE: Final = 0.95
-"""That of the intervals that are printed, and the default of a study."""
+"""The confidence level of the intervals that are printed, and the default of a study."""
 COLLAPSE: Final = 0.3
 """A drop that exceeds the margin by this much in every seed needs no interval."""
 _FULL_RUN_COST: Final = 10
@@ -45,9 +45,9 @@ class _Call:
     """Work for an engine."""
 
     begin: Callable[[], Future[Any]]
-    """Submits it, also again after workers were lost."""
+    """Submits the work, and is called again if workers were lost."""
     cost: float
-    """Its rough time, in plain runs."""
+    """The rough duration of the work, in plain runs."""
 
 
 class RememberingEngine:
@@ -122,7 +122,7 @@ class Scorer:
     """The runs of one scenario."""
 
     control: Cell
-    """The cell of its study that has no attackers."""
+    """The cell of the scenario's study that has no attackers."""
     engine: RememberingEngine
 
     @property
