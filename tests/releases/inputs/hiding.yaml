@@ -1,0 +1,9 @@
+scenario: hiding
+rounds: 2
+hospitals: 7
+signature: Ed25519
+model: logistic
+training: {scheme: fedavg, epochs: 1}
+selection: {}
+faults:
+  - {kind: hide, hospital: [1, 2]}
