@@ -7,3 +7,4 @@ training: {scheme: fedavg, epochs: 1}
 selection: {}
 faults:
   - {kind: hide, hospital: [1, 2]}
+  - {kind: poison, hospital: 2, attack: sign-flip}
