@@ -71,6 +71,10 @@ class Semantics:
     """Whether the tolerance `auto` takes the number of patients into account."""
     protects_pretrained: bool = True
     """Whether votes compare with a pretrained first model, until another model is accepted."""
+    floors_first_vote: bool = True
+    """Whether a first candidate must not be worse on G than both the first model and a constant."""
+    limits_steps: bool = True
+    """Whether the check `step` exists: votes refuse too long a step, and authors shorten theirs."""
 
     # Runs
     times_models_by_size: bool = True
@@ -79,10 +83,16 @@ class Semantics:
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
 
-CURRENT_SEMANTICS: Final = Semantics(number=4)
+CURRENT_SEMANTICS: Final = Semantics(number=5)
 """The rules of new runs."""
-_RELEASE_0_4: Final = replace(
+_RELEASE_0_5: Final = replace(
     CURRENT_SEMANTICS,
+    number=4,
+    floors_first_vote=False,
+    limits_steps=False,
+)
+_RELEASE_0_4: Final = replace(
+    _RELEASE_0_5,
     number=3,
     knows_lettered_missing=False,
     limits_masks=False,
@@ -119,6 +129,7 @@ FIRST_SEMANTICS: Final = replace(
 """The rules up to release 0.2.0, whose runs state no number."""
 
 SEMANTICS: Final[Mapping[int, Semantics]] = {
-    each.number: each for each in (FIRST_SEMANTICS, _RELEASE_0_3, _RELEASE_0_4, CURRENT_SEMANTICS)
+    each.number: each
+    for each in (FIRST_SEMANTICS, _RELEASE_0_3, _RELEASE_0_4, _RELEASE_0_5, CURRENT_SEMANTICS)
 }
 """The rules of all releases and of new runs, by number."""

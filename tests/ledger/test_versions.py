@@ -152,14 +152,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 9}, "format 9: get a newer tclearn"),
+        ({"version": 10}, "format 10: get a newer tclearn"),
         (
-            {"version": 9, "writer": "0.6.0"},
-            "format 9: get tclearn 0.6.0 or a later one",
+            {"version": 10, "writer": "0.6.0"},
+            "format 10: get tclearn 0.6.0 or a later one",
         ),
         (
-            {"version": 9, "body": ["another", "form"]},
-            "format 9: get a newer tclearn",
+            {"version": 10, "body": ["another", "form"]},
+            "format 10: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (
@@ -194,6 +194,8 @@ def test_format_4_has_no_later_features(later: dict[str, Any]) -> None:
         (5, {"version": 6, "body_semantics": 1}, "without environment"),
         (6, {"body_unreleased": "a6157697b80ae6f6"}, "without environment or draft mark"),
         (7, {"body_selection": {"clips": True}}, "without features of format 8"),
+        (8, {"body_step_limit": {}}, "without features of format 9"),
+        (5, {"body_step_limit": {}}, "without features of format 9"),
         (7, {"body_comparison": {}}, "without features of format 8"),
         (5, {"body_comparison": {}}, "without features of format 8"),
         (6, {"body_selection": {}}, "without features of format 7"),

@@ -9,7 +9,8 @@ its predecessor in the new terms.
     v5   tclearn 0.2.0, commit 2fae1ed4
     v6   tclearn 0.3.0, commit 76695823
     v7   tclearn 0.4.0, commit 6faf8ad3
-    v8   tclearn 0.5.0, and what is written now
+    v8   tclearn 0.5.0, commit ed90b2c8
+    v9   what is written now
 
 Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
 """
@@ -25,11 +26,13 @@ from .v5 import FORMAT_5, RELEASE_MARK
 from .v6 import FORMAT_6
 from .v7 import FORMAT_7
 from .v8 import FORMAT_8
+from .v9 import FORMAT_9
 
-CURRENT = FORMAT_8
+CURRENT = FORMAT_9
 """The format that is written."""
 FORMATS: Mapping[int, Format] = {
-    each.number: each for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8)
+    each.number: each
+    for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9)
 }
 """The formats that are read, by number."""
 

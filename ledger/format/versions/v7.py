@@ -22,7 +22,7 @@ def _upgrade(core: Map) -> Map:
         later |= selection.keys() & {"clips"}
     if later:
         raise schema_violation("a record without features of format 8", min(later))
-    return core
+    return FORMAT_8.as_now(core)
 
 
 FORMAT_7 = replace(FORMAT_8, number=7, as_now=_upgrade, counts_rejected_ends=True)

@@ -1,5 +1,21 @@
-"""Format 8, which is written now."""
+"""Format 8, which tclearn 0.5.0 wrote at commit ed90b2c8.
 
-from .format import Format
+step_limit        none: the genesis does not limit the step to a candidate
+"""
 
-FORMAT_8 = Format(8)
+from dataclasses import replace
+
+from ..scalars import schema_violation
+from .format import Map
+from .v9 import FORMAT_9
+
+
+def _upgrade(core: Map) -> Map:
+    """Refuse a record that uses a later feature, which 0.5.0 could not read."""
+    body = core.get("body")
+    if type(body) is dict and (later := body.keys() & {"step_limit"}):
+        raise schema_violation("a record without features of format 9", min(later))
+    return core
+
+
+FORMAT_8 = replace(FORMAT_9, number=8, as_now=_upgrade)
