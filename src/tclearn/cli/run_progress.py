@@ -39,6 +39,12 @@ class RunProgress:
         """The same for the scoring on T."""
         self._draw()
 
+    def trial(self, done: int, total: int) -> None:
+        """Show how far the trial for the step limit is."""
+        is_over = done == total
+        self._what = "first round" if is_over else f"trial on G, round {done + 1} of {total}"
+        self._draw()
+
     def round(self, row: "RoundRow") -> None:
         """Show a height that was recorded."""
         score = "" if row.global_score is None else f", G {percent(row.global_score)}"

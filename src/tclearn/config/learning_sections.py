@@ -36,7 +36,7 @@ BuiltInRule: TypeAlias = Literal[
 """The rules of `fl.aggregation.rules`; the last one needs `data.root_fraction`."""
 
 RuleName: TypeAlias = or_plugin(get_args(BuiltInRule), "a rule")  # type: ignore[valid-type]
-CheckName: TypeAlias = or_plugin(("global", "local"), "a check")  # type: ignore[valid-type]
+CheckName: TypeAlias = or_plugin(("global", "local", "step"), "a check")  # type: ignore[valid-type]
 
 
 def _known_device(device: str) -> str:
@@ -277,6 +277,6 @@ class ValidationSection(Section):
     length: UsualLengthSection | None = None
     """A limit on the distance from the current model; off if absent."""
 
-    checks: Annotated[tuple[CheckName, ...], Listed] = ("global", "local")
-    """The checks to apply: the score on G, on L, or your own. The model file and the claimed score
-    are always checked."""
+    checks: Annotated[tuple[CheckName, ...], Listed] = ("global", "local", "step")
+    """The checks to apply: the score on G, the score on L, the step limit if hospitals train in
+    turn, or your own. The model file and the claimed score are always checked."""

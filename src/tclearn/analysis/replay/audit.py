@@ -112,6 +112,7 @@ def _recompute(
     from .retrain import retrain
     from .revalidate import revalidate
     from .stated_results import check_test_score
+    from .step_trial import repeat_step_trial
     from .uncompared import Uncompared, describe_uncompared
 
     work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
@@ -120,6 +121,7 @@ def _recompute(
     if level == "L4":
         work.conclude()
         return
+    repeat_step_trial(inputs, tally, progress, is_tolerant=tolerance_ppm is not None)
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
         retrain(work, replicas, scope, progress, workers)
         work.conclude()

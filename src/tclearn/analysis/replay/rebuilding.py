@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import UpdateError, WeightsError
+from tclearn.fl.model import from_bytes
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.state import ChainState
@@ -48,6 +49,9 @@ def rebuild(
         ProofError: The total has another size.
         WeightsError: The base holds no model of ours.
     """
+    if plan.step_limit is not None:
+        # Verdicts on the step cannot be checked without its base, so that must be readable.
+        from_bytes(plan.model, blobs.get(before.model.file))
     if plan.combination is None and plan.norm is None:
         return Rebuilt()  # only the leader has seen the updates; level L5 trains them again
     base = blobs.get(before.model.file)

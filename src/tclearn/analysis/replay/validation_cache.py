@@ -20,6 +20,7 @@ from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.learning.candidates import claim_of
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.learning.plan import TrainingPlan
+from tclearn.simulation.coalition.learning.step_limit import refuse_long_step
 from tclearn.simulation.coalition.learning.triggers import refuse_backdoor
 from tclearn.simulation.coalition.learning.validator import Validator
 
@@ -169,8 +170,13 @@ class ValidationCache:
     def guarded(
         self, validation: Validation, candidate: ModelCandidate, before: ChainState
     ) -> Validation:
-        """The validation after the check for recalled backdoors."""
-        return refuse_backdoor(validation, self._plan, self._file(candidate), before.triggers)
+        """The validation after the checks for a long step and for recalled backdoors."""
+        plan = self._plan
+        file = self._file(candidate)
+        if plan.step_limit is not None:
+            base = self._read(before.model.file)
+            validation = refuse_long_step(validation, plan, base, file, before.round_count + 1)
+        return refuse_backdoor(validation, plan, file, before.triggers)
 
     def with_accepted(self, validators: Validators, candidate: ModelCandidate) -> Validators:
         """The validators after this candidate was accepted.
@@ -212,7 +218,9 @@ class ValidationCache:
         return {node: each.with_model(file, best_score) for node, each in validators.items()}
 
     def _file(self, candidate: ModelCandidate) -> bytes:
-        name = candidate.model.file
+        return self._read(candidate.model.file)
+
+    def _read(self, name: Digest) -> bytes:
         if name not in self._files:
             self._files[name] = self._blobs.get(name)
         return self._files[name]

@@ -17,7 +17,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.consensus.proofs.certificate import OWN
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.consensus.quorums.sets import QuorumSet, quorum_set_digest
-from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest
+from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.crypto.keys.possession import prove_possession
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
@@ -68,6 +68,7 @@ from .learning.planning import (
 )
 from .learning.poisoning import Poisoning, plan_poisonings, reported_targets
 from .learning.salts import draw_secrets
+from .learning.step_trial import TrialProgress, adopt_step_limit, find_step_limit
 from .wire.joint_key import SumKeys
 
 
@@ -151,6 +152,7 @@ def bootstrap(
     *,
     recorded: Genesis | None = None,
     random_secret: bytes | None = None,
+    on_trial: TrialProgress = lambda _done, _total: None,
 ) -> Coalition:
     """Found the coalition of a scenario, with a new launch.
 
@@ -161,6 +163,7 @@ def bootstrap(
         recorded: The genesis of a stored run of this scenario. Commitments to data and secrets
             are then computed as in its format.
         random_secret: With `secrets: random`, that of an earlier run; by default a new one.
+        on_trial: Follows the trial that sets the step limit; a stored run needs none.
 
     Raises:
         DataError: When the data cannot be read or scaled.
@@ -179,6 +182,11 @@ def bootstrap(
     operations = _count_operations(scenario, plan.model)
     poisonings = plan_poisonings(scenario.faults, cohort)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_cohort.global_set))
+    if recorded is None:
+        step_limit = find_step_limit(scenario, plan, first_cohort, on_trial)
+    else:
+        step_limit = adopt_step_limit(scenario, recorded.step_limit)
+    plan = replace(plan, step_limit=step_limit, first_model_digest=sha256(first_model.file))
     nodes = tuple(sorted(scenario.hospitals, key=natural_sort_key))
     keys = {node: voting_key(scenario, secret, node) for node in nodes}
     witness_keys = {node: witness_key(secret, node) for node in nodes}
@@ -314,6 +322,7 @@ def _make_genesis(
         witness_count_max=scenario.ledger.witnesses,
         selection=plan.selection,
         comparison=make_comparison_rule(scenario, plan),
+        step_limit=plan.step_limit,
     )
 
 

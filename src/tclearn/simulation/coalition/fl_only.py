@@ -39,6 +39,7 @@ from .learning.participation import sample_authors
 from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
 from .learning.round_numbers import RoundNumbers
+from .learning.step_limit import refuse_long_step
 from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator, stated_scores
 from .monitor.checker import InvariantChecker
@@ -213,8 +214,10 @@ class _Run:
         self, slot: int, name: Digest, candidate: Candidate, refused: tuple[tuple[str, int], ...]
     ) -> Iterator[tuple[NodeId, Validated]]:
         """Each hospital's honest verdict on a model."""
+        number = self.state.round_count + 1
         for node, validator in self._validators.items():
-            validation = validator.validate(candidate.file, candidate.claim)
+            by_scores = validator.validate(candidate.file, candidate.claim)
+            validation = refuse_long_step(by_scores, self._plan, self.model, candidate.file, number)
             scores = tuple(sorted((*stated_scores(validation).items(), *refused)))
             yield node, Validated(slot, name, validation.accept, validation.reason.value, scores)
 

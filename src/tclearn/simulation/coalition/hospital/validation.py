@@ -26,6 +26,7 @@ from ..governance.notices import NoticePool
 from ..governance.topics import notice_topic
 from ..learning.building import Flaw, Inputs, Total, build_model, building_us, find_flaw
 from ..learning.candidates import claim_of
+from ..learning.step_limit import refuse_long_step
 from ..learning.triggers import refuse_backdoor
 from ..learning.validator import stated_scores
 from ..state.evidence_pool import EvidencePool
@@ -101,7 +102,9 @@ def _validate_model(
         return _known(_verdict(slot.number, name, flaw.value), rebuilding_us)
 
     def state_verdict(on_g_and_l: Validation) -> Validated:
-        validation = refuse_backdoor(on_g_and_l, slot.plan, draft.file, slot.state.triggers)
+        round_number = slot.state.round_count + 1
+        validation = refuse_long_step(on_g_and_l, slot.plan, slot.model, draft.file, round_number)
+        validation = refuse_backdoor(validation, slot.plan, draft.file, slot.state.triggers)
         scores = {**stated_scores(validation), **refusal_scores(candidate)}
         ordered = tuple(sorted(scores.items()))
         return Validated(slot.number, name, validation.accept, validation.reason.value, ordered)

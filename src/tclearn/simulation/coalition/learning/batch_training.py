@@ -38,6 +38,7 @@ from .norms import Norm
 from .plan import TrainingPlan, first_weights
 from .poisoning import Poisoning
 from .round_numbers import RoundNumbers
+from .step_limit import NOT_SHORTENED, Shortening, author_limits, fit_to_limit
 
 ROUNDS_MAX: Final = 4
 """The number of rounds that are cached: hospitals may be at different ones."""
@@ -67,6 +68,8 @@ class TrainingResult:
     """What a user's loop keeps for the next round."""
     diverged: bool = False
     """Whether training gave values that are not finite, before privacy or an attack hid that."""
+    shortening: Shortening = NOT_SHORTENED
+    """What the step limit did to the trained update, before any attack on it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -138,7 +141,7 @@ class BatchTraining:
     def without_attacks(self, instance: str) -> "BatchTraining":
         """The training of a poisoner in a round in which it does not attack."""
         jobs = {instance: replace(self._jobs[instance], poisonings=())}
-        return BatchTraining(
+        honest = BatchTraining(
             self._plan,
             self._secret,
             jobs,
@@ -147,6 +150,8 @@ class BatchTraining:
             self._workers,
             together=False,
         )
+        honest.renew(instance, jobs[instance].samples, self._global_sets[instance])
+        return honest
 
     def begin(
         self,
@@ -189,7 +194,7 @@ class BatchTraining:
             return own
         # The attack depends on records and attacks as they are now, so it cannot wait.
         deltas = {name: each.result().delta for name, each in trainings.items()}
-        limits = self._vote_limits(threshold)
+        limits = self._vote_limits(threshold, this_round.number)
         key = slot, this_round.base, joint_attack, limits
         if key not in self._joint:
             _make_room(self._joint)
@@ -211,11 +216,12 @@ class BatchTraining:
             self.agreed_authors[turn.slot] = shown
         return delta
 
-    def _vote_limits(self, threshold: AcceptanceThreshold) -> VoteLimits:
+    def _vote_limits(self, threshold: AcceptanceThreshold, round_number: int) -> VoteLimits:
         """What a candidate must meet to get the vote of a hospital with this threshold."""
         rules = self._plan.thresholds
         score_min = min_global_score(rules, threshold) if "global" in self._plan.checks else 0
-        return VoteLimits(score_min, longest_step(rules, threshold))
+        lengths_max = author_limits(self._plan, round_number)
+        return VoteLimits(score_min, longest_step(rules, threshold), lengths_max)
 
     def _observe(
         self,
@@ -259,7 +265,9 @@ class BatchTraining:
             base = flatten(from_bytes(self._plan.model, base_file))
             trainings = self._begin_training(this_round, base, missing)
             for instance, training in zip(missing, trainings, strict=True):
-                begun[instance] = training.then(partial(self._finish, this_round, instance))
+                global_set = self._global_sets[instance]
+                finish = partial(self._finish, this_round, instance, base_file, global_set)
+                begun[instance] = training.then(finish)
         return {each: begun[each] for each in instances}
 
     def _begin_training(
@@ -313,16 +321,27 @@ class BatchTraining:
             lambda trained: TrainingResult(trained - base, this_round.state_of(instance))
         )
 
-    def _finish(self, this_round: _Round, instance: str, trained: TrainingResult) -> TrainingResult:
-        """Add the noise of hospital-level privacy, then the attacks that need no collusion."""
+    def _finish(
+        self,
+        this_round: _Round,
+        instance: str,
+        base_file: bytes,
+        global_set: Samples,
+        trained: TrainingResult,
+    ) -> TrainingResult:
+        """Apply hospital-level privacy, the step limit, and the attacks that need no collusion."""
         delta = trained.delta
         privacy = self._plan.privacy
         if privacy is not None and privacy.level == "hospital":
             delta = clip_and_noise(delta, privacy, self._noise(this_round, instance))
+        delta, shortening = fit_to_limit(
+            self._plan, base_file, delta, global_set, this_round.number
+        )
         for number, attack in enumerate(self._jobs[instance].attacks(this_round.number)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", this_round.slot, number)
             delta = poison_delta(attack, delta, seed)
-        return replace(trained, delta=delta, diverged=not trained.delta.isfinite().all())
+        diverged = not trained.delta.isfinite().all()
+        return replace(trained, delta=delta, diverged=diverged, shortening=shortening)
 
     def _noise(self, this_round: _Round, instance: str) -> np.random.Generator:
         # New noise for every base: the difference of two updates would show what is under it.

@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping, Set
 from dataclasses import dataclass, replace
 from functools import cached_property
+from operator import gt
 
 import torch
 
@@ -17,6 +18,7 @@ from tclearn.fl.just_kept import measure_harm, sample_records
 from tclearn.fl.model import statistics_mask, unflatten
 from tclearn.fl.scoring import evaluate
 from tclearn.fl.selection import compute_costs
+from tclearn.fl.step_length import measure_step
 from tclearn.fl.update import add_to_base, l2_norm
 from tclearn.ledger.format.selection import MILLION
 from tclearn.ledger.selection import find_outranked
@@ -28,12 +30,14 @@ from .plan import TrainingPlan
 
 @dataclass(frozen=True, slots=True)
 class VoteLimits:
-    """What the colluders' own validator demands of a candidate, in millionths."""
+    """What the colluders' own validator demands of a candidate."""
 
     score_min: int
-    """The lowest score on G."""
+    """The lowest score on G, in millionths."""
     step_max: int | None
-    """The longest step; None for any."""
+    """The longest step under `validation.length`, in millionths; None for any."""
+    lengths_max: tuple[float, ...] = math.inf, math.inf
+    """The longest change of the weights and of the statistics under the step limit."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -213,6 +217,8 @@ class ObservedRound:
         plan = self.plan
         limits = self.limits
         if limits.step_max is not None and l2_norm(step) * MILLION > limits.step_max:
+            return False
+        if any(map(gt, measure_step(plan.model, step), limits.lengths_max)):
             return False
         weights = unflatten(plan.model, add_to_base(plan.model, self.base, step))
         score = evaluate(plan.model, weights, self.global_set, plan.thresholds.score)

@@ -1,7 +1,8 @@
-"""Decides whether votes compare candidates with the first model of a run.
+"""Decides what votes compare a candidate with while no model is accepted.
 
-A pretrained model deserves that protection. Random weights do not: if they happen to score well on
-G, they block every round of honest training. No score tells the two apart, so the seed does.
+A pretrained first model is protected like an accepted one. Random weights only set a floor: if they
+happen to score well on G, they would block every round of honest training. No score tells the two
+apart, so the seed does.
 """
 
 from typing import Final
@@ -25,13 +26,25 @@ def is_reference(plan: TrainingPlan, file: bytes) -> bool:
     Raises:
         WeightsError: The file does not hold the plan's model.
     """
-    score = plan.thresholds.score
     if not plan.semantics.protects_pretrained or not _is_pretrained(plan.model, file):
         return False
-    if plan.training.class_weights is not None and score in _UNWEIGHTED_SCORES:
+    if _lowers_score_on_purpose(plan):
         return False
-    constant_ppm = score_constant(plan, plan.global_set, score)
+    constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
     return constant_ppm is not None and plan.on_g(file).global_ppm > constant_ppm
+
+
+def find_floor(plan: TrainingPlan, file: bytes) -> int:
+    """The score on G that stands for the best one while the first model is no reference.
+
+    Random weights may be lucky, and a slow learner starts below a constant, so it is the lower of
+    these two scores, in millionths.
+    """
+    is_exempt = _lowers_score_on_purpose(plan) or plan.model.task.is_policy
+    if is_exempt or not plan.semantics.floors_first_vote:
+        return 0
+    constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
+    return min(plan.on_g(file).global_ppm, constant_ppm or 0)
 
 
 def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | None:
@@ -42,6 +55,10 @@ def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | 
         return spec.task.score(score, tally_constant(spec, output, samples, score))
     except PluginError:
         return None  # a user's score, such as a correlation, may be undefined for a constant
+
+
+def _lowers_score_on_purpose(plan: TrainingPlan) -> bool:
+    return plan.training.class_weights is not None and plan.thresholds.score in _UNWEIGHTED_SCORES
 
 
 def _is_pretrained(spec: ModelSpec, file: bytes) -> bool:

@@ -28,6 +28,7 @@ from tclearn.fl.validate import (
     score_on_global,
 )
 from tclearn.ledger.format.selection import SelectionRule
+from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.ledger.poisoner_search import SearchStage
 
 from .norms import Norm
@@ -88,6 +89,10 @@ class TrainingPlan:
     """The rules by which the run's results are computed."""
     selection: SelectionRule | None = field(default=None, kw_only=True)
     """The rule that leaves out the updates that G ranks last; None keeps them."""
+    step_limit: StepLimit | None = field(default=None, kw_only=True)
+    """The limit on the step of a round; None if there is none."""
+    first_model_digest: bytes = field(default=b"", kw_only=True)
+    """The SHA-256 of the first model's file."""
     last_costs: dict[tuple[Samples, bytes, tuple[bytes, ...]], list[int]] = field(
         default_factory=dict, kw_only=True, repr=False, compare=False
     )

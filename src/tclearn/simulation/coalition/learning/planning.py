@@ -22,6 +22,7 @@ from tclearn.fl.model import (
 from tclearn.fl.round import Combination, Root
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.validate import (
+    BOTH_CHECKS,
     Thresholds,
     evaluate,
 )
@@ -71,7 +72,7 @@ def make_training_plan(
         model=model,
         training=training_spec,
         thresholds=thresholds,
-        checks=frozenset(each for each in validation.checks if not is_plugin(each)),
+        checks=BOTH_CHECKS.intersection(validation.checks),
         global_set=cohort.global_set,
         norm=norm,
         combination=_combination(scenario, cohort.root_set, training_spec),

@@ -38,6 +38,13 @@ class Origin:
     """The distance of the integers from the clipped update, as a share of its norm."""
     diverged: bool = False
     """Whether its training gave values that are not finite."""
+    kept_share: float = 1.0
+    """The share of the trained update's length that its author kept for the step limit."""
+    whole_loss: int | None = None
+    """If the trained update was too long, the score on G that its whole form would lose, in
+    millionths; None if that was not measured."""
+    is_whole_harmful: bool = False
+    """Whether that loss exceeds the tolerance on G."""
 
 
 @unique

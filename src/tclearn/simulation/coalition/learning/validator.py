@@ -29,12 +29,12 @@ from tclearn.ledger.state import ChainState
 from ..workers import NO_WORKERS, Pending, Workers
 from .candidates import make_candidate
 from .committed_sets import FileOf, GlobalRecords
-from .first_model import is_reference
+from .first_model import find_floor, is_reference
 from .local_data import LocalData
 from .plan import TrainingPlan
 
 FIRST_THRESHOLD: Final = AcceptanceThreshold(best_global_ppm=0, last_local_ppm=0)
-"""The threshold of an untrained model, which every score reaches."""
+"""The threshold before any model is known, which every score reaches."""
 _ESTIMATES_MAX: Final = 2
 """Scores on L that are remembered: those of the current model and of one candidate."""
 
@@ -123,13 +123,17 @@ class Validator:
         """The validator for the candidates that follow a current model.
 
         `best_score` is the best score on G of an accepted model, in millionths; None if there is
-        no accepted model. Only a pretrained model then sets a threshold.
+        no accepted model. A first model that is not pretrained then sets only a floor on G.
 
         Raises:
             WeightsError: The file does not hold the plan's model.
         """
         if best_score is None and not is_reference(self.plan, file):
-            threshold = replace(FIRST_THRESHOLD, changes=self.threshold.changes)
+            threshold = AcceptanceThreshold(
+                best_global_ppm=find_floor(self.plan, file),
+                last_local_ppm=0,
+                changes=self.threshold.changes,
+            )
             return Validator(self.plan, self.local_set, threshold)
         on_g = self.plan.on_g(file)
         on_l = self._on_l.get(file) or self._score_on_l(file) or Estimate(0)
@@ -151,7 +155,8 @@ class Validator:
 
     def with_accepted(self, file: bytes, global_score: int) -> "Validator":
         """The validator after the coalition has accepted a model; raises as `with_model`."""
-        if self.threshold.is_pretrained:  # its score is forgotten: the ledger does not keep it
+        if self.threshold.is_pretrained or not self.threshold.model:
+            # The score of the first model and the floor are forgotten: the ledger keeps neither.
             return self.with_model(file, global_score)
         # G compares with the best model so far, so that tolerated losses cannot add up.
         best_score = max(self.threshold.best_global_ppm, global_score)

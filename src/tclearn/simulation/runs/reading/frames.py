@@ -14,7 +14,7 @@ import pandas as pd
 from tclearn.fl.text import unescape_cell
 
 from ..errors import ReportError
-from ..stored.tables import Kind
+from ..stored.tables import LATER_COLUMNS, Kind
 
 TABLE_SIZE_MAX: Final = 2**30
 """The largest table, in bytes."""
@@ -51,6 +51,8 @@ def read_table(path: Path, columns: Mapping[str, Kind], others: Kind | None = No
     if others is not None:
         names = list(map(unescape_cell, header))
         header, columns = names, {name: columns.get(name, others) for name in names}
+    absent = LATER_COLUMNS.difference(header)
+    columns = {name: kind for name, kind in columns.items() if name not in absent}
     missing = [name for name in columns if name not in header]
     if missing:
         what = f"it has no column {missing[0]}; another version of tclearn may have written it"

@@ -42,6 +42,8 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "refused_count": "whole",
         "refused_by": "text",
         "fate": "text",
+        "kept_share": "number",
+        "whole_loss": "whole",
     },
     "messages": {
         "sender": "text",
@@ -70,3 +72,5 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
     },
 }
 """Column to kind, by table; in the order in which they are written."""
+LATER_COLUMNS: Final = frozenset({"kept_share", "whole_loss"})
+"""The columns that the runs of some releases lack."""

@@ -39,6 +39,8 @@ _VALUES: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         "refused_count": lambda row: len(row.refused_by),
         "refused_by": lambda row: " ".join(row.refused_by),
         "fate": lambda row: row.fate.value,
+        "kept_share": lambda row: row.origin.kept_share,
+        "whole_loss": lambda row: row.origin.whole_loss,
     },
     "messages": {
         "sender": lambda row: row[0][0],

@@ -103,6 +103,7 @@ def run(
     repeat: str | None = None,
     warn: Callable[[str], None] = lambda _: None,
     foresee: Callable[["TimeLeft"], None] = lambda _: None,
+    on_trial: Callable[[int, int], None] = lambda _done, _total: None,
     engine: EngineChoice = DEFAULT_ENGINE,
 ) -> RunResult:
     """Run a scenario, and store its results in a new directory.
@@ -116,6 +117,7 @@ def run(
             default the one that runs the scenario of the directory.
         warn: Receives what a user should know early, such as the estimate for a long run.
         foresee: Receives the time that is left, once the first rounds are measured.
+        on_trial: Receives the finished and all rounds of the trial that sets the step limit.
         engine: Where hospitals train; by default in workers only if the run is large.
 
     Raises:
@@ -139,7 +141,7 @@ def run(
     if (kernels := choose_kernels()) is not None:
         warn(_LATE_KERNELS.format(kernels))
     made_by = provenance()
-    coalition = bootstrap(scenario, made_by)
+    coalition = bootstrap(scenario, made_by, on_trial=on_trial)
     check_device(scenario.training)
     plan = coalition.plan
     if sentence := try_own_code(scenario, plan, coalition.cohort):

@@ -1,0 +1,58 @@
+"""Level L5 for the step limit: repeats the founders' trial on G, and compares its result."""
+
+from functools import partial
+from typing import Final
+
+from tclearn.config.units import PPM
+from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.format.step_limit import StepLimit
+from tclearn.simulation.coalition.learning.step_trial import find_step_limit
+from tclearn.simulation.runs.reading.inputs import RunInputs
+
+from ...engine.directory import SCENARIO_FILE
+from .differences import ROUNDING, innocent_causes
+from .report import Progress, ReplayReportBuilder
+
+_LAST_DIGIT: Final = 0.1
+"""A length has two digits, so the least rounding can change it by up to this share."""
+
+
+def repeat_step_trial(
+    inputs: RunInputs, tally: ReplayReportBuilder, progress: Progress, *, is_tolerant: bool
+) -> None:
+    """Report a step limit in the genesis that the trial does not give here."""
+    coalition = inputs.coalition
+    first = coalition.cohort if coalition.data is None else coalition.data.timeline.cohort_at(1)
+    watch = partial(progress, "repeating the trial on G")
+    ours = find_step_limit(inputs.scenario, coalition.plan, first, watch)
+    recorded = coalition.plan.step_limit
+    if ours == recorded:
+        return
+    causes = innocent_causes(inputs)
+    if _differ_in_last_digit(ours, recorded):
+        if is_tolerant:
+            tally.note_tolerated()
+            return
+        causes.append(ROUNDING)
+    expected = f"{_describe(ours)}, as the trial on G gives"
+    actual = f"{_describe(recorded)} in the genesis"
+    if causes:
+        tally.not_reproduced(f"{actual}, instead of {expected}", causes)
+    else:
+        tally.add(
+            Finding("STEP_LIMIT_DIFFERS", "L5", None, 0, SCENARIO_FILE, None, expected, actual)
+        )
+
+
+def _differ_in_last_digit(ours: StepLimit | None, recorded: StepLimit | None) -> bool:
+    if ours is None or recorded is None:
+        return False
+    pairs = zip(ours.in_round(1), recorded.in_round(1), strict=True)
+    return all(abs(own - stated) <= _LAST_DIGIT * own for own, stated in pairs)
+
+
+def _describe(limit: StepLimit | None) -> str:
+    if limit is None:
+        return "no step limit"
+    statistics = f" ({limit.statistics / PPM:g} for statistics)" if limit.statistics > 1 else ""
+    return f"a step limit of {limit.weights / PPM:g}{statistics}"
