@@ -7,9 +7,9 @@ from tclearn.config.units import PPM
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.simulation.coalition.learning.step_trial import find_step_limit
+from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.runs.reading.inputs import RunInputs
 
-from ...engine.directory import SCENARIO_FILE
 from .differences import ROUNDING, innocent_causes
 from .report import Progress, ReplayReportBuilder
 
