@@ -14,7 +14,7 @@ import torch
 
 from .admission import Admission, are_too_long, class_losses, find_harmful
 from .data import Samples
-from .model import ModelSpec
+from .model import ModelSpec, in_batches, scores, unflatten
 from .update import add_to_base
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
@@ -65,6 +65,22 @@ def clip_rows(updates: torch.Tensor, bound: float) -> torch.Tensor:
     """Shorten each row of float32[k, n_params] to a norm of at most `bound`."""
     norms: torch.Tensor = updates.norm(dim=1, keepdim=True)
     return updates * (bound / norms.clamp(min=1e-30)).clamp(max=1)
+
+
+def compute_gradient(
+    spec: ModelSpec,
+    model: torch.Tensor,
+    samples: Samples,
+    objective: Callable[[torch.Tensor, torch.Tensor], torch.Tensor],
+) -> torch.Tensor:
+    """The gradient of a mean over outputs and targets; entries that overflow are zero."""
+    leaf = model.detach().clone().requires_grad_()
+    gradient = torch.zeros_like(model)
+    for features, truth in in_batches(spec, samples):
+        outputs = scores(spec, unflatten(spec, leaf), features)
+        share = len(truth) / len(samples)
+        gradient += share * torch.autograd.grad(objective(outputs, truth), leaf)[0]
+    return gradient.nan_to_num(nan=0.0, posinf=0.0, neginf=0.0)
 
 
 def alie_attack(honest: torch.Tensor, deviations: float) -> torch.Tensor:

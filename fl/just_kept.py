@@ -6,13 +6,14 @@ out. It is the strongest attack known against selection. Source: docs/selection.
 """
 
 import math
+from functools import partial
 from typing import Final
 
 import torch
 
-from .collusion import AttackerKnowledge, Landscape, clip_rows
+from .collusion import AttackerKnowledge, Landscape, clip_rows, compute_gradient
 from .data import Samples
-from .model import ModelSpec, in_batches, scores, statistics_mask, unflatten
+from .model import ModelSpec, statistics_mask, unflatten
 from .scoring import predict
 from .update import add_to_base
 
@@ -80,34 +81,22 @@ def _downhill_on_g(landscape: Landscape, model: torch.Tensor) -> torch.Tensor:
     """The unit vector along which the cost of a model falls fastest."""
     spec = landscape.spec
     penalty = landscape.decay * model * ~statistics_mask(spec)
-    return -_unit(_gradient(spec, model, landscape.global_set) + penalty)
+    return -_unit(compute_gradient(spec, model, landscape.global_set, spec.task.loss) + penalty)
 
 
 def _unnoticed_harm(
     landscape: Landscape, model: torch.Tensor, downhill: torch.Tensor
 ) -> torch.Tensor:
     """The unit vector that harms the colluders' records most and leaves the cost unchanged."""
-    harm = _gradient(landscape.spec, model, landscape.own_set, scale_free=True)
+    spec = landscape.spec
+    harm = compute_gradient(spec, model, landscape.own_set, partial(_scale_free_loss, spec))
     return _unit(harm - (harm @ downhill) * downhill)
 
 
-def _gradient(
-    spec: ModelSpec, model: torch.Tensor, samples: Samples, *, scale_free: bool = False
-) -> torch.Tensor:
-    """The gradient of the task's mean loss, float32[n_params]; entries that overflow are zero.
-
-    A `scale_free` one ignores how confident the model is, as accuracy and the c-index do.
-    """
-    leaf = model.detach().clone().requires_grad_()
-    gradient = torch.zeros_like(model)
-    for features, truth in in_batches(spec, samples):
-        outputs = scores(spec, unflatten(spec, leaf), features)
-        if scale_free:
-            size = outputs.norm().clamp(min=1e-12)
-            outputs = outputs * (size.detach() / size)
-        share = len(truth) / len(samples)
-        gradient += share * torch.autograd.grad(spec.task.loss(outputs, truth), leaf)[0]
-    return gradient.nan_to_num(nan=0.0, posinf=0.0, neginf=0.0)
+def _scale_free_loss(spec: ModelSpec, outputs: torch.Tensor, truth: torch.Tensor) -> torch.Tensor:
+    """The task's loss, with a gradient that ignores confidence, as accuracy and the c-index do."""
+    size = outputs.norm().clamp(min=1e-12)
+    return spec.task.loss(outputs * (size.detach() / size), truth)
 
 
 def _unit(vector: torch.Tensor) -> torch.Tensor:

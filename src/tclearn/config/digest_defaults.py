@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Final, TypeAlias
 
 from .data_section import ColumnsSection, DataSection, LabelSection, MissingSection, PrepareSection
-from .faults import Poison
+from .faults import AdaptiveAttack, Poison
 from .fields import Section
 from .learning_sections import CLASSIFICATION, TrainingSection, ValidationSection
 from .notices import Opinion
@@ -75,6 +75,7 @@ _LATER: Final = later_keys(
         LedgerSection: {"witnesses": None},
         ReviewSection: {"images": "records"},
         Poison: {"evades": None, "stolen_key": False},
+        AdaptiveAttack: {"goal": None},
         Opinion: {"answers": None},
         Expectations: {"budget": "held", "learning": None, "requests": "held"},
     }

@@ -89,7 +89,9 @@ FEATURES: Final[Mapping[str, Feature]] = {
     # It has no key, so it is refused when the model is built.
     "batch norm": Feature("batch normalisation", "", rules_out=("independent rows",)),
     # Training
-    "fedavg": Feature("`fedavg`", "training.scheme", _one_of("fedavg"), provides=("fedavg",)),
+    "fedavg": Feature(
+        "`fedavg`", "training.scheme", _one_of("fedavg"), provides=("fedavg",), rules_out=("turns",)
+    ),
     "sampling": Feature(
         "`training.fraction`",
         "training.fraction",

@@ -13,6 +13,7 @@ Need: TypeAlias = Literal[
     "built-in optimiser",
     "sgd",
     "fedavg",
+    "turns",
     "recomputed models",
     "proofs",
     "plaintext updates",
@@ -54,6 +55,7 @@ NEEDS: Final[Mapping[Need, Wording]] = {
     "built-in optimiser": Wording("the built-in loop", "your loop makes its own optimiser"),
     "sgd": Wording("the optimiser `sgd`"),
     "fedavg": Wording("the scheme `fedavg`", advice="set `training.scheme: fedavg`"),
+    "turns": Wording("hospitals that train in turn"),
     "recomputed models": Wording(
         "validators that build each model again",
         "otherwise nobody recomputes a leader's moments",

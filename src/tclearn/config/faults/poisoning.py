@@ -232,9 +232,17 @@ class MinMax(Poison):
 class AdaptiveAttack(Poison):
     """Adaptive colluders who know the validation rules."""
 
+    requires = (*Poison.requires, ("goal", "turns"), ("goal", "predictions"))
+
     attack: Literal["within"]
     """The attackers train on flipped labels and on the true G. They scale the update so that it
-    just passes ``admission`` or, without that, the check on G, and is kept by ``selection``."""
+    just passes ``admission`` or, without that, the check on G and the step limit, and is kept by
+    ``selection``."""
+
+    goal: Literal["freeze", "block", "harm"] | None = None
+    """If hospitals train in turn, what the attackers do instead, knowing the whole vote: enlarge
+    the model so that training cannot move it (`freeze`), fit G so that honest candidates fail
+    (`block`), or do the most harm that still passes (`harm`)."""
 
 
 class JustKept(Poison):

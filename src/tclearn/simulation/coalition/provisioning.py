@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from tclearn.config.faults import IgnoreConsent, hospital_of
+from tclearn.config.faults import IgnoreConsent, Poison, hospital_of
 from tclearn.config.notices import Join, Opinion, Replace
 from tclearn.config.recalls import hospitals_with_stolen_keys
 from tclearn.config.scenario import Scenario
@@ -19,6 +19,7 @@ from .learning.planning import for_one_hospital
 from .learning.prover import OwnRandomness
 from .learning.round_numbers import RoundNumbers
 from .learning.trainer import Trainer
+from .learning.vote_preview import Voters
 from .state.private import OwnDisk, PrivateContext
 from .workers import NO_WORKERS, Workers
 
@@ -95,6 +96,18 @@ def make_batch_training(
         states,
         workers,
         together=together,
+        voters=_list_voters(scenario, coalition),
+    )
+
+
+def _list_voters(scenario: Scenario, coalition: Coalition) -> Voters:
+    """The founders, as an attacker who knows the vote sees them."""
+    shares = dict(zip(scenario.hospitals, coalition.cohort.shares, strict=True))
+    poisons = (each for each in scenario.faults if isinstance(each, Poison))
+    return Voters(
+        trust=coalition.trust,
+        local_sets={node: shares[node].local for node in scenario.founders},
+        accomplices={each.hospital for each in poisons if each.accepts},
     )
 
 

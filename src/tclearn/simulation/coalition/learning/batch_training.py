@@ -25,6 +25,7 @@ from tclearn.fl.data.dataset import concatenate_samples
 from tclearn.fl.dp import Privacy, clip_and_noise, train_privately
 from tclearn.fl.learning import learn, trains_as_batch
 from tclearn.fl.model import ModelSpec, flatten, from_bytes
+from tclearn.fl.public_round import PublicRound
 from tclearn.fl.training.loop_memory import LoopMemory, LoopState
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import subtract_base
@@ -36,9 +37,11 @@ from .hiding import Turn
 from .loop_states import LoopStates, StatesAtHead
 from .norms import Norm
 from .plan import TrainingPlan, first_weights
+from .plugins import with_public
 from .poisoning import Poisoning
 from .round_numbers import RoundNumbers
 from .step_limit import NOT_SHORTENED, Shortening, author_limits, fit_to_limit
+from .vote_preview import Voters, attack_vote
 
 ROUNDS_MAX: Final = 4
 """The number of rounds that are cached: hospitals may be at different ones."""
@@ -104,10 +107,11 @@ class BatchTraining:
         workers: Workers,
         *,
         together: bool,
+        voters: Voters,
     ) -> None:
         """Take the jobs by instance, and the `secret` from which privacy noise derives.
 
-        With `together`, all instances train in every round.
+        With `together`, all instances train in every round. Only attacks read the `voters`.
         """
         self._plan = plan
         self._secret = secret
@@ -118,6 +122,7 @@ class BatchTraining:
         """What a user's loop keeps from round to round."""
         self._workers = workers
         self._together = together
+        self._voters = voters
         has_workers = workers.engine is not None
         self._is_one_batch = trains_as_batch(plan.model, plan.training, has_workers=has_workers)
         self._global_sets = dict.fromkeys(jobs, plan.global_set)
@@ -149,6 +154,7 @@ class BatchTraining:
             self.states,
             self._workers,
             together=False,
+            voters=self._voters,
         )
         honest.renew(instance, jobs[instance].samples, self._global_sets[instance])
         return honest
@@ -199,9 +205,29 @@ class BatchTraining:
         if key not in self._joint:
             _make_room(self._joint)
             observed = self._observe(instance, slot, base_file, joint_attack, deltas, limits, norm)
-            self._joint[key] = self._collude(joint_attack, observed, turn)
+            if joint_attack.goal is None:
+                public = self._public_round(this_round, base_file, observed.global_set)
+                self._joint[key] = self._collude(with_public(joint_attack, public), observed, turn)
+            else:
+                pooled = replace(observed, own_set=self._pool_records(joint_attack))
+                self._joint[key] = attack_vote(joint_attack.goal, pooled, self._voters, threshold)
         joint_delta = self._joint[key]
         return own.then(lambda trained: replace(trained, delta=joint_delta))
+
+    def _public_round(
+        self, this_round: _Round, base_file: bytes, global_set: Samples
+    ) -> PublicRound:
+        """What a user's attack may read of a round."""
+        plan = self._plan
+        base = flatten(from_bytes(plan.model, base_file))
+        limit, _ = author_limits(plan, this_round.number)
+        return PublicRound(plan.model, base, global_set, number=this_round.number, step_limit=limit)
+
+    def _pool_records(self, attack: Attack) -> Samples:
+        """The training sets of all instances that have an attack, in whichever rounds."""
+        jobs = self._jobs.values()
+        allies = [job for job in jobs if any(each.attack == attack for each in job.poisonings)]
+        return concatenate_samples([job.samples for job in allies])
 
     def _collude(self, attack: Attack, observed: ObservedRound, turn: Turn | None) -> torch.Tensor:
         """The update of some colluders; adaptive ones also tell their leader what to show."""
@@ -339,7 +365,8 @@ class BatchTraining:
         )
         for number, attack in enumerate(self._jobs[instance].attacks(this_round.number)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", this_round.slot, number)
-            delta = poison_delta(attack, delta, seed)
+            public = self._public_round(this_round, base_file, global_set)
+            delta = poison_delta(with_public(attack, public), delta, seed)
         diverged = not trained.delta.isfinite().all()
         return replace(trained, delta=delta, diverged=diverged, shortening=shortening)
 

@@ -8,12 +8,14 @@
     check(model, before, patients)            whether a hospital accepts a model
 
 The functions receive copies. Rules and checks must be deterministic, or honest hospitals would
-reject each other's results. Attacks receive a random generator.
+reject each other's results. Attacks receive a random generator. `poison_update` and `collude` may
+have a further parameter `public`, for the current model and G.
 """
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from types import MappingProxyType
 from typing import Any, Final
 
@@ -26,6 +28,7 @@ from tclearn.fl.attack import Attack, CollusionAttack, DataPoisoning, ModelPoiso
 from tclearn.fl.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
 from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
+from tclearn.fl.public_round import PublicRound
 from tclearn.fl.tasks.segmentation import Segmentation
 
 _MEANINGLESS: Final = "without meaning", 1.0
@@ -133,6 +136,21 @@ def load_attacks(name: str) -> Sequence[Attack]:
         except PluginError:
             continue
     return attacks
+
+
+def with_public(attack: Attack, public: PublicRound) -> Attack:
+    """The attack in one round: a user's function that asks for `public` then gets it."""
+    match attack.own:
+        case ModelPoisoning(run=_UpdatePlugin(function)):
+            kind = "poison_update"
+        case CollusionAttack(run=_CollusionPlugin(function)):
+            kind = "collude"
+        case _:
+            return attack
+    further = list(inspect.signature(function.made).parameters)[2:]
+    if "public" not in further:
+        return attack
+    return _attack(kind, replace(function, made=partial(function.made, public=public)))
 
 
 def _attack(kind: str, function: Plugin) -> Attack:

@@ -148,7 +148,7 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
         case PluginAttack(file=name):
             return load_attacks(name)
         case AdaptiveAttack():
-            return (Attack("within"),)
+            return (Attack("within", goal=fault.goal),)
         case JustKept():
             return (Attack("just-kept"),)
         case _:

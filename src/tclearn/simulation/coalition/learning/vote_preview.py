@@ -1,0 +1,115 @@
+"""Lets an attacking leader try its steps on the whole vote before it submits one.
+
+A real attacker could only estimate the verdicts on the other hospitals' sets L. Knowing them is the
+worst case, against which the step limit is measured. The user's own checks are not foreseen.
+"""
+
+import math
+from collections.abc import Mapping, Set
+from dataclasses import dataclass, replace
+from functools import partial
+
+import torch
+
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.data import Samples
+from tclearn.fl.just_kept import sample_records
+from tclearn.fl.model import unflatten
+from tclearn.fl.sampling_error import Estimate
+from tclearn.fl.tasks import MILLION
+from tclearn.fl.update import add_to_base, l2_norm
+from tclearn.fl.validate import (
+    AcceptanceThreshold,
+    score_on_global,
+    score_on_local,
+    validate_measured,
+)
+from tclearn.fl.vote_attacks import VOTE_ATTACKS, Goal, LeaderKnowledge
+
+from .colluders import ObservedRound
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Voters:
+    """The founders, whose verdicts an attacker foresees."""
+
+    trust: CompiledQuorumSets
+    local_sets: Mapping[NodeId, Samples]
+    """The L of each; that of the last round if records arrive or are withdrawn."""
+    accomplices: Set[NodeId]
+    """Those that accept every candidate."""
+
+    def has_quorum(self, accepting: Set[NodeId]) -> bool:
+        """Whether the verdicts of these hospitals, with the accomplices, adopt a candidate."""
+        nodes = self.local_sets.keys() & {*accepting, *self.accomplices}
+        members = sum(self.trust.bits[node] for node in nodes)
+        return any(self.trust.convinces(node, members) for node in nodes)
+
+
+def attack_vote(
+    goal: Goal, observed: ObservedRound, voters: Voters, threshold: AcceptanceThreshold
+) -> torch.Tensor:
+    """The most harmful step that wins the vote, or no step; `threshold` is the leader's own."""
+    (trained,) = observed.deltas.values()
+    known = LeaderKnowledge(
+        spec=observed.plan.model,
+        base=observed.base,
+        own_set=sample_records(observed.own_set),
+        global_set=observed.global_set,
+        score=observed.plan.thresholds.score,
+        score_min=observed.limits.score_min,
+        length_max=_find_length_max(observed),
+        honest_length=l2_norm(trained),
+    )
+    thresholds = {
+        node: _threshold_on(local_set, observed, threshold)
+        for node, local_set in voters.local_sets.items()
+    }
+    for step in VOTE_ATTACKS[goal](known):
+        if voters.has_quorum(_find_accepting(step, observed, voters, thresholds)):
+            return step
+    return torch.zeros_like(observed.base)
+
+
+def _find_length_max(observed: ObservedRound) -> float:
+    """The least of the step limit, `validation.length` and the norm bound."""
+    limits = observed.limits
+    usual = math.inf if limits.step_max is None else limits.step_max / MILLION
+    bound = math.inf if observed.norm is None else observed.norm.quantizer.clip
+    return min(limits.lengths_max[0], usual, bound)
+
+
+def _threshold_on(
+    local_set: Samples, observed: ObservedRound, own: AcceptanceThreshold
+) -> AcceptanceThreshold:
+    """The threshold of the hospital with this L, from that of the leader."""
+    if not own.model:
+        return own  # the first vote has no reference on L
+    plan = observed.plan
+    weights = unflatten(plan.model, observed.base)
+    on_l = score_on_local(plan.model, weights, plan.thresholds, local_set) or Estimate(0)
+    return replace(own, last_local_ppm=on_l.ppm, local_replicates=on_l.replicates)
+
+
+def _find_accepting(
+    step: torch.Tensor,
+    observed: ObservedRound,
+    voters: Voters,
+    thresholds: Mapping[NodeId, AcceptanceThreshold],
+) -> set[NodeId]:
+    """The hospitals whose honest verdict accepts the model after a step."""
+    plan = observed.plan
+    spec = plan.model
+    sent = step if observed.norm is None else observed.norm.as_sent(step)
+    weights = unflatten(spec, add_to_base(spec, observed.base, sent))
+    on_g = score_on_global(spec, weights, plan.thresholds, observed.global_set)
+
+    def accepts(node: NodeId) -> bool:
+        on_l = partial(score_on_local, spec, weights, plan.thresholds, voters.local_sets[node])
+        validation = validate_measured(
+            spec, on_g, thresholds[node], plan.thresholds, on_l, checks=plan.checks
+        )
+        return validation.accept
+
+    return set(filter(accepts, thresholds))
