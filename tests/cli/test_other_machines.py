@@ -16,7 +16,7 @@ from tclearn.config.plugins import read_siblings
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.runs.writing import running
-from tclearn.studies.store import StudyDirectory, find_study_directories, new_directory
+from tclearn.studies.store import find_study_directories, new_directory
 from tests.support.program import environment, summary, tclearn
 from tests.support.systems import needs_ulimit, windows_lacks
 
@@ -105,11 +105,6 @@ def test_inputs_of_a_run_do_not_differ_by_case_alone(tmp_path):
     succeed(*RUN, "r", cwd=tmp_path)
     assert [name.lower() for name in names_in(tmp_path / "r/inputs")] == ["2-mine.py", "mine.py"]
     succeed("audit", "r", "--level", "L4", "--allow-code", cwd=tmp_path)
-
-
-def test_inputs_of_a_study_do_not_differ_by_case_alone(tmp_path):
-    StudyDirectory(tmp_path).keep_code({"a/Mine.py": b"1", "b/mine.py": b"2"})
-    assert len({name.lower() for name in names_in(tmp_path / "inputs")}) == 2
 
 
 def test_an_import_finds_no_file_whose_name_has_another_case(tmp_path):

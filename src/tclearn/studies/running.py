@@ -13,6 +13,7 @@ from typing import Any
 
 from tclearn.config.errors import sanitise_input
 from tclearn.config.permission import code_is_allowed
+from tclearn.config.yaml_loader import as_yaml
 from tclearn.errors import is_out_of_memory, raise_if_out_of_memory
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
@@ -26,13 +27,14 @@ from .engine import open_engine
 from .errors import StudyError
 from .exports import write_exports
 from .identity import compute_identity, differences, digest_tasks
+from .kept_inputs import collect_inputs
 from .passes import list_passes, run_pass
 from .plan import StudyPlan
 from .results import StudyResults
 from .results_schema import StudyFacts
 from .revision import read_task_digests, revise
 from .scheduler import Progress, execute_plan
-from .source import parse, resolved, resolved_yaml
+from .source import parse, resolved
 from .store import (
     RESULTS_FILE,
     STUDY_FILE,
@@ -124,6 +126,8 @@ def run_study(
         repeat=repeat,
         tasks=digest_tasks(planned),
     )
+    # They are read now, because a revision moves the copies that a stored study names.
+    stored_study, copies = collect_inputs(planned)
     with ExitStack() as stack:
         if isinstance(engine, str):
             engine = stack.enter_context(open_engine(engine, workers, scheduler, study.fidelity))
@@ -138,8 +142,9 @@ def run_study(
         if stored is not None and not is_same:
             revise(directory, planned, identity, record.tasks)
             record.write(directory, "running")
-        directory.write(STUDY_FILE, resolved_yaml(planned.file).encode())
-        directory.keep_code({k: v for each in planned.families for k, v in each.task.code.items()})
+        for name, content in copies.items():
+            directory.write(name, content)
+        directory.write(STUDY_FILE, as_yaml(stored_study).encode())
         was_finished = (directory.summary() or {}).get("status") == "finished"
         passes = () if was_finished else list_passes(planned, quick=quick)
         stops_early = quick and not was_finished
@@ -245,7 +250,9 @@ def _difference(path: Path, stored: dict[str, Any], planned: StudyPlan) -> str:
     also = ", and no cell has the same settings, files and model weights" if has_own_model else ""
     with suppress(Exception):  # however that file is damaged, it is another study
         tree = resolved(parse((path / STUDY_FILE).read_text("utf-8"), STUDY_FILE, path))
-        for name, before, now in differences(tree, resolved(planned.file)):
+        # Both are read in that folder, so that a file and its copy have one path.
+        ours = resolved(parse(as_yaml(collect_inputs(planned)[0]), STUDY_FILE, path))
+        for name, before, now in differences(tree, ours):
             return f"another study: {name} is {_shown(before)} there, and {_shown(now)} here{also}"
     return "another study: one of its input files differs, or the weights that its model loads"
 
