@@ -45,11 +45,14 @@ def show(
     height: Annotated[int, typer.Argument(min=0, help="The height of the block.")],
     replica: ReplicaOption = None,
 ) -> Output:
-    """Show one block with its votes and validation results."""
-    from tclearn.reports.console.ledger import block_output
-    from tclearn.simulation.runs.reading.history import entry_at, replica_directory
+    """Show one block: who accepted or rejected it, and why. Block 0 has the rules.
 
-    return block_output(entry_at(replica_directory(directory, replica), height), directory)
+    --json adds the raw statements and their signatures.
+    """
+    from tclearn.reports.console.ledger import block_output
+    from tclearn.simulation.runs.reading.history import replica_directory
+
+    return block_output(replica_directory(directory, replica), height, directory)
 
 
 @command(commands, "ledger model-at runs/contained 7", "ledger model-at runs/contained '2.5 s'")

@@ -5,10 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
-from tclearn.formatting.parts import Facts, Output, Part, Table, Text, bad, good
+from tclearn.formatting.parts import Facts, Output, Part, Table, good
 from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.inclusion import ProvenRecord
 from tclearn.ledger.audit.target import BLOBS_FOLDER
@@ -26,13 +26,22 @@ from tclearn.ledger.format.notice import (
     RollBackNotice,
     summary,
 )
-from tclearn.ledger.format.seal import VerdictSeal, VoteSeal
 from tclearn.ledger.storage.blobs import BlobStore
-from tclearn.simulation.runs.reading.history import Entry, ModelAt, RatedModel, block_row, entries
+from tclearn.simulation.runs.reading.history import (
+    Entry,
+    ModelAt,
+    RatedModel,
+    block_row,
+    entries,
+    entry_at,
+    find_absent,
+)
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 from ..submitted import describe_submitted
+from .genesis import describe_genesis, list_hospitals
 from .recalls import describe_evidence
+from .verdicts import count_verdicts, tabulate_verdicts
 
 _NOT_CHECKED = "the blocks before it, and therefore whether it was its proposer's turn"
 
@@ -72,9 +81,12 @@ def _describe_content(row: dict[str, Any]) -> str:
     return row["about"] or ("-" if score is None else f"G {percent(score)}")
 
 
-def block_output(entry: Entry, run: Path) -> Output:
-    """Show one block with its votes and verdicts."""
-    return Output(_block(entry, run), _whole(entry))
+def block_output(replica: Path, height: int, run: Path) -> Output:
+    """Show one block with its verdicts; only the JSON has the raw statements."""
+    entry = entry_at(replica, height)
+    absent = find_absent(replica, entry.block)
+    data = _whole(entry) | {"replica": replica.name, "absent": absent}
+    return Output(_block(entry, absent, run), data)
 
 
 def json_lines(replica: Path) -> Iterator[str]:
@@ -135,29 +147,33 @@ def _plain(value: Any) -> Any:
     return value
 
 
-def _block(entry: Entry, run: Path) -> Iterator[Part]:
+def _block(entry: Entry, absent: Sequence[NodeId] | None, run: Path) -> Iterator[Part]:
     core, seal = entry.block.core, entry.block.seal
-    where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
-    facts = (
+    is_decided = not isinstance(core.body, Genesis)
+    facts = [
+        ("replica", entry.record.file.parent.name),
         ("height", str(core.height)),
         ("type", core.type.value),
+    ]
+    if is_decided:
+        facts += [
+            ("verdicts", count_verdicts(seal.verdicts, absent)),
+            ("proposer", core.proposer or "-"),
+        ]
+    facts += [("time", seconds(core.time_us)), *_body_facts(entry.block, run), *_proof_facts(entry)]
+    if is_decided:
+        signers = list_hospitals(each.node for each in seal.votes) or "nobody"
+        facts.append(("certificate", f"{signers} signed this outcome, whatever their verdicts"))
+    where = f"{quote_word(str(entry.record.file))} at byte {entry.record.offset}"
+    facts += [
         ("core hash", entry.core_hash.hex()),
         ("previous", core.prev.hex()),
-        ("proposer", core.proposer or "-"),
-        ("time", seconds(core.time_us)),
-        *_body_facts(entry.block, run),
-        *_proof_facts(entry),
-        ("voters", ", ".join(map(_vote, sorted(seal.votes, key=_by_name))) or "-"),
         ("stored in", f"{where}, {len(entry.record.payload)} bytes"),
-    )
+    ]
     yield Facts(facts)
-    rows: list[Sequence[Text]] = []
-    for verdict in sorted(seal.verdicts, key=_by_name):
-        scores = (percent(dict(verdict.scores).get(name)) for name in ("global", "local"))
-        accepts = good("yes") if verdict.accept else bad("no")
-        rows.append((verdict.node, accepts, verdict.reason, *scores))
-    if rows:
-        yield from ("", Table(("verdict of", "accepts", "reason", "G", "L"), rows))
+    if is_decided:
+        yield ""
+        yield from tabulate_verdicts(seal.verdicts, absent)
 
 
 def _describe_proofs(entry: Entry) -> str:
@@ -170,27 +186,15 @@ def _describe_proofs(entry: Entry) -> str:
 
 def _proof_facts(entry: Entry) -> Iterator[tuple[str, str]]:
     if proven := _describe_proofs(entry):
-        judges = ", ".join(each.node for each in sorted(entry.block.seal.verdicts, key=_by_name))
+        judges = list_hospitals(each.node for each in entry.block.seal.verdicts)
         yield "proofs", f"{proven} for each update"
         yield "verified by", f"{judges} (by their verdicts)" if judges else "-"
-
-
-def _by_name(signed: VoteSeal | VerdictSeal) -> Any:
-    return natural_sort_key(signed.node)
-
-
-def _vote(vote: VoteSeal) -> str:
-    numbers = " ".join(map(str, vote.said.numbers))
-    return f"{vote.node} ({vote.said.kind} {numbers})" if numbers else vote.node
 
 
 def _body_facts(block: Block, run: Path) -> Iterator[tuple[str, str]]:
     body = block.core.body
     if isinstance(body, Genesis):
-        yield "nodes", ", ".join(sorted(body.nodes, key=natural_sort_key))
-        yield "rule", f"{body.protocol}, {body.rule}, {body.round_count} rounds"
-        yield "keys", body.keys
-        yield "model", body.model.tensors.hex()
+        yield from describe_genesis(body)
     elif isinstance(body, CollectionCandidate):
         yield "candidate", candidate_digest(body).hex()
         yield "base", body.base.hex()

@@ -117,6 +117,17 @@ def entry_at(directory: Path, height: int) -> Entry:
     raise StoreError(f"{directory} has no block at height {height}")
 
 
+def find_absent(directory: Path, block: Block) -> list[NodeId] | None:
+    """The members of a block's slot who have no verdict in it; None if the chain breaks earlier."""
+    if isinstance(block.core.body, Genesis):
+        return []
+    present = {each.node for each in block.seal.verdicts}
+    for step in walk(directory):
+        if not isinstance(step, BrokenBlock) and step.after.height == block.core.height - 1:
+            return sorted(step.after.members.nodes.keys() - present, key=natural_sort_key)
+    return None
+
+
 def covering_checkpoint(directory: Path, height: int) -> Note:
     """The newest checkpoint of a replica that covers a height."""
 

@@ -1,0 +1,75 @@
+"""The verdicts of a block as text: who accepted, who rejected and why, and who is absent."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from tclearn.consensus.statements import NO_CANDIDATE
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import percent
+from tclearn.formatting.parts import Part, Table, Text, bad, good, unsure
+from tclearn.ledger.format.seal import VerdictSeal
+from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_score, format_scores
+
+_REASONS: Final[Mapping[str, str]] = {
+    "global-score": "the score on G is too low",
+    "local-score": "the score on L is too low",
+    "global-claim": "the claimed score on G is not the measured one",
+    "too-far": "the step is too long",
+    "own-check": "a check of the user's failed",
+    "deadline": "the deadline passed",
+}
+"""What the signed reasons mean, where their names do not say it."""
+_IN_COLUMNS: Final = frozenset({*THRESHOLDS, *THRESHOLDS.values()})
+_ABSENT: Final = (
+    "absent: this replica had no verdict of that member when it decided; another replica may"
+)
+_UNKNOWN: Final = "absent members are not listed, because the chain is broken; see tclearn audit"
+
+
+def count_verdicts(verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | None) -> str:
+    """Count the members that accepted, that rejected for each reason, and that are absent."""
+    reasons = Counter(each.reason for each in verdicts if not each.accept)
+    counts = [f"{len(verdicts) - reasons.total()} accepted"]
+    counts += [
+        f"{count} rejected ({_REASONS.get(why, why)})" for why, count in reasons.most_common()
+    ]
+    if absent:
+        counts.append(f"{len(absent)} absent")
+    return ", ".join(counts)
+
+
+def tabulate_verdicts(
+    verdicts: Sequence[VerdictSeal], absent: Sequence[NodeId] | None
+) -> Iterator[Part]:
+    """Yield a table with a row for each member; `absent` is None if the members are unknown."""
+    cells = {each.node: _list_cells(each) for each in verdicts}
+    cells |= {node: (unsure("absent"), *"-----") for node in absent or ()}
+    rows = [(node, *cells[node]) for node in sorted(cells, key=natural_sort_key)]
+    yield Table(("verdict of", "accepts", "reason", "G", "G needed", "L", "L needed"), rows)
+    for verdict in sorted(verdicts, key=lambda each: natural_sort_key(each.node)):
+        if others := [each for each in verdict.scores if each[0] not in _IN_COLUMNS]:
+            yield f"{verdict.node} also states {format_scores(others).removeprefix(', ')}"
+    if absent is None:
+        yield _UNKNOWN
+    elif absent:
+        yield _ABSENT
+
+
+def _list_cells(verdict: VerdictSeal) -> Sequence[Text]:
+    scores = dict(verdict.scores)
+    reason = verdict.reason
+    if verdict.candidate == NO_CANDIDATE:
+        reason += " (no candidate)"
+    cells: list[Text] = [good("yes") if verdict.accept else bad("no"), reason]
+    for name, threshold in THRESHOLDS.items():
+        cells += _format_pair(scores.get(name), scores.get(threshold))
+    return cells
+
+
+def _format_pair(score: int | None, needed: int | None) -> tuple[str, str]:
+    """A score and its minimum, with all digits if rounding would hide that it falls short."""
+    rounded = percent(score), percent(needed)
+    if score is not None and needed is not None and score < needed and rounded[0] == rounded[1]:
+        return format_score(score), format_score(needed)
+    return rounded
