@@ -38,7 +38,7 @@ withdraw:
 AGES = range(20, 26)
 SMALL = {"rounds": 1, "hospitals": 4, "signature": "Ed25519", "model": {"kind": "logistic"}}
 PUBLIC = re.compile(
-    r"run\.json|blobs/sha256/../[0-9a-f]{64}|evidence/.*\.cbor"
+    r"run\.json|\.gitattributes|blobs/sha256/../[0-9a-f]{64}|evidence/.*\.cbor"
     r"|ledger/[^/]*/(\d{8}\.seg|checkpoint|checkpoints/\d{8}\.note)"
 )
 

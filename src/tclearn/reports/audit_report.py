@@ -36,6 +36,8 @@ from tclearn.osutil.files import check_new, check_page, write_new, write_page
 from tclearn.osutil.unpacked import restore_paths
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
+from .audit_verdict import state_verdict
+
 _NAMES_MAX: Final = 5
 """The most foreign files that a report names; ``--json`` has all."""
 GROUPS_MAX: Final = 100
@@ -174,13 +176,6 @@ def _format_share(share: float) -> str:
     if not isfinite(share):
         return "infinite"
     return f"{Decimal(f'{100 * share:.2g}'):f} %"
-
-
-def state_verdict(report: AuditReport) -> str:
-    """The result of an audit in words, with the tolerance if it is valid within one."""
-    if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:
-        return report.judgement.value
-    return f"{report.judgement.value} within a tolerance of {format_fraction(report.tolerance_ppm)}"
 
 
 def ignored_files(report: AuditReport) -> Iterator[str]:

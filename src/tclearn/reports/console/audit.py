@@ -12,6 +12,7 @@ from tclearn.formatting.parts import Facts, Output, Part, Span, Table, bad, good
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
+from tclearn.ledger.audit.causes import list_causes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
@@ -25,8 +26,8 @@ from ..audit_report import (
     ignored_files,
     list_convictions,
     list_exclusions,
-    state_verdict,
 )
+from ..audit_verdict import state_verdict
 
 
 def audit_output(
@@ -70,6 +71,7 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         ],
         "tolerance": None if report.tolerance_ppm is None else report.tolerance_ppm / PPM,
         "not_ruled_out": list(report.not_ruled_out),
+        "invalid_because": [each.value for each in list_causes(report)],
         "incomplete_because": list(report.incomplete_because),
         "passed_over": list(report.passed_over),
     }

@@ -8,6 +8,8 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import Level
 from tclearn.simulation.runs.reading.sharing import SharedCopy
 
+from ..audit_verdict import state_verdict
+
 
 def share_output(copy: SharedCopy) -> Output:
     """Show what a shared copy holds, which audits it supports, and what its receivers learn."""
@@ -39,7 +41,7 @@ def _parts(copy: SharedCopy) -> Iterator[Part]:
             ("", f"{locked}L4 and L5 need the whole folder and the data"),
             (
                 "audit",
-                f"{report.judgement.value}: {command_line(['tclearn', 'audit', path, *level])}",
+                f"{state_verdict(report)}: {command_line(['tclearn', 'audit', path, *level])}",
             ),
             ("anchor", "not in the copy: send it by another way"),
         ]

@@ -1,6 +1,6 @@
 """A copy of a run for outsiders: the public files alone, chosen by a list of what is allowed.
 
-    run.json  ledger/<replica>/{*.seg, checkpoint, checkpoints/}  blobs/  evidence/
+    run.json  ledger/<replica>/{*.seg, checkpoint, checkpoints/}  blobs/  evidence/  .gitattributes
 
 A file that a later version adds to runs is therefore private until it is listed here.
 """
@@ -48,6 +48,9 @@ _PUBLIC_KEYS: Final = (
     *("accepted", "rejected", "accused"),
 )
 """The keys of ``run.json`` that are copied: the name, and what the ledgers show anyway."""
+_GIT_ATTRIBUTES: Final = (
+    b"# Signatures cover these bytes, so git must keep the line ends.\n* -text\n"
+)
 _NOT_PRIVATE: Final = (
     "Differential privacy does not cover the row counts and data digests in the ledger, nor the "
     "scores on G and L."
@@ -110,7 +113,7 @@ def share_run(
         warnings.append(_NOT_PRIVATE)
     return SharedCopy(
         path=out,
-        file_count=len(files) + 1,
+        file_count=len(files) + 2,  # with the summary and .gitattributes
         size_bytes=size_bytes,
         report=audit_run(out, AuditOptions(level=Level.L2 if locked else Level.L3)),
         warnings=tuple(warnings),
@@ -191,6 +194,7 @@ def _write_copy(result: RunResult, files: list[Path], directory: ResultDirectory
             _copy_file(path, out / path.relative_to(run))
         summary = json.dumps(_public_summary(result), indent=2) + "\n"
         directory.write(SUMMARY_FILE, summary.encode())
+        directory.write(".gitattributes", _GIT_ATTRIBUTES)
         with directory.writing():
             flush_tree(out)
             return sum(path.stat().st_size for path in out.rglob("*") if path.is_file())

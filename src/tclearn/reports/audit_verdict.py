@@ -1,0 +1,48 @@
+"""The result of an audit in one line, which tells misconduct from damage."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from tclearn.config.units import format_fraction
+from tclearn.formatting.humanize import abbreviate_names, join_names
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import list_proven_faults
+from tclearn.ledger.audit.causes import Cause, list_causes
+
+_NAMES_MAX: Final = 5
+
+_CLAUSES: Final[Mapping[Cause, str]] = {
+    Cause.DAMAGE: "the ledger is damaged, or breaks its rules",
+    Cause.LINE_ENDS: "the line ends of checkpoints were changed, as git does on Windows",
+    Cause.FORK: "the ledger has forked",
+    Cause.ANCHOR: "the ledger does not fit your anchor, policy or earlier report",
+    Cause.CONSENT: "a committed training set has withdrawn patients",
+    Cause.SCENARIO: "the genesis does not fit the scenario",
+    Cause.RECOMPUTATION: "this audit computes other values than were signed",
+    Cause.FILES: "results or records beside the ledger do not fit it",
+}
+
+
+def state_verdict(report: AuditReport) -> str:
+    """The result of an audit in words: why it is invalid, or within which tolerance it is valid."""
+    verdict = report.judgement.value
+    if causes := list_causes(report):
+        clauses = (
+            _describe_misconduct(report, causes) if each is Cause.MISCONDUCT else _CLAUSES[each]
+            for each in causes
+        )
+        return f"{verdict}: {'; '.join(clauses)}"
+    if report.tolerance_ppm is None or report.judgement is not Judgement.VALID:
+        return verdict
+    return f"{verdict} within a tolerance of {format_fraction(report.tolerance_ppm)}"
+
+
+def _describe_misconduct(report: AuditReport, causes: Sequence[Cause]) -> str:
+    faults = list_proven_faults(report.findings, report.recorded)
+    liars = list(dict.fromkeys(each.node for each in faults))
+    names = join_names(liars) if len(liars) <= _NAMES_MAX else abbreviate_names(liars, _NAMES_MAX)
+    # A ledger of which something is missing or unchecked is not known to be intact.
+    is_whole = not report.gaps and all(e.judgement is Judgement.VALID for e in report.replicas)
+    if is_whole and set(causes) <= {Cause.MISCONDUCT, Cause.RECOMPUTATION}:
+        return f"the ledger is intact, and proves that {names} lied"
+    return f"signatures prove that {names} lied"
