@@ -59,6 +59,11 @@ class BudgetBook(Guard):
             self._journal.replay(self._restore)
             self._journal.rewrite(map(_BOOKING.write, self._bookings.values()))
 
+    @property
+    def update_count(self) -> int:
+        """The number of updates that were booked."""
+        return len(self._bookings)
+
     def spent(self) -> Counter[int]:
         """By patient, the number of updates that were trained on any of the patient's rows."""
         counts: Counter[int] = Counter()

@@ -68,7 +68,7 @@ def conclude(
         last = recorder.rounds.get(replica.state.models[-1].height)
     author_count = 0 if last is None else len(last.authors)
     model = replica.model
-    sent = _sent_counts(hosts, monitor)
+    sent = _sent_counts(hosts, monitor, end.ending)
     loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent, coalition.data)
     return Outcome(
         scenario.name,
@@ -124,6 +124,11 @@ def add_governance(
     if scenario.notices or scenario.recall is not None:
         wait_us = request_wait_us(scenario)
         findings[Invariant.REQUESTS] = judge_requests(requests, state, correct, outages, wait_us)
+    expected = dict(outcome.expected)
+    is_halt_expected = not state.ended and Invariant.TERMINATION not in outcome.unexpected
+    if is_halt_expected and not requests and expected[Invariant.REQUESTS] is Status.HELD:
+        # Only the end of the ledger decides this invariant, and the scenario allows that none came.
+        expected[Invariant.REQUESTS] = Status.ANY
     warnings = (
         *(f"open request, never decided: {each}" for each in requests),
         *(
@@ -137,10 +142,14 @@ def add_governance(
         *describe_weakenings(state.memberships),
     )
     occurred = tuple(outages.describe(state.round_count + 1, outcome.time_us))
-    return replace(outcome, findings=findings, warnings=warnings, outages=occurred)
+    return replace(
+        outcome, findings=findings, expected=expected, warnings=warnings, outages=occurred
+    )
 
 
-def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) -> Counter[str]:
+def _sent_counts(
+    hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor, ending: Ending
+) -> Counter[str]:
     """The number of updates of each hospital and its twin.
 
     The budget book also has those that were held back; the monitor also sees unbooked ones.
@@ -148,7 +157,10 @@ def _sent_counts(hosts: Sequence[tuple[Host, Hospital]], monitor: RunMonitor) ->
     seen = Counter(row.instance for row in monitor.recorder.updates.rows())
     sent: Counter[str] = Counter()
     for host, member in hosts:
-        sent[member.node] += max(member.booked_count, seen[host.instance])
+        count = max(member.booked_count, seen[host.instance])
+        if ending is Ending.INTERRUPTED:  # an earlier attempt may have come further
+            count = max(count, monitor.directory.count_booked_before(host.instance))
+        sent[member.node] += count
     return sent
 
 

@@ -102,6 +102,10 @@ class RunStore(Protocol):
         """Refuse a block that contradicts one which resuming has discarded."""
         ...
 
+    def count_booked_before(self, instance: str) -> int:
+        """The updates that an instance had booked on its privacy budget before resuming."""
+        ...
+
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
         """Keep a proof of misconduct; the first of a name stays."""
         ...
@@ -152,6 +156,10 @@ class MemoryRun:
     def check_repeated(self, instance: str, block: Block) -> None:
         """Accept any block: none was discarded."""
 
+    def count_booked_before(self, instance: str) -> int:
+        """Return 0: a run in memory has no earlier attempt."""
+        return 0
+
     def keep_evidence(self, name: str, evidence: Evidence) -> None:
         """Keep a proof of misconduct; the first of a name stays."""
         self.evidence.setdefault(name, evidence)
@@ -170,6 +178,7 @@ class RunDirectory(ResultDirectory):
         self.evidence = path / EVIDENCE_FOLDER
         """Proofs of misconduct."""
         self._discarded: Discarded = {}
+        self._booked: Mapping[str, int] = {}
 
     def ledger(self, instance: str) -> Path:
         """The replica of an instance: ``hospital-5/twin`` is in ``hospital-5.twin``."""
@@ -250,7 +259,8 @@ class RunDirectory(ResultDirectory):
         Raises:
             StoreError: When there is none, or it cannot be done.
         """
-        barrier, self._discarded = restore_barrier(self.path, self.path / LEDGER_FOLDER)
+        ledgers = self.path / LEDGER_FOLDER
+        barrier, self._discarded, self._booked = restore_barrier(self.path, ledgers)
         return barrier
 
     def check_repeated(self, instance: str, block: Block) -> None:
@@ -260,6 +270,10 @@ class RunDirectory(ResultDirectory):
             StoreError: It does.
         """
         check_repeated(self._discarded, replica_name(instance), block)
+
+    def count_booked_before(self, instance: str) -> int:
+        """The updates that an instance had booked on its privacy budget before `go_back`."""
+        return self._booked.get(replica_name(instance), 0)
 
     def forget(self, instance: str) -> None:
         """Remove the folder of an instance that never joined."""

@@ -1,0 +1,60 @@
+"""The stated epsilon never falls when a resumed run is stopped before it has caught up."""
+
+from contextlib import nullcontext
+
+import pytest
+
+from tclearn.loading.scenario import parse
+from tclearn.simulation.runs.writing.running import resume, run
+from tests.support.interruption import run_with_copy
+
+pytestmark = pytest.mark.slow
+
+PRIVATE = """
+scenario: private
+hospitals: 4
+signature: Ed25519
+model: logistic
+training: {scheme: fedavg, epochs: 1, baselines: none}
+rounds: 11
+protocol: pbft
+privacy: {epsilon: 3}
+ledger: {barrier_every: 6}
+"""
+
+
+class Signal:
+    """Comes once a height is recorded."""
+
+    def __init__(self, height):
+        self._height = height
+        self._has_come = False
+
+    def progress(self, row):
+        self._has_come |= row.height >= self._height
+
+    def signal(self):
+        return 2 if self._has_come else None
+
+
+def stop_at(height):
+    signal = Signal(height)
+    return {"progress": signal.progress, "stopping": lambda: nullcontext(signal)}
+
+
+def test_epsilon_stays_through_early_stops_and_ends_as_planned(tmp_path):
+    out = tmp_path / "run"
+    first = run(parse(PRIVATE, "private.yaml"), out, **stop_at(10)).facts.privacy.epsilon
+    assert resume(out, **stop_at(8)).facts.privacy.epsilon == first
+    assert resume(out, **stop_at(7)).facts.privacy.epsilon == first
+    last = resume(out).facts
+    assert max(first.values()) < min(last.privacy.epsilon.values()) <= 3
+    assert last.verdicts["budget"].verdict == "held"
+    assert not (out / "barrier").exists()
+
+
+def test_the_updates_of_a_killed_attempt_count_although_it_stated_nothing(tmp_path):
+    scenario = parse(PRIVATE, "private.yaml")
+    run_with_copy(scenario, tmp_path / "whole", tmp_path / "killed", 10)
+    stopped = run(scenario, tmp_path / "stopped", **stop_at(10))
+    assert resume(tmp_path / "killed", **stop_at(7)).facts.privacy == stopped.facts.privacy
