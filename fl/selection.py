@@ -45,7 +45,7 @@ def compute_costs(
         # A policy's score is bounded, so one long update would make all means equally bad.
         step = update if spec.task.is_policy else (total + update) / (len(updates) + 1)
         model = add_to_base(spec, base, step)
-        cost = MILLION * _penalised_loss(spec, model, global_set, decay)
+        cost = MILLION * penalised_loss(spec, model, global_set, decay)
         if abs(cost) < COST_MAX:
             return math.floor(cost)
         # One huge update overflows every mean, so their order must come from elsewhere.
@@ -55,7 +55,7 @@ def compute_costs(
     return [cost_of(update) - zero_cost for update in updates]
 
 
-def _penalised_loss(
+def penalised_loss(
     spec: ModelSpec, model: torch.Tensor, global_set: Samples, decay: float
 ) -> float:
     """What honest training descends. Without the penalty, undoing the decay would look good."""

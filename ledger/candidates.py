@@ -50,6 +50,7 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         _check_submitted(state, candidate)
         if core.type is RecordType.ACCEPTED:
             check_selection(state, candidate)
+            _check_guided_step(state, candidate)
     elif isinstance(candidate, CollectionCandidate):
         _check_collection(state, candidate)
     elif isinstance(candidate, EpochCandidate):
@@ -99,6 +100,16 @@ def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
         raise Violation("BAD_COLLECTION", "the collection that is awaiting its model", actual)
     elif candidate.updates != collection.candidate.updates:
         raise Violation("BAD_COLLECTION", "the updates of its collection", "others")
+
+
+def _check_guided_step(state: ChainState, candidate: ModelCandidate) -> None:
+    """Check that a model states a factor of the rule; validators check that it is the best."""
+    rule = state.genesis.guide
+    factor_ppm = None if candidate.guide is None else candidate.guide.factor_ppm
+    if rule is None and factor_ppm is not None:
+        raise Violation("BAD_GUIDE", "no guided step without a guide", "one")
+    if rule is not None and factor_ppm not in rule.factors_ppm:
+        raise RefusedChange("BAD_GUIDE", "a factor of the genesis", str(factor_ppm or "none"))
 
 
 def _check_submitted(state: ChainState, candidate: ModelCandidate) -> None:

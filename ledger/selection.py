@@ -32,15 +32,18 @@ def find_outranked(
 
 def has_enough_authors(state: ChainState, authors: Set[NodeId]) -> bool:
     """Whether a leader shows so many updates that it cannot have chosen their majority."""
+    contributor_count = len(state.contributors)
+    # So many hospitals may be down, which nobody can tell from being hidden by the leader.
+    absent_max = count_tolerated(contributor_count)
+    if state.genesis.guide is not None:
+        # A quorum would not do: with nested sets, the attackers can be half of one.
+        return len(authors) >= contributor_count - absent_max
     comparison = state.genesis.comparison
     selection = state.genesis.selection
     rule = comparison or selection
     if rule is None:
         return True  # no update is judged by the others
-    contributor_count = len(state.contributors)
     drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
-    # So many hospitals may be down, which nobody can tell from being hidden by the leader.
-    absent_max = count_tolerated(contributor_count)
     if comparison is not None:
         # As many may be malicious, and all of those may be drawn. If the draw is too small to
         # outnumber them, the leader may hide nothing.
@@ -67,7 +70,8 @@ def check_selection(state: ChainState, candidate: ModelCandidate) -> None:
     Raises:
         RefusedChange: ``BAD_SELECTION``. The candidate can be put to the vote, and turned down.
     """
-    authors = {each.author for each in candidate.submitted}
+    listed = candidate.submitted if state.genesis.guide is None else candidate.updates
+    authors = {each.author for each in listed}
     if not has_enough_authors(state, authors):
         raise RefusedChange("BAD_SELECTION", "the updates of enough hospitals", names(authors))
     rule = state.genesis.selection

@@ -8,6 +8,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
 from .data_blocks import DataStatement
+from .guide import GuidedStep
 from .model import ModelFile
 from .scalars import INTEGER_MAX, Positive
 
@@ -65,6 +66,8 @@ class ModelCandidate:
     """The updates that were submitted and not aggregated, sorted by author."""
     submitted: tuple[Annotated[Submission, list], ...] = ()
     """One for each of `entries` where updates are filtered, ranked or combined by a rule."""
+    guide: GuidedStep | None = None
+    """The length of its step; None if the genesis has no guide."""
 
     @property
     def entries(self) -> tuple[UpdateEntry, ...]:

@@ -42,7 +42,7 @@ def test_the_covering_set_holds_every_feature_and_every_allowed_pair():
         *allowed_pairs()
     }
     used = {feature for setting in SETTINGS.values() for feature in setting.features}
-    assert FEATURES.keys() - used == {"gpu", "stolen key"}
+    assert FEATURES.keys() - used == {"gpu", "layer bounds", "stolen key"}
 
 
 def test_its_scenarios_are_accepted_and_have_the_features_that_their_settings_state(tmp_path):

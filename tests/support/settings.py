@@ -109,6 +109,7 @@ CHOICES = {
         "adaptive-bound": Setting(
             "proof: {norm_bound: 8, adaptive: {floor: 1}}", ("proof", "adaptive bound")
         ),
+        "guide": Setting("proof: {guide: root}", ("proof", "guide", "root set")),
     },
     "aggregation": {
         "plaintext": Setting(),

@@ -1,5 +1,6 @@
 """Format 8, which tclearn 0.5.0 wrote at commit ed90b2c8.
 
+guide             none: updates keep their own lengths
 step_limit        none: the genesis does not limit the step to a candidate
 """
 
@@ -13,7 +14,7 @@ from .v9 import FORMAT_9
 def _upgrade(core: Map) -> Map:
     """Refuse a record that uses a later feature, which 0.5.0 could not read."""
     body = core.get("body")
-    if type(body) is dict and (later := body.keys() & {"step_limit"}):
+    if type(body) is dict and (later := body.keys() & {"guide", "step_limit"}):
         raise schema_violation("a record without features of format 9", min(later))
     return core
 

@@ -22,6 +22,7 @@ COMMAND_GROUPS: Final[Mapping[str, Sequence[str]]] = {
 
 FIRST_SCENARIOS: Final = (
     "quickstart",
+    "whole-design",
     "fedavg",
     "federated-trust",
     "majority-twin",
@@ -36,7 +37,15 @@ FIRST_STUDIES: Final = ("two-thirds", "honest-majority")
 """The starting points that ``tclearn list`` shows without ``--all``."""
 
 SCENARIO_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
-    "First steps": ("quickstart", "honest", "fedavg", "scanners", "segmentation", "survival"),
+    "First steps": (
+        "quickstart",
+        "whole-design",
+        "honest",
+        "fedavg",
+        "scanners",
+        "segmentation",
+        "survival",
+    ),
     "Agreement and faults": (
         "federated-trust",
         "scp-honest",

@@ -342,7 +342,8 @@ class DataSection(Section):
     """The fraction of all patients in the test set T, which no hospital ever sees."""
 
     root_fraction_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="root_fraction")
-    """The fraction of all patients in the shared training set of the rule `trust-root`."""
+    """The fraction of all patients in the root set, the public training set of `proof.guide` and
+    of the rule `trust-root`. With a guide, the default is 10 %."""
 
     local_fraction_ppm: PartPpm = Field(default=yaml_default("25 %"), alias="local_fraction")
     """The fraction of a hospital's patients in its validation set L; at least five."""

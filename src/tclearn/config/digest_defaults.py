@@ -70,7 +70,7 @@ _LATER: Final = later_keys(
         },
         ValidationSection: {"batch_size": None},
         ProtocolSection: {"read_only_after": None},
-        ProofSection: {"adaptive": None, "layers": []},
+        ProofSection: {"adaptive": None, "guide": "none", "layers": []},
         ProtectionSection: {"search": None},
         LedgerSection: {"witnesses": None},
         ReviewSection: {"images": "records"},

@@ -53,6 +53,7 @@ def _defence(key: str, *needs: Need) -> Feature:
         key,
         needs=("fedavg", "plaintext updates", *needs),
         provides=("recomputed models",),
+        rules_out=("plain mean",),
         advice=f"`{key}: none` removes it",
     )
 
@@ -97,9 +98,14 @@ FEATURES: Final[Mapping[str, Feature]] = {
         "training.fraction",
         _other_than(1_000_000),
         needs=("fedavg",),
-        rules_out=("all contribute",),
+        rules_out=("all contribute", "plain mean"),
     ),
-    "fedadam": _section("training.server", "fedavg", "recomputed models"),
+    "fedadam": Feature(
+        "`training.server`",
+        "training.server",
+        needs=("fedavg", "recomputed models"),
+        rules_out=("plain mean",),
+    ),
     "pipeline": _section("training.pipeline", "foreseeable rounds"),
     "steps": _section("training.steps", "predictions"),
     "adam": Feature(
@@ -122,7 +128,11 @@ FEATURES: Final[Mapping[str, Feature]] = {
         rules_out=("built-in optimiser",),
     ),
     "gpu": Feature(
-        "a GPU", "training.device", _other_than("cpu"), needs=("ordinary training", "predictions")
+        "a GPU",
+        "training.device",
+        _other_than("cpu"),
+        needs=("ordinary training", "predictions"),
+        rules_out=("cpu",),
     ),
     # Votes and defences
     "auto": Feature(
@@ -143,7 +153,14 @@ FEATURES: Final[Mapping[str, Feature]] = {
     # Proofs and secrecy
     "proof": Feature("`proof`", "proof", provides=("proofs", "recomputed models")),
     "adaptive bound": Feature(
-        "`proof.adaptive`", "proof.adaptive", rules_out=("foreseeable rounds",)
+        "`proof.adaptive`", "proof.adaptive", rules_out=("foreseeable rounds", "one bound")
+    ),
+    "layer bounds": Feature("`proof.layers`", "proof.layers", rules_out=("one bound",)),
+    "guide": Feature(
+        "`proof.guide`",
+        "proof.guide",
+        _one_of("root"),
+        needs=("fedavg", "predictions", "plain mean", "one bound", "cpu", "fixed records"),
     ),
     "masking": Feature(
         "`masking`",
@@ -166,6 +183,7 @@ FEATURES: Final[Mapping[str, Feature]] = {
         "protection.search",
         needs=("masks", "predictions"),
         provides=("search",),
+        rules_out=("plain mean",),
     ),
     "privacy": Feature("`privacy`", "privacy", rules_out=("exact sums",)),
     "dp-sgd": Feature(

@@ -16,6 +16,9 @@ Need: TypeAlias = Literal[
     "turns",
     "recomputed models",
     "proofs",
+    "one bound",
+    "plain mean",
+    "cpu",
     "plaintext updates",
     "secure aggregation",
     "masks",
@@ -62,6 +65,11 @@ NEEDS: Final[Mapping[Need, Wording]] = {
         "add `selection`, `proof` or `combination: {rules: [mean]}`",
     ),
     "proofs": Wording("norm proofs", advice="add a section such as `proof: {norm_bound: 1.0}`"),
+    "one bound": Wording("one fixed bound", "every direction has the same length"),
+    "plain mean": Wording(
+        "the plain mean of all hospitals", "the guide alone decides the step that follows from it"
+    ),
+    "cpu": Wording("training on the CPU", "every validator must arrive at the same guide"),
     "plaintext updates": Wording("single updates", "secure aggregation reveals only their sum"),
     "secure aggregation": Wording("secure aggregation", advice="set `protection.aggregation`"),
     "masks": Wording("masked updates", advice="set `protection.aggregation: masking`"),

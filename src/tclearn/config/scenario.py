@@ -35,6 +35,7 @@ from .fields import (
     refusal,
     yaml_default,
 )
+from .guide import with_guide_defaults
 from .learning_sections import (
     CLASSIFICATION,
     AdmissionSection,
@@ -255,6 +256,16 @@ class Scenario(Section):
         return self.protection is not None and self.protection.aggregation == "masking"
 
     @property
+    def encrypts_updates(self) -> bool:
+        """Whether updates are encrypted, so that only their sums are revealed."""
+        return self.protection is not None and self.protection.encrypts
+
+    @property
+    def has_guide(self) -> bool:
+        """Whether hospitals send only directions, to which a public update gives their length."""
+        return self.proof is not None and self.proof.guide != "none"
+
+    @property
     def shows_updates(self) -> bool:
         """Whether every hospital receives all updates, to repeat a filter, a ranking or a rule."""
         return any(each is not None for each in (self.combination, self.admission, self.selection))
@@ -322,7 +333,8 @@ class Scenario(Section):
     @model_validator(mode="before")
     @classmethod
     def _add_defaults(cls, tree: object) -> object:
-        return with_selection_defaults(with_task_defaults(_without_removed(tree)))
+        tree = with_task_defaults(_without_removed(tree))
+        return with_guide_defaults(with_selection_defaults(tree))
 
     @model_validator(mode="after")
     def _check_relations(self) -> Self:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from fractions import Fraction
 from typing import Annotated, Any, Final, Literal, TypeAlias, get_args
 
-from pydantic import AfterValidator, Field, WithJsonSchema, model_validator
+from pydantic import AfterValidator, ConfigDict, Field, WithJsonSchema, model_validator
 
 from .errors import sanitise_input, suggestion
 from .fields import (
@@ -175,11 +175,24 @@ class LayerBoundSection(Section):
     """The largest Euclidean norm of this part of an update; a longer one is clipped."""
 
 
+def _allow_guide_for_bound(schema: dict[str, Any]) -> None:
+    """Tell editors that `norm_bound` is required only without a guide."""
+    schema["if"] = {"properties": {"guide": {"const": "root"}}, "required": ["guide"]}
+    schema["else"] = {"required": schema.pop("required")}
+
+
 class ProofSection(Section):
     """Zero-knowledge norm proofs, verified by every hospital; all updates weigh the same."""
 
+    model_config = ConfigDict(json_schema_extra=_allow_guide_for_bound)
+
     norm_bound: Annotated[float, Field(gt=0, le=1e6)]
-    """The largest Euclidean norm of an update; a longer one is clipped."""
+    """The largest Euclidean norm of an update; a longer one is clipped. It is required, except with
+    a `guide`: it is then only a unit, and 1 by default."""
+
+    guide: Literal["none", "root"] = "none"
+    """With `root`, hospitals send only directions. A public update on the root set gives the step
+    its length, and is added to it in part. This limits the harm of poison in hidden updates."""
 
     integer_bound: Annotated[int, Field(ge=16, le=2**15)] = 2**14
     """The norm bound after quantisation; a larger one is more precise, and needs a larger proof."""
@@ -197,6 +210,13 @@ class ProofSection(Section):
     optional: bool = Field(default=False, exclude=True)
     """Whether to drop the proofs if their bound does not suit other settings, such as noised
     updates. Studies do not inherit optional proofs."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _add_unit(cls, tree: object) -> object:
+        if isinstance(tree, dict) and tree.get("guide", "none") != "none":
+            return {"norm_bound": 1.0, **tree}
+        return tree
 
 
 class ScreeningSection(Section):

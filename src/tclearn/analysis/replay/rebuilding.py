@@ -64,7 +64,7 @@ def rebuild(
         except BlobError:
             pass  # a shared copy of a run has no single updates
         else:
-            built = build_model(plan, before, base, updates, candidate.costs)
+            built = build_model(plan, before, base, updates, candidate)
             rebuilt = _compare(plan, before, candidate, base, file, built)
             return replace(rebuilt, costs=built.computed_costs if candidate.costs else None)
     is_complete = plan.combination is None
@@ -72,7 +72,7 @@ def rebuild(
         return Rebuilt(is_complete=is_complete)
     # The total is public, so a mean can be checked without the single updates.
     total = Total(blobs.get(candidate.total), len(candidate.updates))
-    built = build_model(plan, before, base, total)
+    built = build_model(plan, before, base, total, candidate)
     return replace(_compare(plan, before, candidate, base, file, built), is_complete=is_complete)
 
 
@@ -84,8 +84,8 @@ def _compare(
     file: bytes,
     built: BuiltModel,
 ) -> Rebuilt:
-    flaw = find_flaw(plan, before, candidate, file, built)
-    if flaw is not None and find_flaw(plan, before, candidate, built.file, built) is None:
+    flaw = find_flaw(plan, before, candidate, base, file, built)
+    if flaw is not None and find_flaw(plan, before, candidate, base, built.file, built) is None:
         with suppress(WeightsError):  # a file that holds no model is infinitely far
             return Rebuilt(flaw, distance=measure_distance(plan.model, base, built.file, file))
     return Rebuilt(flaw)

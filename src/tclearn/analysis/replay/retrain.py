@@ -297,7 +297,7 @@ class _Retraining:
             plan = replace(plan, combination=replace(plan.combination, admission=None))
         updates = [each.update for each in retrained]
         base = self._blobs.get(state.model.file)
-        return build_model(plan, state, base, updates, candidate.costs).file
+        return build_model(plan, state, base, updates, candidate).file
 
     def _measure_model(
         self,

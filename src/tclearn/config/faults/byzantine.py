@@ -235,7 +235,7 @@ class Hide(BaseFault):
     """A leader pretends that honest updates did not arrive."""
 
     byzantine = once = True
-    requires = (("kind", "fedavg"), ("kind", "plaintext updates"))
+    requires = (("kind", "fedavg"),)
 
     kind: Literal["hide"]
     """As the leader of a `fedavg` round, the hospital shows its own update, the poisoned ones, and
@@ -249,7 +249,8 @@ class Hide(BaseFault):
 
     prefers: Literal["adaptive", "first", "longest", "shortest"] = "adaptive"
     """Which of them it shows: the first by name, or by their norm. With `adaptive`, the attackers
-    of `just-kept` or `within` choose; in a round without them it means `first`."""
+    of `just-kept` or `within` choose; in a round without them it means `first`. So do the
+    norms if updates are masked or encrypted, because the leader cannot see them."""
 
     from_round: Round = 1
     """The first round of the fault."""

@@ -111,8 +111,8 @@ def _certify(coalition: Coalition, weights: Weights, updates: int) -> Mapping[in
     is_linear_classifier = plan.model.is_linear and plan.model.task.has_classes
     if norm is None or not is_linear_classifier or not updates:
         return {}
-    if plan.server is not None or plan.combination is not None:  # it holds for the plain mean only
-        return {}
+    if any(each is not None for each in (plan.server, plan.combination, plan.guide)):
+        return {}  # it holds only if the plain mean is added to the model
     bound, test_set = norm.quantizer.bound / norm.quantizer.scale, coalition.cohort.test_set
     return {
         faulty: certified_share(

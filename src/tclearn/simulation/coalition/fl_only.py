@@ -3,7 +3,8 @@
 Hospitals train, admit, combine, validate and vote as in a whole run, by the same functions, and the
 chain's own rules say who leads, who is quarantined and when it ends. So models, verdicts and
 decisions equal those of the whole run, to the bit, wherever every message arrives in time and
-nobody lies but in verdicts, or about the updates that have arrived.
+nobody lies but in verdicts, or about the updates that have arrived. Encryption is left out,
+because a decrypted sum is exactly that of the plaintexts.
 """
 
 from collections import Counter
@@ -12,6 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from tclearn.config.faults import Bias, Collude, Hide, IgnoreConsent, Poison
+from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
@@ -40,6 +42,7 @@ from .learning.plan import RoundRules
 from .learning.privacy import budget_findings, privacy_loss
 from .learning.round_numbers import RoundNumbers
 from .learning.step_limit import refuse_long_step
+from .learning.sum_sizes import count_summed_min
 from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator, stated_scores
 from .monitor.checker import InvariantChecker
@@ -60,10 +63,11 @@ UNPROVEN: Final = b"unproven"
 def unsupported_reason(scenario: Scenario) -> str | None:
     """Return the part of a scenario that needs more than learning; None if there is none."""
     protocol = scenario.protocol
-    if protocol.name == "authority" or protocol.rule == "quorum-sets":
+    # If hospitals trust different others, the same verdicts can justify both outcomes.
+    is_trust_alike = len(set(declared_quorum_sets(protocol, scenario.founders).values())) == 1
+    if protocol.name == "authority" or not is_trust_alike:
         return "protocol: these quorum sets need more than a count of verdicts"
-    section = scenario.protection
-    if scenario.makes_keys or (section is not None and section.encrypts):
+    if scenario.makes_keys:
         return "protection: key exchange and secure aggregation need a full run"
     if scenario.proof is not None and scenario.proof.adaptive is not None:
         return "proof: an adaptive bound needs a full run"
@@ -179,18 +183,20 @@ class _Run:
         self.sent.update(authors)
         turn = Turn(self._scenario, state, slot)
         trained = [self._train(author, turn) for author in authors]
-        shown = self._trainers[leader].choose_shown(turn, [update for update, _ in trained])
+        shown = self._trainers[leader].choose_shown(turn, {each.node: each for each, _ in trained})
         submitted = [(update, entry) for update, entry in trained if entry.author in shown]
         plan = self._trainers[leader].data.plan
         built = build_model(plan, state, self.model, [update for update, _ in submitted])
-        if not built.file:
+        if not built.file or len(submitted) < count_summed_min(self._scenario, state):
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._validators, late)
         candidate = make_candidate(plan, built.file)
         entries = [entry for _, entry in submitted]
         kept = tuple(entry for entry in entries if entry.author in built.kept)
         total = b"" if plan.norm is None else UNPROVEN
-        body = model_candidate(candidate, state.model.tensors, scheme, kept, total)
+        body = model_candidate(
+            candidate, state.model.tensors, scheme, kept, total, guide=built.guided_step
+        )
         if plan.combination is not None:
             body = list_submitted(body, entries, [each.update for each in entries], built.costs)
         self._proposed = candidate.file
@@ -202,7 +208,10 @@ class _Run:
         trainer = self._trainers[author]
         rules = RoundRules(self._plan.norm)
         threshold = self._validators[author].threshold
-        update = trainer.begin(turn.slot, self.model, rules, threshold, turn=turn).result()
+        # As in `Aggregation.begin_training`, a second hidden sum of one model has other records.
+        drawn = self._scenario.encrypts_updates and not self.state.is_new
+        begun = trainer.begin(turn.slot, self.model, rules, threshold, drawn=drawn, turn=turn)
+        update = begun.result()
         entry = trainer.make_entry(update)
         if rules.norm is not None:
             # The proof of a clipped update always verifies, so it cannot change the model.

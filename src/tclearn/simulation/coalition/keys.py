@@ -5,7 +5,8 @@ says so.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import cached_property, partial
 from secrets import token_bytes
 from typing import Final
 
@@ -24,6 +25,7 @@ from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 
 from .learning.norms import Norm
+from .learning.sum_sizes import count_encrypted_min
 from .wire.joint_key import ATTEMPTS_MAX, SumKeys, compute_flooding_bits, make_sum_keys, packing_of
 
 SECRET_SIZE: Final = 32
@@ -44,6 +46,26 @@ def derive_first_secrets(
     return {node: digest("tclearn/first-secret/v1", [secret, run, node]) for node in nodes}
 
 
+class _DealtOnDemand(Mapping[NodeId, SumKeys]):
+    """Keys that are dealt when they are first read; a run of learning alone never reads them."""
+
+    def __init__(self, deal: Callable[[], Mapping[NodeId, SumKeys]]) -> None:
+        self._deal = deal
+
+    @cached_property
+    def _keys(self) -> Mapping[NodeId, SumKeys]:
+        return self._deal()
+
+    def __getitem__(self, node: NodeId) -> SumKeys:
+        return self._keys[node]
+
+    def __iter__(self) -> Iterator[NodeId]:
+        return iter(self._keys)
+
+    def __len__(self) -> int:
+        return len(self._keys)
+
+
 def derive_sum_keys(
     scenario: Scenario,
     secret: Secret,
@@ -56,8 +78,7 @@ def derive_sum_keys(
     section = scenario.protection
     if section is None or norm is None or not section.encrypts:
         return {}
-    # More than half, also under an authority or if the first hospital trusts few others.
-    quorum = max(quorum_sets[nodes[0]].threshold, len(nodes) // 2 + 1)
+    quorum = count_encrypted_min(quorum_sets)
     packing = packing_of(norm.rule)
     if section.aggregation == "he-single-key":
         holders = (NodeId(section.holder or nodes[0]),)
@@ -67,7 +88,9 @@ def derive_sum_keys(
     except HomomorphicError as error:
         raise MisfitError(("protection", "aggregation"), str(error)) from None
     needed = section.openers or quorum
-    return make_sum_keys(secret, run, nodes, nodes, needed, quorum, packing)
+    return _DealtOnDemand(
+        partial(make_sum_keys, secret, run, nodes, nodes, needed, quorum, packing)
+    )
 
 
 def derive_later_keys(

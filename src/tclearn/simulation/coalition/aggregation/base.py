@@ -13,6 +13,7 @@ from tclearn.fl.candidate import Candidate
 from tclearn.fl.update import delta_to_bytes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.norm import NormRule, ProofFile, check_committed
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution, UpdateContext
@@ -203,15 +204,29 @@ class Aggregation(ABC):
             raise
         return file
 
+    def _shown_of(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
+        """The contributions that this leader admits to have received: all, unless it hides."""
+        slot = self._slot
+        turn = Turn(slot.scenario, slot.state, slot.number)
+        updates = {part.entry.author: part.update for part in parts}
+        shown = slot.mine.trainer.choose_shown(turn, updates)
+        return [part for part in parts if part.entry.author in shown]
+
     def _record_of(
-        self, model: Candidate, parts: Sequence[Contribution], total: bytes
+        self,
+        model: Candidate,
+        parts: Sequence[Contribution],
+        total: bytes,
+        guide: GuidedStep | None = None,
     ) -> ModelCandidate:
         """The ledger's record of a model that was built from these contributions."""
         slot = self._slot
         entries = tuple(part.entry for part in parts)
         base = slot.state.model.tensors
         scheme = slot.scenario.training.scheme
-        return model_candidate(model, base, scheme, entries, total, slot.state.genesis.norm)
+        return model_candidate(
+            model, base, scheme, entries, total, slot.state.genesis.norm, guide=guide
+        )
 
     def _propose_model(
         self,

@@ -61,7 +61,9 @@ class ClearAggregation(Aggregation):
             return ()
         kept = [part for part in parts if part.entry.author in built.kept]
         total = self._total_of(kept)
-        record = self._record_of(make_candidate(slot.plan, built.file), kept, total)
+        record = self._record_of(
+            make_candidate(slot.plan, built.file), kept, total, built.guided_step
+        )
         if slot.plan.combination is not None:
             # Validators repeat the filter, the ranking and the rule, so they need every update.
             files = [sha256(part.file) for part in parts]
@@ -80,6 +82,8 @@ class ClearAggregation(Aggregation):
         plan = slot.plan
         if not slot.state.triggers or part.update is None or slot.mine.trainer.attacks(slot.number):
             return False
+        if plan.guide is not None:
+            return False  # a direction has no length; the vote checks the guided model
         weights = apply(plan.model, from_bytes(plan.model, slot.model), part.update.delta)
         has_backdoor = responds_to_triggers(plan, weights, slot.state.triggers)
         if has_backdoor:

@@ -21,6 +21,7 @@ from tclearn.crypto.masking import payload_count
 from tclearn.crypto.norm_proof import encode_payload
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, derive_proof_params
+from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from ..wire.joint_key import ATTEMPTS_MAX, Residues, SumKeys, packing_of, read_encrypted
@@ -66,6 +67,8 @@ def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> Non
     if len(authors) < keys.quorum:
         expected = f"updates of {keys.quorum} hospitals or more"
         raise Violation("BAD_AUTHOR", expected, ", ".join(authors) or "none")
+    if not has_enough_authors(state, set(authors)):
+        raise Violation("BAD_AUTHOR", "the updates of enough hospitals", ", ".join(authors))
 
 
 def compute_decryption_share(

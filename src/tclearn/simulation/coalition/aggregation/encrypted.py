@@ -92,7 +92,7 @@ class EncryptedAggregation(Aggregation):
         evidence = self._slot.mine.evidence.next_motion(self._slot.state)
         if evidence is not None:
             return self._slot.propose(*evidence)
-        self._sum = SumOpening(self._rule, self._slot.number, self._keys, parts)
+        self._sum = SumOpening(self._rule, self._slot.number, self._keys, self._shown_of(parts))
         self._requests = []
         return self._ask_others(self._sum)
 
@@ -206,7 +206,8 @@ class EncryptedAggregation(Aggregation):
         self._suspect(opening)
         slot = self._slot
         built = build_model(slot.plan, slot.state, slot.model, Total(total, len(opening.parts)))
-        record = self._record_of(make_candidate(slot.plan, built.file), opening.parts, total)
+        model = make_candidate(slot.plan, built.file)
+        record = self._record_of(model, opening.parts, total, built.guided_step)
         return self._propose_model(record, built.file, opening.parts, total)
 
     def _suspect(self, opening: SumOpening) -> None:

@@ -6,7 +6,6 @@ from dataclasses import replace
 from ...engine.payload import Effects
 from ..learning.building import build_model
 from ..learning.candidates import make_candidate, negate_weights
-from ..learning.hiding import Turn
 from .base import Contribution
 from .clear import ClearAggregation
 
@@ -22,16 +21,13 @@ class ByzantineAggregation(ClearAggregation):
         framed = [part for part in parts if part.entry.author == victim]
         if framed:
             return self._frame(framed)
-        updates = [part.update for part in parts if part.update is not None]
-        turn = Turn(slot.scenario, slot.state, slot.number)
-        shown = slot.mine.trainer.choose_shown(turn, updates)
-        return super().aggregate([part for part in parts if part.entry.author in shown])
+        return super().aggregate(self._shown_of(parts))
 
     def _frame(self, framed: Sequence[Contribution]) -> Effects:
         """Propose the victim's update alone, with every weight of the resulting model negated."""
         slot = self._slot
-        # A filter or a selection could refuse a single update, so the model is built without them.
-        plain_mean = replace(slot.plan, combination=None, selection=None)
+        # A defence could refuse a single update, so the model is built without any.
+        plain_mean = replace(slot.plan, combination=None, selection=None, guide=None)
         updates = [part.update for part in framed if part.update is not None]
         file = build_model(plain_mean, slot.state, slot.model, updates).file
         model = negate_weights(slot.plan, make_candidate(slot.plan, file))

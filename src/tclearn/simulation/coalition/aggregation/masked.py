@@ -104,6 +104,7 @@ class MaskedAggregation(Aggregation):
         authors_min = slot.state.search.authors_min(epoch_of(slot.state).threshold)
         if len(parts) < authors_min:
             return ()  # a sum of so few would say too much about each update
+        parts = self._shown_of(parts)
         entries = tuple(part.entry for part in parts)
         payloads = [part.payload for part in parts]
         direction = direction_digest(slot.rules.direction)

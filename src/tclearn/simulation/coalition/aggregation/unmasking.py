@@ -136,7 +136,7 @@ class Unmasking:
         base = slot.state.model.tensors
         scheme = slot.scenario.training.scheme
         candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
-        candidate = replace(candidate, collection=self._collection.value)
+        candidate = replace(candidate, collection=self._collection.value, guide=built.guided_step)
         return slot.propose(candidate, model.file, total=total)
 
     # Disputes

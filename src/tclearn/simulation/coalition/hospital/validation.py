@@ -129,8 +129,8 @@ def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None
         inputs = Total(draft.total, len(candidate.updates))
     else:
         return None  # only the leader has seen the updates
-    built = build_model(slot.plan, slot.state, slot.model, inputs, candidate.costs)
-    return find_flaw(slot.plan, slot.state, candidate, draft.file, built)
+    built = build_model(slot.plan, slot.state, slot.model, inputs, candidate)
+    return find_flaw(slot.plan, slot.state, candidate, slot.model, draft.file, built)
 
 
 def _check_collection(slot: Slot, candidate: CollectionCandidate, draft: Draft) -> str:

@@ -23,6 +23,7 @@ from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import concatenate_samples
 from tclearn.fl.dp import Privacy, clip_and_noise, train_privately
+from tclearn.fl.guide import to_direction
 from tclearn.fl.learning import learn, trains_as_batch
 from tclearn.fl.model import ModelSpec, flatten, from_bytes
 from tclearn.fl.public_round import PublicRound
@@ -273,6 +274,7 @@ class BatchTraining:
             deltas={node: deltas[each] for node, each in senders.items()},
             allies={node for node, each in senders.items() if each in allies},
             contributor_count=len(senders),
+            round_number=self.round_numbers.of(slot),
             own_set=concatenate_samples([self._jobs[each].samples for each in allies]),
             global_set=self._global_sets[instance],
             limits=limits,
@@ -355,7 +357,7 @@ class BatchTraining:
         global_set: Samples,
         trained: TrainingResult,
     ) -> TrainingResult:
-        """Apply hospital-level privacy, the step limit, and the attacks that need no collusion."""
+        """Apply hospital-level privacy, the rules on length, and attacks that need no collusion."""
         delta = trained.delta
         privacy = self._plan.privacy
         if privacy is not None and privacy.level == "hospital":
@@ -363,6 +365,9 @@ class BatchTraining:
         delta, shortening = fit_to_limit(
             self._plan, base_file, delta, global_set, this_round.number
         )
+        if (guide := self._plan.guide) is not None:
+            # The attacks come after this, because a proof also allows a shorter update.
+            delta = to_direction(self._plan.model, delta, guide.unit)
         for number, attack in enumerate(self._jobs[instance].attacks(this_round.number)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", this_round.slot, number)
             public = self._public_round(this_round, base_file, global_set)

@@ -18,17 +18,20 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.aggregation.mean import fedavg
 from tclearn.fl.clipping import clip_updates
-from tclearn.fl.model import flatten, from_bytes
+from tclearn.fl.errors import WeightsError
+from tclearn.fl.model import flatten, from_bytes, to_bytes, unflatten
 from tclearn.fl.selection import compute_costs
 from tclearn.fl.update import delta_to_bytes
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.selection import MILLION, SelectionRule
 from tclearn.ledger.membership import RefusedChange
 from tclearn.ledger.selection import check_selection, find_outranked, has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from ..costs import CostProfile
+from .guide import Guide
 from .plain_updates import PlainUpdate
 from .plan import TrainingPlan
 
@@ -61,6 +64,8 @@ class BuiltModel:
     """The costs as this machine computes them; `costs` may be the leader's, if those are close."""
     is_from_total: bool = False
     """Whether only the sum of the updates was known, so that none was filtered or ranked."""
+    guided_step: GuidedStep | None = None
+    """With a guide, the length of the step; it may be the leader's, if that is as good."""
 
 
 _NO_MODEL: Final = BuiltModel(file=b"")
@@ -70,7 +75,7 @@ class Flaw(StrEnum):
     """Why a candidate does not follow from its updates; the reason of a verdict that says so."""
 
     SUM = "sum"
-    """It is not its base plus the mean of the proven updates."""
+    """It is not its base plus the mean of the proven updates, or the guided step of that mean."""
     NOT_COMBINED = "not-combined"
     """The scenario's filter and rule give another model."""
     SELECTION = "selection"
@@ -82,27 +87,28 @@ def build_model(
     state: ChainState,
     base_file: bytes,
     inputs: Inputs,
-    stated_costs: Mapping[NodeId, int] | None = None,
+    stated: ModelCandidate | None = None,
 ) -> BuiltModel:
     """Build the model that follows a chain from the updates of its next round.
 
     Args:
         state: The chain before the round.
         base_file: The current model.
-        stated_costs: Those of the leader. They decide the ranking if they are close to ours.
+        stated: The leader's candidate. Its costs and its length decide if they are close to ours.
 
     Raises:
         ProofError: The total has another size.
         WeightsError: The base holds no model of ours.
     """
     if isinstance(inputs, Total):
-        return _build_from_total(plan, state, base_file, inputs)
+        return _build_from_total(plan, state, base_file, inputs, stated)
 
     # 1. A leader that shows few updates could have hidden the honest ones from the rules.
     authors = {update.node for update in inputs}
     if not authors:
         return _NO_MODEL
-    if plan.combination is not None and not has_enough_authors(state, authors):
+    needs_majority = plan.combination is not None or plan.guide is not None
+    if needs_majority and not has_enough_authors(state, authors):
         return _NO_MODEL
 
     # 2. Filter first, so that a refused update enters neither the ranking nor the aggregate.
@@ -120,14 +126,18 @@ def build_model(
         if selection.clips:
             kept = _clip(plan, inputs, kept, selection.distrusted_count(contributor_count))
         computed_costs = _find_costs(plan, selection, base_file, kept)
-        costs = _choose_costs(stated_costs, computed_costs, selection)
+        costs = _choose_costs(None if stated is None else stated.costs, computed_costs, selection)
         outranked = find_outranked(costs, selection, contributor_count)
         kept = [update for update in kept if update.node not in outranked]
 
     # 4. Combine the others into one update, and take a step with it from the current model.
     aggregate = _combine(plan, state, base_file, kept)
+    kept_authors = tuple(update.node for update in kept)
+    if plan.guide is not None:
+        guided = _build_guided(plan.guide, state, base_file, aggregate, len(kept), stated)
+        return replace(guided, kept=kept_authors)
     file = plan.advance(base_file, aggregate, retry=_is_retry(state))
-    return BuiltModel(file, tuple(update.node for update in kept), costs, computed_costs)
+    return BuiltModel(file, kept_authors, costs, computed_costs)
 
 
 def building_us(
@@ -136,8 +146,13 @@ def building_us(
     """The simulated time of `build_model`, if G has `global_count` rows.
 
     The filter and the ranking each score one model per update on G, and one for comparison.
-    The rule `trust-root` trains on its root set. Arithmetic on the updates takes no time.
+    The rule `trust-root` trains on the root set. So does a guide, which then scores one model for
+    each factor. Arithmetic on the updates takes no time.
     """
+    if (guide := plan.guide) is not None:
+        training_us = costs.train_us(plan.training.sample_count(rounded_count(len(guide.root_set))))
+        factor_count = len(guide.rule.factors_ppm)
+        return training_us + factor_count * costs.validate_us(rounded_count(global_count))
     if plan.combination is None:
         return 0
     # The ledger shows times, which must not reveal more than its rounded counts of rows.
@@ -153,12 +168,24 @@ def building_us(
 
 
 def find_flaw(
-    plan: TrainingPlan, state: ChainState, candidate: ModelCandidate, file: bytes, built: BuiltModel
+    plan: TrainingPlan,
+    state: ChainState,
+    candidate: ModelCandidate,
+    base_file: bytes,
+    file: bytes,
+    built: BuiltModel,
 ) -> Flaw | None:
     """Compare a candidate and its `file` with the model that was built again; None if they agree.
 
-    `built` is the result of `build_model` for the candidate's updates and its stated costs.
+    `built` is the result of `build_model` for the candidate's updates and its statements.
     """
+    if plan.guide is not None:
+        if not has_enough_authors(state, {entry.author for entry in candidate.updates}):
+            return Flaw.SELECTION
+        # `build_model` has adopted the stated length if it is as good as the computed one.
+        has_length = built.guided_step == candidate.guide
+        is_guided = has_length and _is_close(plan.guide, base_file, built.file, file)
+        return None if is_guided else Flaw.SUM
     if built.is_from_total:
         return None if built.file == file else Flaw.SUM
     if plan.selection is not None:
@@ -186,14 +213,50 @@ def are_close(
 
 
 def _build_from_total(
-    plan: TrainingPlan, state: ChainState, base_file: bytes, total: Total
+    plan: TrainingPlan,
+    state: ChainState,
+    base_file: bytes,
+    total: Total,
+    stated: ModelCandidate | None,
 ) -> BuiltModel:
     """Step with the mean of updates that are known only as a sum."""
+    if plan.guide is not None and plan.norm is not None:
+        mean = plan.norm.mean_in(total.file, total.count)
+        guided = _build_guided(plan.guide, state, base_file, mean, total.count, stated)
+        return replace(guided, is_from_total=True)
     retry = _is_retry(state)
     file = plan.proven_sum(base_file, total.file, total.count, state.bound_step, retry=retry)
     if file is None:
         raise SimulationError("expected a sum of proven updates")
     return BuiltModel(file, is_from_total=True)
+
+
+def _build_guided(
+    guide: Guide,
+    state: ChainState,
+    base_file: bytes,
+    mean: torch.Tensor,
+    author_count: int,
+    stated: ModelCandidate | None,
+) -> BuiltModel:
+    """Step along a mean of directions, as far as the round's guide says."""
+    base = flatten(from_bytes(guide.spec, base_file))
+    this_round = guide.in_round(base, state.round_count + 1)
+    share = guide.rule.share(author_count, len(state.contributors))
+    model, step = this_round.take_step(mean, share, None if stated is None else stated.guide)
+    return BuiltModel(to_bytes(unflatten(guide.spec, model)), guided_step=step)
+
+
+def _is_close(guide: Guide, base_file: bytes, built_file: bytes, stated_file: bytes) -> bool:
+    """Whether a file holds the guided model; unlike a sum of integers, training is not exact."""
+    if stated_file == built_file:
+        return True
+    files = base_file, built_file, stated_file
+    try:
+        base, built, stated = (flatten(from_bytes(guide.spec, each)) for each in files)
+    except WeightsError:
+        return False
+    return guide.is_close(base, built, stated)
 
 
 def _is_retry(state: ChainState) -> bool:

@@ -8,6 +8,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
 from tclearn.fl.model import read_with_moments, to_bytes
 from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.norm import NormRule, short_count_in
 
@@ -39,13 +40,22 @@ def model_candidate(
     updates: tuple[UpdateEntry, ...],
     total: bytes = b"",
     rule: NormRule | None = None,
+    *,
+    guide: GuidedStep | None = None,
 ) -> ModelCandidate:
     """The ledger's record of a candidate."""
     score = candidate.claim.global_score_ppm
     total_digest = sha256(total) if total else None
     short_count = None if rule is None else short_count_in(rule, total)
     return ModelCandidate(
-        model_file(candidate), base, scheme, score, updates, total_digest, short_count=short_count
+        model_file(candidate),
+        base,
+        scheme,
+        score,
+        updates,
+        total_digest,
+        short_count=short_count,
+        guide=guide,
     )
 
 

@@ -19,7 +19,7 @@ from tclearn.fl.model import statistics_mask, unflatten
 from tclearn.fl.scoring import evaluate
 from tclearn.fl.selection import compute_costs
 from tclearn.fl.step_length import measure_step
-from tclearn.fl.update import add_to_base, l2_norm
+from tclearn.fl.update import add_to_base, l2_norm, subtract_base
 from tclearn.ledger.format.selection import MILLION
 from tclearn.ledger.selection import find_outranked
 
@@ -63,6 +63,7 @@ class ObservedRound:
     """The training steps of each author."""
     contributor_count: int
     """The number of hospitals that are not excluded."""
+    round_number: int = 1
 
     def knowledge(self) -> AttackerKnowledge:
         """The input of a colluding attack."""
@@ -76,7 +77,7 @@ class ObservedRound:
 
     def as_received(self, updates: torch.Tensor) -> torch.Tensor:
         """Updates as a filter, a ranking or a rule sees them: with proofs, clipped and rounded."""
-        if self.norm is None or self.plan.combination is None:
+        if self.norm is None or (self.plan.combination is None and self.plan.guide is None):
             return updates
         # The colluders aim at the very margin of the rules, where the rounding decides.
         return torch.stack([self.norm.as_sent(update) for update in updates])
@@ -89,9 +90,18 @@ class ObservedRound:
             global_set=self.global_set,
             decay=self._decay,
             bound=self._find_reach(),
-            mean_with=lambda update: self._rows_with(update).mean(0),
+            mean_with=lambda update: self._step_of(self._rows_with(update).mean(0)),
             try_update=self._try_update,
         )
+
+    def _step_of(self, aggregate: torch.Tensor) -> torch.Tensor:
+        """The step that follows from an aggregate; without a guide, that aggregate."""
+        guide = self.plan.guide
+        if guide is None:
+            return aggregate
+        share = guide.rule.share(len(self.deltas), self.contributor_count)
+        model, _ = guide.in_round(self.base, self.round_number).take_step(aggregate, share)
+        return subtract_base(self.plan.model, model, self.base)
 
     @cached_property
     def _own_authors(self) -> list[NodeId]:
@@ -172,7 +182,7 @@ class ObservedRound:
             return None
         combination = self.plan.combination
         rules = ("mean",) if combination is None else combination.rules
-        step = apply_rules(rules, kept, self._rule_inputs)
+        step = self._step_of(apply_rules(rules, kept, self._rule_inputs))
         if self._admission_test is None:
             passes = self._passes_vote(step)
         else:

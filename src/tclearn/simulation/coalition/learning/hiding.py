@@ -14,6 +14,7 @@ from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from .participation import sample_authors
+from .sum_sizes import count_summed_min
 
 _VICTIMS_MAX: Final = 6
 """The hospitals that adaptive attackers try as victims; each costs a search for their update."""
@@ -44,7 +45,8 @@ class Turn:
         hide = self._find_fault()
         if hide is None:
             return deltas.keys()
-        order = _order_honest(self._honest_of(deltas), hide.prefers)
+        is_blind = self.scenario.hides_updates or self.scenario.encrypts_updates
+        order = _order_honest(self._honest_of(deltas), "first" if is_blind else hide.prefers)
         return self._fill(hide, deltas, order, agreed or frozenset())
 
     def list_options(self, deltas: Deltas) -> list[Set[NodeId]]:
@@ -85,7 +87,7 @@ class Turn:
         """The attackers and the agreed authors, then honest ones in order until they suffice."""
         attackers = deltas.keys() - set(order)
         shown = attackers | (deltas.keys() & agreed)
-        wanted_count = max(1, len(attackers) + hide.shows)
+        wanted_count = max(count_summed_min(self.scenario, self.state), len(attackers) + hide.shows)
         for author in order:
             if len(shown) >= wanted_count and has_enough_authors(self.state, shown):
                 break

@@ -31,6 +31,7 @@ from tclearn.ledger.format.selection import SelectionRule
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.ledger.poisoner_search import SearchStage
 
+from .guide import Guide
 from .norms import Norm
 from .plain_updates import LastUpdates
 from .plugins import Check as OwnCheck
@@ -91,6 +92,8 @@ class TrainingPlan:
     """The rule that leaves out the updates that G ranks last; None keeps them."""
     step_limit: StepLimit | None = field(default=None, kw_only=True)
     """The limit on the step of a round; None if there is none."""
+    guide: Guide | None = field(default=None, kw_only=True)
+    """The public training that gives each step its length; None if updates keep their own."""
     first_model_digest: bytes = field(default=b"", kw_only=True)
     """The SHA-256 of the first model's file."""
     last_costs: dict[tuple[Samples, bytes, tuple[bytes, ...]], list[int]] = field(

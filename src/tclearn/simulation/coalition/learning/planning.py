@@ -12,10 +12,11 @@ from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
 from tclearn.fl.admission import Admission
 from tclearn.fl.aggregation.rules import Rule, look_up_rule
 from tclearn.fl.candidate import Candidate, make_claim
-from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.data import Cohort, Samples, samples_digest
 from tclearn.fl.errors import SpecError
 from tclearn.fl.fedadam import FedAdam
 from tclearn.fl.model import (
+    ModelSpec,
     to_bytes,
     zero_moments,
 )
@@ -26,10 +27,12 @@ from tclearn.fl.validate import (
     Thresholds,
     evaluate,
 )
+from tclearn.ledger.format.guide import GuideRule
 from tclearn.ledger.format.norm import NormRule
 from tclearn.ledger.format.selection import MILLION, ComparisonRule, SelectionRule
 
 from .architecture import build_architecture
+from .guide import Guide
 from .local_training import make_training_spec
 from .norm_planning import make_norm
 from .plan import TrainingPlan, first_weights
@@ -39,6 +42,14 @@ from .scorable import check_public_sets
 
 COST_TOLERANCE: Final = 100
 """The millionths by which machines may differ on a cost; another order of summation gives 1."""
+GUIDE_FACTORS_PPM: Final = (500_000, 1_000_000, 2_000_000, 4_000_000)
+"""With shorter steps, a model that fits G stops learning; longer ones help attackers who fit G."""
+GUIDE_WEIGHT: Final = 2
+"""One part makes up for an attacker's direction, and one for the honest update that it replaces."""
+STEP_TOLERANCE_PPM: Final = 1000
+"""The share of a guided step by which machines may differ. A leader gains nothing by so little."""
+ROOT_ROWS_MIN: Final = 2
+"""One row has no variance to normalise by, and no pair to rank."""
 
 
 def make_training_plan(
@@ -81,6 +92,7 @@ def make_training_plan(
         server=server,
         semantics=semantics,
         selection=_selection_rule(scenario),
+        guide=_make_guide(scenario, cohort, model, training_spec),
     )
 
 
@@ -149,14 +161,48 @@ def _selection_rule(scenario: Scenario) -> SelectionRule | None:
     if scenario.selection is None:
         return None
     training = scenario.training
-    # AdamW decays the weights beside its gradient, so it descends no penalised loss.
-    decay = 0.0 if training.optimizer == "adamw" else training.weight_decay
     return SelectionRule(
         leave_out=scenario.selection.leave_out,
-        decay_ppm=round(decay * MILLION),
+        decay_ppm=round(_penalty_weight(scenario) * MILLION),
         tolerance=COST_TOLERANCE,
         fraction_ppm=training.fraction_ppm,
         clips=scenario.data.behaviour.clips_in_selection,
+    )
+
+
+def _penalty_weight(scenario: Scenario) -> float:
+    """The weight of the model's squared norm in the loss that honest training descends."""
+    # AdamW decays the weights beside its gradient, so it descends no penalised loss.
+    return 0.0 if scenario.training.optimizer == "adamw" else scenario.training.weight_decay
+
+
+def _make_guide(
+    scenario: Scenario, cohort: Cohort, model: ModelSpec, training: TrainingSpec
+) -> Guide | None:
+    """The public training that gives each step its length, if the scenario asks for it."""
+    if scenario.proof is None or not scenario.has_guide:
+        return None
+    if len(cohort.root_set) < ROOT_ROWS_MIN:
+        what = f"proof.guide needs a root set of {ROOT_ROWS_MIN} rows or more"
+        advice = "give a larger fraction, such as '10 %'"
+        raise MisfitError(
+            ("data", "root_fraction"), f"{what}, found {len(cohort.root_set)}; {advice}"
+        )
+    rule = GuideRule(
+        root_set=samples_digest(cohort.root_set),
+        factors_ppm=GUIDE_FACTORS_PPM,
+        weight=GUIDE_WEIGHT,
+        loss_tolerance_ppm=COST_TOLERANCE,
+        step_tolerance_ppm=STEP_TOLERANCE_PPM,
+    )
+    return Guide(
+        rule=rule,
+        spec=model,
+        training=training,
+        root_set=cohort.root_set,
+        global_set=cohort.global_set,
+        decay=_penalty_weight(scenario),
+        unit=scenario.proof.norm_bound,
     )
 
 

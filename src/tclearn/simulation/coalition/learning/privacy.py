@@ -84,7 +84,7 @@ def calibrate_privacy(
     )
     if level != "hospital":
         _check_signal(section, privacy, parameter_count(model), cohort)
-    elif norm is not None:
+    elif norm is not None and not scenario.has_guide:  # a guide scales the noised update
         _check_norm_bound(privacy, parameter_count(model), norm)
     return privacy
 

@@ -3,9 +3,11 @@
 A poisoning hospital differs here and nowhere else: its consensus side is the unmodified protocol.
 """
 
-from collections.abc import Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from functools import partial
+
+import torch
 
 from tclearn.config.rng import stream
 from tclearn.crypto.keys.identity import NodeId
@@ -116,9 +118,10 @@ class Trainer:
         entry = UpdateEntry(self.data.node, update_digest(update), update.sample_count)
         return replace(entry, data=self.data.commit_to_records())
 
-    def choose_shown(self, turn: Turn, updates: Sequence[PlainUpdate]) -> Set[NodeId]:
-        """The authors of the updates that this hospital shows as the leader of a slot."""
-        deltas = {update.node: update.delta for update in updates}
+    def choose_shown(self, turn: Turn, updates: Mapping[NodeId, Update | None]) -> Set[NodeId]:
+        """The authors whose updates this hospital shows as a leader; a hidden update is None."""
+        unseen = torch.zeros(1)
+        deltas = {node: unseen if each is None else each.delta for node, each in updates.items()}
         return turn.choose_shown(deltas, self._training.agreed_authors(turn.slot))
 
     def charge(self, book: BudgetBook | None, slot: int, update: Update) -> bool:

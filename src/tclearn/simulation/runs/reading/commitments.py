@@ -47,7 +47,8 @@ def _data_commitments(genesis: Genesis) -> dict[str, Digest]:
     """The commitments to data, by what they are of."""
     train = {f"training samples of {each.node}": each.train for each in genesis.data.hospitals}
     local = {f"L of {each.node}": each.local for each in genesis.data.hospitals}
-    return {"G": genesis.data.global_set, **train, **local}
+    root = {} if genesis.guide is None else {"the root set": genesis.guide.root_set}
+    return {"G": genesis.data.global_set, **root, **train, **local}
 
 
 def _describe_data(what: str, commitment: Digest | None) -> str:

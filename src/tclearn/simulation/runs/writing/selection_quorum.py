@@ -16,7 +16,7 @@ _SEARCH_STEPS_MAX: Final = 10_000
 def check_smallest_quorum(genesis: Block) -> str | None:
     """A warning if the smallest quorum of the founders has too few authors for a round."""
     state = chain.start(genesis, core_hash(genesis.core))
-    if state.genesis.comparison is None and state.genesis.selection is None:
+    if not (state.genesis.comparison or state.genesis.selection or state.genesis.guide):
         return None
     from tclearn.consensus.quorums.analysis import Fbas, minimum_quorum
 

@@ -1,0 +1,42 @@
+"""The rule of guided steps, and what a candidate states about its own. Source: docs/guide.md."""
+
+from dataclasses import dataclass
+from typing import Annotated, Final
+
+from tclearn.crypto.digest import Digest
+
+from .scalars import Positive
+from .selection import count_tolerated
+
+FACTOR_COUNT_MAX: Final = 16
+
+
+@dataclass(frozen=True, slots=True)
+class GuideRule:
+    """What the genesis fixes if hospitals send only directions."""
+
+    root_set: Annotated[Digest, "root"]
+    """Digest of the public rows on which the guide is trained."""
+    factors_ppm: Annotated[tuple[Positive, ...], "factors", range(1, FACTOR_COUNT_MAX + 1)]
+    """The lengths that a direction may get, in millionths of the guide's length, ascending."""
+    weight: int
+    """For each tolerated attacker, the guide counts as so many updates."""
+    loss_tolerance_ppm: Annotated[int, "loss_tolerance"]
+    """How far the loss of a stated factor may exceed the lowest one, in millionths."""
+    step_tolerance_ppm: Annotated[int, "step_tolerance"]
+    """How far a candidate may be from a recomputed one, in millionths of the step."""
+
+    def share(self, author_count: int, contributor_count: int) -> float:
+        """The share of the guide that is added to a step; it also replaces missing updates."""
+        own_weight = self.weight * count_tolerated(contributor_count)
+        return 1 - author_count / (contributor_count + own_weight)
+
+
+@dataclass(frozen=True, slots=True)
+class GuidedStep:
+    """The length that a leader has given to the directions: the product of these two."""
+
+    guide_length_ppm: Annotated[int, "length"]
+    """The Euclidean length of the guide, in millionths."""
+    factor_ppm: Annotated[Positive, "factor"]
+    """One of the rule's factors."""

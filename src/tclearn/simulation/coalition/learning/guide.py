@@ -1,0 +1,126 @@
+"""Turns the mean direction of a round into a model, by the rule of `proof.guide`.
+
+1. Train the current model w on the root set. That update is the guide g.
+2. For each factor t of the rule, measure the loss on G of w + t |g| d, for the mean direction d.
+3. Take the factor of the lowest loss, and add the rule's share of g.
+
+Source: docs/guide.md.
+"""
+
+import math
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+import torch
+
+from tclearn.fl.data import Samples
+from tclearn.fl.guide import renew_statistics, train_guide, without_statistics
+from tclearn.fl.model import ModelSpec
+from tclearn.fl.selection import penalised_loss
+from tclearn.fl.step_length import measure_step
+from tclearn.fl.tasks import MILLION
+from tclearn.fl.training.spec import TrainingSpec
+from tclearn.fl.update import delta_to_bytes, l2_norm, subtract_base
+from tclearn.ledger.format.guide import GuidedStep, GuideRule
+
+_LENGTH_MAX: Final = 2**52
+"""In millionths; a longer guide is recorded with this length."""
+
+
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class Guide:
+    """The public inputs of every guided step of a run."""
+
+    rule: GuideRule
+    """The rule of the genesis."""
+    spec: ModelSpec
+    training: TrainingSpec
+    root_set: Samples
+    """The rows on which the guide is trained."""
+    global_set: Samples
+    """G, which chooses among the factors."""
+    decay: float
+    """The weight of the penalty on the squared norm in a loss."""
+    unit: float
+    """The length of an honest update."""
+    _last: dict[tuple[bytes, int], "GuidedRound"] = field(
+        default_factory=dict, init=False, repr=False
+    )
+    """The last result of `in_round`, by its arguments: all hospitals train the same guide."""
+
+    def in_round(self, base: torch.Tensor, number: int) -> "GuidedRound":
+        """Train the guide of a round from the current model, float32[n_params]."""
+        key = delta_to_bytes(base), number
+        if key not in self._last:
+            training = replace(self.training, round_number=number)
+            update = train_guide(self.spec, base, self.root_set, training)
+            self._last.clear()
+            self._last[key] = GuidedRound(self, base, update)
+        return self._last[key]
+
+    def is_close(self, base: torch.Tensor, computed: torch.Tensor, stated: torch.Tensor) -> bool:
+        """Whether a stated model is the computed one, but for another machine's rounding."""
+        steps = measure_step(self.spec, subtract_base(self.spec, computed, base))
+        errors = measure_step(self.spec, stated - computed)
+        tolerance = self.rule.step_tolerance_ppm / MILLION
+        return all(error <= tolerance * step for error, step in zip(errors, steps, strict=True))
+
+
+class GuidedRound:
+    """A round whose guide is trained. All tensors are float32[n_params]."""
+
+    def __init__(self, guide: Guide, base: torch.Tensor, update: torch.Tensor) -> None:
+        self._guide = guide
+        self._base = base
+        self._update = update
+        self._length = l2_norm(update)
+        self._last_losses: dict[bytes, dict[int, float]] = {}
+        """Those of the last direction: all hospitals check the same sum."""
+
+    def take_step(
+        self, mean: torch.Tensor, share: float, stated: GuidedStep | None = None
+    ) -> tuple[torch.Tensor, GuidedStep]:
+        """Return the next model, and the ledger's record of its step.
+
+        Args:
+            mean: The mean of the proven updates.
+            share: The share of the guide that is added.
+            stated: The leader's record. It is adopted if rounding explains its difference.
+        """
+        guide = self._guide
+        direction = without_statistics(guide.spec, mean) * (self._length / guide.unit)
+        step = self._choose_step(self._find_losses(direction), stated)
+        delta = step.factor_ppm / MILLION * direction + share * self._update
+        return self._move(delta), step
+
+    def _find_losses(self, direction: torch.Tensor) -> dict[int, float]:
+        """The loss on G after each multiple of a direction, by factor."""
+        key = delta_to_bytes(direction)
+        if key not in self._last_losses:
+            factors = self._guide.rule.factors_ppm
+            losses = {each: self._loss_after(each / MILLION * direction) for each in factors}
+            self._last_losses = {key: losses}
+        return self._last_losses[key]
+
+    def _choose_step(self, losses: dict[int, float], stated: GuidedStep | None) -> GuidedStep:
+        rule = self._guide.rule
+        best = min(losses, key=losses.__getitem__)  # of equal losses, the shortest step
+        length_ppm = min(math.ceil(self._length * MILLION), _LENGTH_MAX)
+        if stated is not None and stated.factor_ppm in losses:
+            # Machines differ in the last digits, which must not split a vote at a near tie.
+            is_tied = losses[stated.factor_ppm] <= losses[best] + rule.loss_tolerance_ppm / MILLION
+            error_max = 1 + length_ppm * rule.step_tolerance_ppm // MILLION
+            if is_tied and abs(stated.guide_length_ppm - length_ppm) <= error_max:
+                return stated
+        return GuidedStep(length_ppm, best)
+
+    def _loss_after(self, delta: torch.Tensor) -> float:
+        guide = self._guide
+        loss = penalised_loss(guide.spec, self._move(delta), guide.global_set, guide.decay)
+        return math.inf if math.isnan(loss) else loss
+
+    def _move(self, delta: torch.Tensor) -> torch.Tensor:
+        """The model after a change of its weights."""
+        guide = self._guide
+        # The statistics of the base, or of the guide's training, belong to other weights.
+        return renew_statistics(guide.spec, self._base + delta, guide.root_set, guide.training)
