@@ -131,6 +131,9 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         counts = [f"{plural(e.plans, 'plan')} with {len(e.hospitals)}" for e in drops if e.plans]
         tried = f"{join_names(counts)} malicious" if counts else plural(len(scores.tried), "attack")
         yield "search", f"{tried}, on other seeds; a worse attack may exist"
+    if scores.confirmed is not None:
+        outcome = "the same score" if scores.confirmed else "another score, so do not rely on these"
+        yield "sums", f"added in plaintext; an encrypted run under the last attack gave {outcome}"
     if scores.not_tried:
         yield "not run", "; ".join(scores.not_tried)
 

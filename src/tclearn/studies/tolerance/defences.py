@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from tclearn.config.errors import ScenarioError
+from tclearn.config.guide import ROOT_FRACTION
 from tclearn.config.scenario import Scenario
 
 from .attacks import ADAPTIVE, ADAPTIVE_COST, Attack, Role, fits
@@ -89,11 +90,13 @@ def try_defences(scorer: Scorer, attack: Attack, seed_count: int) -> DefenceTria
 
 
 def list_defences(scenario: Scenario) -> dict[str, tuple[str, ...]]:
-    """The settings of `DEFENCES`, and an adaptive norm bound if the scenario has a fixed one."""
+    """The settings of `DEFENCES`, and the alternatives to a fixed norm bound if there is one."""
     defences: dict[str, tuple[str, ...]] = dict(DEFENCES)
     if (proof := scenario.proof) is not None and proof.adaptive is None:
         floor = proof.norm_bound / _BOUND_PER_FLOOR
         defences["an adaptive norm bound"] = (f"proof.adaptive.floor={floor:.2g}",)
+        root = () if scenario.data.root_fraction_ppm else (f"data.root_fraction={ROOT_FRACTION}",)
+        defences["a guide"] = ("proof.guide=root", *root)
     return defences
 
 

@@ -36,8 +36,8 @@ class Effort:
     """For each later stage, the candidates that stay in it and their seeds."""
 
 
-_LEARNING_RUNS: Final = Effort(singles_max=10, first_seeds=2, stages=((10, 4), (3, 10)))
-_FULL_RUNS: Final = Effort(singles_max=4, first_seeds=2, stages=((4, 4), (2, 8)))
+_WIDE: Final = Effort(singles_max=10, first_seeds=2, stages=((10, 4), (3, 10)))
+_BRIEF: Final = Effort(singles_max=4, first_seeds=2, stages=((4, 4), (2, 8)))
 
 
 def search_seeds(count: int) -> range:
@@ -48,12 +48,12 @@ def search_seeds(count: int) -> range:
 class ListSearch:
     """Remembers how harmful hospitals and attacks were, to grow larger sets from them."""
 
-    def __init__(self, scorer: Scorer, seeds_max: int) -> None:
+    def __init__(self, scorer: Scorer, seeds_max: int, *, is_brief: bool = False) -> None:
         task = scorer.control.task
         self._scorer = scorer
         self._seeds_max = seeds_max
         self._hospitals = task.scenario.hospitals
-        self.effort = _LEARNING_RUNS if task.fidelity == "learning" else _FULL_RUNS
+        self.effort = _BRIEF if is_brief or task.fidelity == "full" else _WIDE
         self._fitting = list_fitting_attacks(task.scenario)
         is_cheap = len(self._hospitals) <= self.effort.singles_max
         self.singles = self._hospitals if is_cheap else list_suspects(task.scenario)

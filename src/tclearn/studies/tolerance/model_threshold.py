@@ -17,6 +17,7 @@ from ..task import Task
 from .attacks import POISONINGS, Attack
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
 from .list_search import SEEDS_MAX, search_seeds
+from .probes import score_full_run
 from .result import HeldOutSet, ModelScores, ScoreDrop, Tolerance
 from .scoring import COLLAPSE, CONFIDENCE, SCORE, Scorer, count_quarantines, mean_score, overhead_of
 from .worst_attack import Choice, WorstAttackSearch
@@ -34,6 +35,7 @@ _RUNS_PER_COUNT: Final = 220
 """About how many runs of the scenario itself one number of attackers takes."""
 _COST_PER_COUNT: Final = {"sequential": 500, "fedavg": 1000}
 """About what their learning costs together with the search for plans, in plain runs."""
+_BRIEF_COST_PER_COUNT: Final = 400
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,8 @@ class ModelThreshold:
 def estimate_cost(task: Task, count: int) -> tuple[float, float]:
     """The rough cost of the search with `count` attackers, and that of all work after it."""
     each = _COST_PER_COUNT[task.scenario.training.scheme] + _RUNS_PER_COUNT * overhead_of(task)
+    if _skips_encryption(task):
+        each = _BRIEF_COST_PER_COUNT
     # A defended model usually breaks near one third. The defences cost half a search.
     later_counts = max(0, count_tolerated(len(task.scenario.hospitals)) + 1 - count)
     return each, each * (later_counts + 0.5)
@@ -63,7 +67,9 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
     scorer.meter.working("no attack")
     if scorer.honest(search_seeds(1))[0][SCORE] is None:
         return _without_score(scorer.margin)
-    search = WorstAttackSearch(scorer, seeds or SEEDS_MAX)
+    skips_encryption = _skips_encryption(scorer.control.task)
+    # Most of the wide search looks for holes in rules on single updates, which a sum does not have.
+    search = WorstAttackSearch(scorer, seeds or SEEDS_MAX, is_brief=skips_encryption)
     choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
     tolerance = _read_tolerance(drops, scorer.margin)
     attacks = tuple(each.attack for each in choices[: len(drops)])
@@ -85,8 +91,22 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
         test_set=_describe_test_set(honest),
         quarantined_honest=count_quarantines(honest),
         not_tried=_list_untried(scorer.control.task),
+        confirmed=_confirm(scorer, choices[len(drops) - 1].attack) if skips_encryption else None,
     )
     return ModelThreshold(tolerance, scores, attacks)
+
+
+def _skips_encryption(task: Task) -> bool:
+    """Whether the runs add in plaintext the updates that the scenario encrypts."""
+    return task.fidelity == "learning" and task.scenario.encrypts_updates
+
+
+def _confirm(scorer: Scorer, attack: Attack) -> bool:
+    """Whether a full run of the first seed reaches the score of learning alone."""
+    scorer.meter.working("the worst attack in a full run")
+    (rows,) = scorer.attacked([attack], range(1))
+    expected: int = rows[0][SCORE]
+    return scorer.engine.call(score_full_run, scorer.control.task, 0, attack) == expected
 
 
 def _climb(
@@ -138,6 +158,8 @@ def _describe_test_set(honest: Rows) -> HeldOutSet | None:
 
 def _list_untried(task: Task) -> tuple[str, ...]:
     untried = ("backdoors", "attacks on one class or site", "false row counts")
+    if _skips_encryption(task):
+        return (*untried, "false ciphertexts", "a wide search")
     if task.fidelity == "learning":
         return untried
     return (*untried, "a wide search in full runs")

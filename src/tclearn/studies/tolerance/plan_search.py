@@ -47,10 +47,10 @@ class Budget:
 AVERAGED: Final = Budget(
     seed_count=3, levels=12, pair_screens=2, screened_kept=4, change_cost=80, finalists=2
 )
-IN_TURN: Final = Budget(
+BRIEF: Final = Budget(
     seed_count=1, levels=4, pair_screens=0, screened_kept=1, change_cost=4, finalists=1
 )
-"""The budget of the search if hospitals train in turn, so that no two roles meet in a round."""
+"""The budget of a brief search. It suffices if hospitals train in turn, so that no roles meet."""
 
 _Goal: TypeAlias = Callable[[Probe], tuple[float, float]]
 """Values a result for the attackers; the second number breaks ties."""

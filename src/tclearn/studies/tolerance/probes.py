@@ -56,6 +56,12 @@ def read_leaders(control: Task, index: int) -> tuple[NodeId, ...]:
     return tuple(NodeId(row.proposer) for row in rounds if row.authors)
 
 
+def score_full_run(control: Task, index: int, attack: Attack) -> int | None:
+    """The score on T of replication `index` with all messages and cryptography, in millionths."""
+    on_test = full_outcome(_prepare(attack.apply_to(control), index)).on_test
+    return None if on_test is None else on_test.coalition
+
+
 def _prepare(control: Task, index: int) -> Scenario:
     if control.code:  # it was allowed where the task was made
         allow_code(True, control.code)

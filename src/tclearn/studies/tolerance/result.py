@@ -147,6 +147,9 @@ class ModelScores:
     """The runs without attackers in which a hospital was quarantined."""
     not_tried: tuple[str, ...] = ()
     """The kinds of attack that the search leaves out."""
+    confirmed: bool | None = None
+    """If the runs left out encryption, whether a full run under the last attack of `drops` has
+    given the same score."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,7 +19,7 @@ from tclearn.ledger.format.selection import count_tolerated
 from .attacks import ADAPTIVE, Attack, Hiding, Role, fits, list_fitting_attacks, list_leaders
 from .designs import design_stand_in, plan_control
 from .list_search import ListSearch, search_seeds
-from .plan_search import AVERAGED, IN_TURN, PlanSearch
+from .plan_search import AVERAGED, BRIEF, PlanSearch
 from .plan_space import PlanSpace
 from .probes import read_leaders
 from .scoring import COLLAPSE, QUARANTINED, Scorer, mean_score
@@ -47,11 +47,12 @@ class Choice:
 class WorstAttackSearch:
     """Searches for one number of attackers after the other, and builds on the earlier winners."""
 
-    def __init__(self, scorer: Scorer, seeds_max: int) -> None:
+    def __init__(self, scorer: Scorer, seeds_max: int, *, is_brief: bool = False) -> None:
+        self._is_brief = is_brief
         self._scorer = scorer
         self._task = scorer.control.task
         self._seeds_max = seeds_max
-        self.listed = ListSearch(scorer, seeds_max)
+        self.listed = ListSearch(scorer, seeds_max, is_brief=is_brief)
         """The search through the list of attacks."""
         self._list_winners: dict[int, Attack] = {}
         self._winners: dict[int, Attack] = {}
@@ -131,7 +132,7 @@ class WorstAttackSearch:
         names = tuple(each for each in list_fitting_attacks(scenario) if each in space.names)
         quick_space = replace(space, names=names, leaders=list_leaders(scenario))
         first_seed = self._stages[-1][1].stop
-        budget = IN_TURN if scenario.training.scheme == "sequential" else AVERAGED
+        budget = BRIEF if self._is_brief or scenario.training.scheme == "sequential" else AVERAGED
         seeds = range(first_seed, first_seed + min(budget.seed_count, self._seeds_max))
         search = PlanSearch(scorer, quick_space, seeds, budget)
         search.run([listed] if listed.name in names else [])
@@ -150,14 +151,15 @@ class WorstAttackSearch:
         scenario = self._task.scenario
         hider = Attack.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
         is_below_third = count <= count_tolerated(len(scenario.hospitals))
+        # Quorum sets, or departures in a full run, may let fewer than a third block.
+        may_few_block = self._task.fidelity == "full" or scenario.protocol.rule == "quorum-sets"
         return PlanSpace(
             count=count,
             hospitals=scenario.hospitals,
             leaders=self._leaders,
             names=list_fitting_attacks(scenario),
             may_hide=fits(hider, scenario),
-            # In a full run, quorum sets or departures may let fewer than a third block.
-            may_reject=self._task.fidelity == "learning" and is_below_third,
+            may_reject=is_below_third and not may_few_block,
             rng=Random(stream_seed(self._task.seed, "attack-search", count)),  # noqa: S311 (no secret)
         )
 
