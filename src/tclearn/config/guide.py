@@ -1,6 +1,10 @@
-"""The defaults that `proof.guide` changes in other sections of a scenario."""
+"""The defaults that `proof.guide` changes in a scenario, and whether advice may offer it."""
 
 from typing import Final
+
+from .feature_checks import explain_unmet, find_features
+from .features import FEATURES
+from .fields import Section
 
 ROOT_FRACTION: Final = "10 %"
 
@@ -23,3 +27,11 @@ def with_guide_defaults(tree: object) -> object:
         if isinstance(section, dict):
             completed[name] = defaults | section
     return completed
+
+
+def may_add_guide(scenario: Section) -> bool:
+    """Whether a scenario has proofs without a guide, and no setting that rules one out."""
+    used = find_features(scenario)
+    if "proof" not in used or "guide" in used:
+        return False
+    return not any(explain_unmet(need, used, advice="") for need in FEATURES["guide"].needs)

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from tclearn.config.faults import Bias, Collude, Crash, Firewall, Partition, Poison
+from tclearn.config.guide import may_add_guide
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.config.selection import HOSPITALS_MIN
@@ -142,6 +143,9 @@ def _explain_fork(run: RunResult) -> list[Advice]:
 
 def _explain_accepted_poison(run: RunResult) -> list[Advice]:
     scenario = run.scenario
+    if scenario.has_guide:
+        why = "a guide bounds the poison and leaves it in the sum, so containment cannot hold"
+        return [Advice(why, ("expect.containment=any",))]
     if any(isinstance(each, Poison) and each.accepts for each in scenario.faults) or any(
         isinstance(each, Collude) or (isinstance(each, Bias) and each.verdict == "accept")
         for each in scenario.faults
@@ -180,7 +184,7 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
     poisoners = {each.hospital for each in scenario.faults if isinstance(each, Poison)}
     if not poisoners or scenario.training.scheme != "fedavg":
         return
-    if scenario.admission is not None or scenario.selection is not None:
+    if scenario.admission is not None or scenario.selection is not None or scenario.has_guide:
         return
     why = (
         f"with fedavg every candidate contains the update of {_list_names(poisoners)}, and"
@@ -194,6 +198,8 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
             yield Advice(f"{why}; admission checks each update", ("admission={}",))
         elif scenario.combination is None:
             yield Advice(f"{why}; robust rules limit its weight", ("combination={}",))
+    elif may_add_guide(scenario):
+        yield Advice(f"{why}; a guide limits its harm", ("proof.guide=root",))
     elif scenario.hides_updates and protection.search is None:
         yield Advice(f"{why}; a search can find its author", ("protection.search={}",))
 

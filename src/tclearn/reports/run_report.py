@@ -195,6 +195,8 @@ def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
         "without the coalition: on G alone, by each hospital alone or with G (the mean is shown), "
         "and on the pooled patients of all hospitals."
     )
+    if run.facts.guide is not None:
+        about += " All but a hospital alone also train on the root set, as the guide does."
     table = Table(("measure", "result"), tuple(_run_facts(run, charged)), key="facts", about=about)
     return PageSection("results", "Results", summarise_run(run, charged), (table,))
 

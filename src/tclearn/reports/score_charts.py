@@ -7,7 +7,7 @@ from typing import Final
 from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import Role, Table
 from tclearn.simulation.runs.reading.results import RunResult
-from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDED_BASELINE_NAMES
 from tclearn.simulation.runs.summary_parts.performance import (
     SCORES_FILE,
     SiteScore,
@@ -23,11 +23,11 @@ from .page_parts import Absent, Part
 SITES_MAX: Final = 12
 """The most sites in the chart; the table has all."""
 _ALL: Final = "all of T"
-_BASELINES: Final[Mapping[str, tuple[str, Role]]] = {
-    "pooled": (BASELINE_NAMES["pooled"], "series-3"),
-    "local_with_global": (BASELINE_NAMES["local_with_global"], "series-2"),
-    "local": (BASELINE_NAMES["local"], "local"),
-    "global": (BASELINE_NAMES["global"], "neutral"),
+_BASELINES: Final[Mapping[str, Role]] = {
+    "pooled": "series-3",
+    "local_with_global": "series-2",
+    "local": "local",
+    "global": "neutral",
 }
 
 
@@ -49,7 +49,7 @@ def score_charts(run: RunResult) -> Iterator[Part]:
                 interval=None,
                 baselines=stated,
             )
-            yield _chart("test-scores", "Score on T", name, {_ALL: score})
+            yield _chart(run, "test-scores", "Score on T", name, {_ALL: score})
         return
     scores = _list_shown(run, performance.scores)
     pooled = {name_metric(each.metric): each for each in scores if each.site is None}
@@ -60,12 +60,12 @@ def score_charts(run: RunResult) -> Iterator[Part]:
     sites = [each for each in scores if each.site is not None and each.metric == first.metric]
     if len(pooled) > 1 or not sites:
         title = "Dice on T, by label" if run.scenario.task == "segmentation" else "Scores on T"
-        yield _chart("test-scores", title, "score", pooled)
+        yield _chart(run, "test-scores", title, "score", pooled)
     if sites:
         largest = sorted(sites, key=lambda each: -(each.row_count or 0))[:SITES_MAX]
         by_site = {_ALL: first} | {str(each.site): each for each in largest}
         which = "by site" if len(sites) <= SITES_MAX else f"at {SITES_MAX} of {len(sites)} sites"
-        yield _chart("site-scores", f"Score on T, {which}", name, by_site)
+        yield _chart(run, "site-scores", f"Score on T, {which}", name, by_site)
 
 
 def score_table(run: RunResult) -> Iterator[Table]:
@@ -107,7 +107,9 @@ def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
     ]
 
 
-def _chart(key: str, title: str, unit: str, rows: Mapping[str, SiteScore]) -> BarChart:
+def _chart(
+    run: RunResult, key: str, title: str, unit: str, rows: Mapping[str, SiteScore]
+) -> BarChart:
     scores = rows.values()
     coalition = Bars(
         "coalition",
@@ -117,14 +119,15 @@ def _chart(key: str, title: str, unit: str, rows: Mapping[str, SiteScore]) -> Ba
         tuple(_fraction(each.interval[0]) if each.interval else None for each in scores),
         tuple(_fraction(each.interval[1]) if each.interval else None for each in scores),
     )
+    names = BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES
     baselines = [
         Bars(
-            words,
+            names[name],
             tuple(_fraction(each.baselines.get(name)) for each in scores),
             role,
-            tuple(f"{words}: {percent(each.baselines.get(name))}" for each in scores),
+            tuple(f"{names[name]}: {percent(each.baselines.get(name))}" for each in scores),
         )
-        for name, (words, role) in _BASELINES.items()
+        for name, role in _BASELINES.items()
         if any(name in each.baselines for each in scores)
     ]
     about = "The final model."

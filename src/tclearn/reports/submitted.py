@@ -1,4 +1,4 @@
-"""What a block says about the updates that are not in its model."""
+"""What a block says about the way from its updates to its model."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,10 @@ from tclearn.ledger.format.candidate import ModelCandidate
 
 
 def describe_submitted(candidate: ModelCandidate) -> Iterator[tuple[str, str]]:
-    """The costs of a candidate's updates, cheapest first, and whose were left out."""
+    """A guided step; or the costs of the updates, cheapest first, and whose were left out."""
+    if (step := candidate.guide) is not None:
+        length = step.guide_length_ppm / 1e6
+        yield "guide", f"length {length:g}; directions get {step.factor_ppm / 1e6:g} times that"
     costs = candidate.costs
     ranking = sorted(costs, key=costs.__getitem__)
     if ranking:

@@ -9,6 +9,7 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.genesis import Genesis
+from tclearn.ledger.format.guide import GuideRule
 from tclearn.ledger.format.protection import EpochRule
 from tclearn.ledger.format.selection import ComparisonRule, SelectionRule
 from tclearn.ledger.format.step_limit import StepLimit
@@ -74,6 +75,11 @@ def _describe_step_limit(limit: StepLimit) -> str:
     return f"{lengths}; it falls evenly over {plural(limit.falls_over, 'round')}"
 
 
+def _describe_guide(rule: GuideRule) -> str:
+    factors = ", ".join(f"{each / PPM:g}" for each in rule.factors_ppm)
+    return f"factors {factors}; trained on the root set {rule.root_set.hex()}"
+
+
 _WORDINGS: Final[Mapping[str, tuple[str, Callable[[Any], str]]]] = {
     "quarantine_after": ("quarantine", _describe_quarantine),
     "norm": ("norm proofs", describe_value),
@@ -83,6 +89,7 @@ _WORDINGS: Final[Mapping[str, tuple[str, Callable[[Any], str]]]] = {
     "selection": ("selection", _describe_selection),
     "comparison": ("comparison", _describe_comparison),
     "step_limit": ("step limit", _describe_step_limit),
+    "guide": ("guide", _describe_guide),
     "format": ("format", lambda ledger_format: str(ledger_format.number)),
 }
 """The label and the wording of a field of the genesis, by its name."""

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.plugin_refs import is_plugin
@@ -11,6 +12,7 @@ from tclearn.crypto.digest import Digest, digest
 from tclearn.loading.scenario import iter_files
 
 if TYPE_CHECKING:
+    from tclearn.fl.data import Cohort
     from tclearn.fl.validate import Score
 
     from .bootstrap import Coalition
@@ -80,7 +82,7 @@ def score_run_baselines(
     models = train_baselines(
         plan.model,
         start,
-        coalition.cohort,
+        select_baseline_data(coalition),
         plan.training,
         turns,
         _PROGRESS.get(),
@@ -88,6 +90,16 @@ def score_run_baselines(
         has_workers=workers.engine is not None,
     )
     return {name: [score_held_out(coalition, each) for each in own] for name, own in models.items()}
+
+
+def select_baseline_data(coalition: "Coalition") -> "Cohort":
+    """The cohort, with its root set only if a guide has added those rows to the model."""
+    import numpy as np
+
+    cohort = coalition.cohort
+    if coalition.plan.guide is not None or not len(cohort.root_set):
+        return cohort
+    return replace(cohort, root_set=cohort.root_set.take(np.arange(0)))
 
 
 def count_authors(scenario: Scenario) -> int:
@@ -107,6 +119,8 @@ def digest_baseline_inputs(scenario: Scenario, coalition: "Coalition", score: "S
 
     cohort = coalition.cohort
     sets = cohort.global_set, cohort.test_set, *(share.train for share in cohort.shares)
+    if coalition.plan.guide is not None:
+        sets = *sets, cohort.root_set
     settings = scenario.model_dump_json(include={*_LEARNING_SECTIONS, "rounds"})
     first_model = coalition.first_model.claim.file_digest
     return digest(

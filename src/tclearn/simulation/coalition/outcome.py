@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.poisoner_search import Search
 from tclearn.ledger.wire import Purpose
@@ -71,6 +72,8 @@ class DefenceRow:
     """The state of the search."""
     lacks_groups: bool
     """Whether its model was rejected despite direction proofs, and no safe groups exist."""
+    guided_step: GuidedStep | None = None
+    """The length that its candidate states, if there is a guide."""
 
 
 @dataclass(frozen=True, slots=True)

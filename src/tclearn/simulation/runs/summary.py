@@ -33,6 +33,7 @@ from .summary_parts.defences import (
     search_rows,
 )
 from .summary_parts.dosing import DosingBaselines, dosing_rows, measure_dosing
+from .summary_parts.guide import GuideResult, guide_rows, measure_guide
 from .summary_parts.norm_proofs import NormProofs, measure_proofs, proof_rows
 from .summary_parts.part import Lines, SummaryPart
 from .summary_parts.performance import Performance, performance_rows
@@ -136,6 +137,8 @@ class Summary:
     """The norm proofs, if the scenario has them."""
     weights: str | None = None
     """The weight of an update in a `fedavg` round: its ``rows``, or ``equal``."""
+    guide: GuideResult | None = None
+    """The guided steps, if the scenario has a guide."""
     selection: SelectionResult | None = None
     """Whose updates were left out, if the scenario has selection."""
     shortened: Shortening | None = None
@@ -238,7 +241,9 @@ PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
     ),
     SummaryPart("outages", rounds.measure_outages, rounds.outage_rows),
     SummaryPart("unscored", describe=rounds.unscored_rows),  # known before the first round
-    SummaryPart("proofs", measure_proofs, proof_rows),
+    SummaryPart("proofs", measure_proofs),
+    lambda facts: proof_rows(facts.proofs, is_guided=facts.guide is not None),
+    SummaryPart("guide", measure_guide, guide_rows),
     SummaryPart("weights", measure_weights, weight_rows),
     SummaryPart("selection", measure_selection, selection_rows),
     SummaryPart("shortened", measure_shortening, shortening_rows),
@@ -246,7 +251,12 @@ PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
     SummaryPart("test_score", held_out.measure_scores),
     SummaryPart("test_score_name", held_out.name_score),
     SummaryPart("test_recalls", held_out.measure_recalls),
-    lambda facts: held_out.score_rows(facts.test_score, facts.test_score_name, facts.test_recalls),
+    lambda facts: held_out.score_rows(
+        facts.test_score,
+        facts.test_score_name,
+        facts.test_recalls,
+        is_guided=facts.guide is not None,
+    ),
     SummaryPart("performance", lazy.measure_performance, performance_rows),
     SummaryPart("rows", measure_row_counts, row_count_rows),
     SummaryPart("records", lazy.measure_records, record_rows),

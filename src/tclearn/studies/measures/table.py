@@ -268,13 +268,19 @@ _MODEL: Final = {
         measured_on="T",
         learning=lambda run: run.on_test.triggered if run.on_test else None,
     ),
-    **_baseline("global", "Its model is trained on the validation set G."),
+    **_baseline(
+        "global", "Its model is trained on the validation set G. A guide adds the root set."
+    ),
     **_baseline("local", "It is the mean of hospitals that train on their own patients."),
     **_baseline(
         "local_with_global",
-        "It is the mean of hospitals that train on their own patients and on G.",
+        "It is the mean of hospitals that train on their own patients and on G. A guide adds the "
+        "root set.",
     ),
-    **_baseline("pooled", "Its model is trained on the patients of all hospitals."),
+    **_baseline(
+        "pooled",
+        "Its model is trained on the patients of all hospitals. A guide adds the root set.",
+    ),
     "test_gain": replace(
         _score_on_t("gain of the coalition", _compute_gain),
         quantity=SCORE.difference,

@@ -1,4 +1,4 @@
-"""Records what the adaptive bound and the search did in each round."""
+"""Records what the guide, the adaptive bound and the search did in each round."""
 
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import ModelCandidate
@@ -27,4 +27,5 @@ class DefenceLog:
                 and after.accepted_count == before.accepted_count
             )
             stuck = rejected and before.search.needs_direction and not after.search.groups
-            self.rows.append(DefenceRow(before.bound_step, before.search, stuck))
+            step = block.core.body.guide if isinstance(block.core.body, ModelCandidate) else None
+            self.rows.append(DefenceRow(before.bound_step, before.search, stuck, step))

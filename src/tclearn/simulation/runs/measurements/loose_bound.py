@@ -9,6 +9,7 @@ from decimal import ROUND_CEILING, Context
 from statistics import median
 from typing import Final
 
+from tclearn.config.guide import may_add_guide
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProofSection
 from tclearn.fl.model import parameter_count
@@ -29,7 +30,7 @@ def warn_of_loose_bound(
     is_plain_mean = scenario.training.scheme == "fedavg" and plan.takes_mean and not is_filtered
     honest = [row.origin.norm for row in updates if not row.origin.poisoned]
     norms = [each for each in honest if 0 < each < math.inf]
-    if proof is None or not is_plain_mean or not norms:
+    if proof is None or scenario.has_guide or not is_plain_mean or not norms:
         return
     typical = median(norms)
     needed = typical
@@ -38,10 +39,11 @@ def warn_of_loose_bound(
     bound = math.hypot(*(each.norm_bound for each in proof.layers)) or proof.norm_bound
     if bound > LOOSE_FACTOR * needed:
         verb = "is" if proof.adaptive is None else "starts at"
+        guide = ", or set proof.guide to root" if may_add_guide(scenario) else ""
         yield (
             f"the norm bound {verb} {bound:g}, but the median honest update has a norm of "
             f"{typical:.2g}, so one attacker can weigh as much as {bound / typical:,.0f} "
-            f"hospitals: {_advise(proof, _round_up(needed))}"
+            f"hospitals: {_advise(proof, _round_up(needed))}{guide}"
         )
 
 

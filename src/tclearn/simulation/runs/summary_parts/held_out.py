@@ -13,7 +13,11 @@ BASELINE_NAMES = {
     "pooled": "pooled",
 }
 """What every output calls each baseline, by its key."""
-"""The training data of the baselines; local scores are means over the hospitals."""
+GUIDED_BASELINE_NAMES = BASELINE_NAMES | {
+    "global": "public rows alone",
+    "local_with_global": "hospital with public rows",
+}
+"""Their names in a run with a guide, in which they also train on the root set."""
 
 
 def measure_scores(run: StoppedRun) -> Mapping[str, int] | None:
@@ -38,7 +42,11 @@ def measure_recalls(run: StoppedRun) -> Mapping[str, int] | None:
 
 
 def score_rows(
-    scores: Mapping[str, int] | None, name: str | None, recalls: Mapping[str, int] | None
+    scores: Mapping[str, int] | None,
+    name: str | None,
+    recalls: Mapping[str, int] | None,
+    *,
+    is_guided: bool = False,
 ) -> Lines:
     """Yield the lines with the scores on T of the coalition's model and of the baselines."""
     if scores is None:
@@ -47,7 +55,8 @@ def score_rows(
     classes = (f"{label} {percent(recall)}" for label, recall in (recalls or {}).items())
     details = ", ".join(filter(None, (name, *classes)))
     yield "on T", f"{texts.get('coalition', '-')} ({details})"
-    baselines = (f"{data} {texts[key]}" for key, data in BASELINE_NAMES.items() if key in texts)
+    names = GUIDED_BASELINE_NAMES if is_guided else BASELINE_NAMES
+    baselines = (f"{data} {texts[key]}" for key, data in names.items() if key in texts)
     yield "baselines", ", ".join(baselines) or "not trained"
 
 

@@ -114,12 +114,16 @@ def read_norm_bound(rule: "NormRule") -> float | None:
     return float.fromhex(clip[1]) if clip else None
 
 
-def proof_rows(proofs: NormProofs) -> Lines:
+def proof_rows(proofs: NormProofs | None, *, is_guided: bool = False) -> Lines:
     """Yield the lines on the proven updates, and on what the bound did to honest ones."""
+    if proofs is None:
+        return
     poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
     counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
     verifiers = plural(len(proofs.verified_by), "hospital")
     yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    if is_guided:
+        return  # every honest update is scaled to the bound
     honest = plural(proofs.honest, "honest update")
     clipped = f"{proofs.honest_clipped} of {honest} exceeded the bound"
     remedy = None

@@ -17,7 +17,7 @@ from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.stopwatch import Stopwatch, timing_training
 from tclearn.formatting.humanize import plural, rough_time, size
 
-from ...coalition.baselines import count_authors, count_turns
+from ...coalition.baselines import count_authors, count_turns, select_baseline_data
 from ...coalition.bootstrap import Coalition
 from ...coalition.monitor.run_monitor import Progress
 from ...coalition.outcome import RoundRow
@@ -143,7 +143,7 @@ class _RoundTimer:
 
     def _extrapolate(self, done_count: int, elapsed_s: float) -> TimeLeft:
         scenario = self._scenario
-        cohort = self._coalition.cohort
+        cohort = select_baseline_data(self._coalition)
         plan = self._coalition.plan
         round_s = elapsed_s / (done_count - self._start_count)
         sample_s = self._time_sample(round_s)

@@ -1,0 +1,46 @@
+"""The guided steps of a run, and the poison that they contain."""
+
+from dataclasses import dataclass
+
+from tclearn.config.units import PPM
+from tclearn.formatting.humanize import plural
+
+from .part import Lines, StoppedRun
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GuideResult:
+    """The counts of a run with a guide."""
+
+    root_rows: int
+    """The rows of the root set."""
+    lengths: tuple[float | None, ...]
+    """The length that a direction got in each round; None if no candidate stated one."""
+    poisoned_averaged: int
+    """The poisoned updates that are part of an accepted model."""
+
+
+def measure_guide(run: StoppedRun) -> GuideResult | None:
+    """Summarise the guided steps of a run; None if it has no guide."""
+    guide = run.coalition.plan.guide
+    if guide is None:
+        return None
+    steps = [row.guided_step for row in run.outcome.defences]
+    poisoned = [row for row in run.outcome.updates if row.origin.poisoned]
+    return GuideResult(
+        root_rows=len(guide.root_set),
+        lengths=tuple(
+            None if each is None else each.guide_length_ppm * each.factor_ppm / PPM**2
+            for each in steps
+        ),
+        poisoned_averaged=sum(row.fate == "accepted" for row in poisoned),
+    )
+
+
+def guide_rows(result: GuideResult) -> Lines:
+    """Yield the lines on the root set, and on the poison that was averaged."""
+    rows = plural(result.root_rows, "public row")
+    yield "guide", f"trained on {rows}, whose patients have no differential privacy"
+    if result.poisoned_averaged:
+        updates = plural(result.poisoned_averaged, "poisoned update")
+        yield "poison", f"bounded, not removed: the accepted models contain {updates}"
