@@ -102,11 +102,7 @@ def edge(**attributes: Any) -> "nx.Graph[Any]":
 FAULTY: list[tuple["nx.Graph[Any]", str]] = [
     (
         nx.DiGraph([("ghent", "leuven")]),
-        "expected an undirected simple graph, found a directed one",
-    ),
-    (
-        nx.MultiGraph([("ghent", "leuven"), ("ghent", "leuven")]),
-        "expected an undirected simple graph, found two edges that join the same nodes",
+        "expected an undirected graph, found a directed one",
     ),
     (
         nx.path_graph(["ghent", "leuven", "lieg"]),
@@ -149,11 +145,11 @@ def test_hospitals_that_no_edge_reaches_are_refused(tmp_path: Path) -> None:
         read_graph(path, HOSPITALS)
 
 
-def test_two_nodes_of_one_name_are_refused(tmp_path: Path) -> None:
+def test_the_second_node_of_a_name_needs_its_own_hospital(tmp_path: Path) -> None:
     graph: nx.Graph[Any] = nx.Graph()
     graph.add_nodes_from(enumerate({"name": name} for name in (*HOSPITALS, "ghent")))
     path = written(graph, tmp_path / "links.graphml")
-    with pytest.raises(ScenarioError, match="two nodes are named 'ghent'"):
+    with pytest.raises(ScenarioError, match="'ghent-2'; a repeated name gets a number"):
         read_graph(path, HOSPITALS)
 
 
@@ -217,13 +213,13 @@ def test_the_files_of_a_network_count_by_their_bytes(tmp_path: Path) -> None:
 
 def test_measured_delays_are_read_line_by_line(tmp_path: Path) -> None:
     path = tmp_path / "ping.txt"
-    path.write_text("# ping, ms\n12.5\n\n 3 ms  # with a unit\n0.0004\n1e2\n", "utf-8")
+    path.write_text("# delay, ms\n12.5\n\n 3 ms  # with a unit\n0.0004\n1e2\n", "utf-8")
     assert read_delays(path) == (12_500, 3_000, 0, 100_000)
 
 
 def test_a_csv_file_may_have_a_heading(tmp_path: Path) -> None:
     path = tmp_path / "ping.csv"
-    path.write_text("\nrtt_ms\n12.5\n", "utf-8")
+    path.write_text("\nrtt_ms\n25\n", "utf-8")
     assert read_delays(path) == (12_500,)
 
 

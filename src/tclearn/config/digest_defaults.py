@@ -7,6 +7,7 @@ from .data_section import ColumnsSection, DataSection, LabelSection, MissingSect
 from .faults import AdaptiveAttack, Poison
 from .fields import Section
 from .learning_sections import CLASSIFICATION, TrainingSection, ValidationSection
+from .network import NetworkSection
 from .notices import Opinion
 from .reviews import ReviewSection
 from .scenario import Scenario
@@ -69,6 +70,12 @@ _LATER: Final = later_keys(
             "weight_decay": "0.0",
         },
         ValidationSection: {"batch_size": None},
+        NetworkSection: {
+            "latencies": None,
+            "relays_when_crashed": True,
+            "uplink": None,
+            "uplinks": {},
+        },
         ProtocolSection: {"read_only_after": None},
         ProofSection: {"adaptive": None, "guide": "none", "layers": []},
         ProtectionSection: {"search": None},

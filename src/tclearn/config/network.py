@@ -1,6 +1,7 @@
 """The network section of a scenario file: topology and link properties."""
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
 
 from pydantic import BeforeValidator, Discriminator, Field, Tag, WithJsonSchema
@@ -236,13 +237,26 @@ class NetworkSection(Section):
     latency: Latency = Field(
         default=yaml_default({"distribution": "lognormal", "mean": "40 ms", "deviation": "10 ms"})
     )
-    """The delay of one message on one link; not used with `regions`."""
+    """The delay of one message on one link; not used with `latencies` or `regions`."""
+
+    latencies: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] | None = None
+    """The path of a CSV file with the measured latency of each pair of hospitals: a matrix, or the
+    columns `from`, `to` and a time."""
 
     regions: RegionsSection | None = None
     """Locations of the hospitals, which determine the latencies."""
 
     bandwidth_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="bandwidth")
-    """The bandwidth of each link."""
+    """The bandwidth of each link, which every message has to itself."""
+
+    uplink_bits_per_s: Bandwidth = Field(default=yaml_default("unlimited"), alias="uplink")
+    """The rate at which each hospital sends. Its messages share it, and queue for it."""
+
+    uplinks_bits_per_s: Mapping[str, Bandwidth] = Field(default={}, alias="uplinks")
+    """The uplinks of single hospitals, in place of `uplink`."""
+
+    relays_when_crashed: bool = True
+    """Whether routes still lead through a crashed hospital, as if its router stayed up."""
 
     loss_ppm: FractionPpm = Field(default=yaml_default("0 %"), alias="loss")
     """The fraction of messages that each link loses."""
@@ -264,6 +278,25 @@ class NetworkSection(Section):
 
     before_gst: BeforeGst | None = None
     """How links behave before `gst`."""
+
+    def __hash__(self) -> int:
+        # A dict is unhashable, and graphs are cached by their network section.
+        return hash(tuple(value for value in vars(self).values() if not isinstance(value, dict)))
+
+    def uplink_of(self, hospital: str) -> int | None:
+        """The bits per second that a hospital can send; None for no limit."""
+        return self.uplinks_bits_per_s.get(hospital, self.uplink_bits_per_s)
+
+    @property
+    def has_uplinks(self) -> bool:
+        """Whether messages may have to queue."""
+        return self.uplink_bits_per_s is not None or any(self.uplinks_bits_per_s.values())
+
+    @property
+    def graph_file(self) -> Path | None:
+        """The file of the graph, if it has one."""
+        is_file = isinstance(self.graph, str) and _form_of_graph(self.graph) == "file"
+        return Path(str(self.graph)) if is_file else None
 
     @property
     def loses(self) -> bool:

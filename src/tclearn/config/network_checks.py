@@ -30,6 +30,11 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
     yield from _breaks_in_delivery(network)
     if network.regions is not None:
         yield from _breaks_in_regions(network.regions, hospitals)
+    for hospital in network.uplinks_bits_per_s:
+        yield from unknown_hospital(
+            ("network", "uplinks", hospital), hospital, frozenset(hospitals)
+        )
+    yield from _breaks_in_measured_pairs(network)
     path: Path = ("network", "degree")
     degree, count = network.degree, len(hospitals)
     if network.graph != "random-regular":
@@ -43,6 +48,19 @@ def problems_in_network(network: NetworkSection, hospitals: Sequence[str]) -> It
         yield path, f"expected an even number with {count} hospitals, found {degree}"
     if not isinstance(network.graph, str):
         yield from problems_in_edges(network.graph, hospitals)
+
+
+def _breaks_in_measured_pairs(network: NetworkSection) -> Iterator[Problem]:
+    if network.latencies is None:
+        return
+    path: Path = ("network", "latencies")
+    if not network.latencies.lower().endswith(DELAYS_SUFFIXES):
+        found = sanitise_input(network.latencies)
+        yield path, f"expected a path that ends in {' or '.join(DELAYS_SUFFIXES)}, found '{found}'"
+    if network.graph != "complete":
+        yield path, "measured pairs take no route over a graph; remove this or 'graph'"
+    if network.regions is not None:
+        yield path, "'regions' gives latencies too; remove one of them"
 
 
 def _breaks_in_delivery(network: NetworkSection) -> Iterator[Problem]:

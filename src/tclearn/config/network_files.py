@@ -5,10 +5,12 @@ Irrelevant attributes, such as the colours of a drawing, are ignored.
 """
 
 import re
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from difflib import get_close_matches
 from itertools import islice, pairwise
+from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
@@ -21,6 +23,7 @@ from .checks import Path as YamlPath
 from .delay_files import read_delays
 from .document import read_bytes, read_file
 from .errors import ScenarioError, sanitise_input, suggestion
+from .latency_tables import read_latencies
 from .network import (
     DELAYS_SUFFIXES,
     EDGES_MAX,
@@ -34,6 +37,7 @@ from .network import (
     NetworkSection,
 )
 from .network_checks import problems_in_edges
+from .physical_links import LENGTH_HINT, SPEED_HINT, Attributes, propagation_us, speed_bits_per_s
 from .site_names import hospital_name
 
 if TYPE_CHECKING:
@@ -53,6 +57,8 @@ about a thousand bytes per element.
 _GRAPH: Final = re.compile(r"<(?:\w+:)?graph[\s>]")
 """The beginning of a graph in GraphML."""
 
+_GML_GRAPH: Final = re.compile(r"^[ \t]*graph\s*\[", re.MULTILINE)
+
 _ENCODING: Final = re.compile(rb"""<\?xml[^>]*encoding=["']([\w-]+)""")
 
 _ATTRIBUTES: Final = {
@@ -67,36 +73,76 @@ _HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 """Attributes of a node in the graphs of the Shadow simulator."""
 
 
-def read_graph(path: Path, hospitals: Sequence[str]) -> tuple[Edge, ...]:
+_DEFAULTS: Final = NetworkSection()
+
+
+def read_graph(
+    path: Path, hospitals: Sequence[str], network: NetworkSection = _DEFAULTS
+) -> tuple[Edge, ...]:
     """Read the links of the hospitals from a GraphML or GML file.
 
     A node names its hospital by its attribute ``name``, or else by its id (GraphML) or label (GML).
     An edge may have a ``latency`` (a number of ms, or text such as ``50 ms``), a ``jitter`` (its
     standard deviation, which makes it lognormal), a ``loss`` and a ``bandwidth``; in GraphML, the
     default of such a key applies to every edge without a value. A name may carry its unit, as in
-    ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself.
+    ``delay (s)``. Self-loops are skipped: a hospital sends nothing to itself. Of parallel links,
+    the fastest is kept. Lengths and link speeds stand in for a latency and a bandwidth that neither
+    the edge nor the `network` gives.
 
     Raises:
         ScenarioError: The file is not such a graph.
     """
     graph = _parse(path)
-    if graph.is_directed() or graph.is_multigraph():
-        kind = "a directed one" if graph.is_directed() else "two edges that join the same nodes"
-        raise ScenarioError(f"{path}: expected an undirected simple graph, found {kind}")
+    if graph.is_directed():
+        raise ScenarioError(f"{path}: expected an undirected graph, found a directed one")
     if graph.number_of_edges() > EDGES_MAX:
         raise ScenarioError(f"{path}: expected at most {EDGES_MAX} edges, found more")
     names = _names(graph, path, hospitals)
-    edges = []
+    parallel: dict[tuple[str, str], list[LinkSection]] = {}
     for *ends, attributes in graph.edges(data=True):
         first, second = sorted(names[end] for end in ends)
-        if first == second:
-            continue
-        hosts = [graph.nodes[end].get(key) for end in ends for key in _HOST_BANDWIDTHS]
-        link = _read_link(attributes, [*filter(None, hosts)], f"{path}: {first} - {second}")
-        edges.append(Edge(NodeId(first), NodeId(second), link))
+        if first != second:
+            nodes = [graph.nodes[end] for end in ends]
+            link = _read_link(attributes, nodes, network, f"{path}: {first} - {second}")
+            parallel.setdefault((first, second), []).append(link)
+    edges = tuple(
+        Edge(NodeId(first), NodeId(second), min(links, key=_slowness))
+        for (first, second), links in sorted(parallel.items())
+    )
     for _, sentence in problems_in_edges(edges, hospitals):
         raise ScenarioError(f"{path}: {sentence}")
-    return tuple(sorted(edges, key=lambda edge: (edge.first, edge.second)))
+    return edges
+
+
+def _slowness(link: LinkSection) -> tuple[float, int]:
+    """Order links by latency and then by bandwidth; one that states none comes last."""
+    match link.latency:
+        case Constant(value_us=mean_us) | Lognormal(mean_us=mean_us):
+            return mean_us, -(link.bandwidth_bits_per_s or 0)
+        case _:
+            return inf, -(link.bandwidth_bits_per_s or 0)
+
+
+def describe_unused(network: NetworkSection, hospitals: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence if a graph file has lengths or speeds, and some links take none from it."""
+    path = network.graph_file
+    if path is None:
+        return
+    graph = _parse(path)
+    parts = (*graph.nodes.values(), *graph.edges.values())
+    keys = sorted({str(key) for attributes in parts for key in attributes})
+    links = [edge.link for edge in read_graph(path, hospitals, network)]
+    latency_key = "latency" if network.regions is None else "regions"
+    for hint, key, count in (
+        (LENGTH_HINT, latency_key, sum(link.latency is None for link in links)),
+        (SPEED_HINT, "bandwidth", sum(link.bandwidth_bits_per_s is None for link in links)),
+    ):
+        hinted = sanitise_input(", ".join(filter(hint.search, keys)))
+        if hinted and count:
+            yield (
+                f"{count} of {len(links)} links follow network.{key}, "
+                f"and not the graph file's {hinted}"
+            )
 
 
 def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[YamlPath, str] | None:
@@ -105,11 +151,13 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     Returns:
         The YAML path and the error of the first invalid file, or None.
     """
-    graph = network.graph
     here: YamlPath = ("network", "graph")
     try:
-        if isinstance(graph, str) and graph.lower().endswith(GRAPH_SUFFIXES):
-            read_graph(Path(graph), hospitals)
+        if network.graph_file is not None:
+            read_graph(network.graph_file, hospitals, network)
+        if network.latencies is not None:
+            here = ("network", "latencies")
+            read_latencies(Path(network.latencies), hospitals)
         for path, latency in latencies_in(network):
             here = path
             if isinstance(latency, Empirical) and latency.file is not None:
@@ -117,6 +165,12 @@ def check_files(network: NetworkSection, hospitals: Sequence[str]) -> tuple[Yaml
     except ScenarioError as error:
         return here, str(error)
     return None
+
+
+def files_in(network: NetworkSection) -> list[Path]:
+    """Return every file that a network section names."""
+    samples = [each.file for _, each in latencies_in(network) if isinstance(each, Empirical)]
+    return [Path(each) for each in (network.graph_file, network.latencies, *samples) if each]
 
 
 def latencies_in(network: NetworkSection) -> list[tuple[YamlPath, Latency]]:
@@ -144,6 +198,8 @@ def _parse(path: Path) -> "nx.Graph[Any]":
         raise ScenarioError(f"{path}: expected one graph, found several")  # the rest would be lost
     try:
         if suffix == ".gml":
+            # Published files have parallel links without declaring them, which networkx refuses.
+            text = _GML_GRAPH.sub(r"\g<0> multigraph 1 ", text, count=1)
             parsed: nx.Graph[Any] = nx.parse_gml(text, label=None)  # type: ignore[call-overload]  # stub
         else:
             parsed = nx.parse_graphml(text)
@@ -177,15 +233,30 @@ def _edge_defaults(text: str) -> dict[str, str]:
 
 
 def _names(graph: "nx.Graph[Any]", path: Path, hospitals: Sequence[str]) -> dict[Any, str]:
-    """Return the hospital of each node; each hospital is one node."""
+    """Return the hospital of each node; each hospital is one node.
+
+    The second node named `london` is `london-2`. Hospitals that have only numbers take the nodes in
+    the order of the file.
+    """
     names: dict[Any, str] = {}
+    counts: Counter[str] = Counter()
     for node, attributes in graph.nodes(data=True):
-        name = str(attributes.get("name", attributes.get("label", node)))
-        is_site = name not in hospitals and hospital_name(name) in hospitals
-        names[node] = hospital_name(name) if is_site else name
+        label = str(attributes.get("name", attributes.get("label", node)))
+        name = label if label in hospitals else hospital_name(label) or label
+        counts[name] += 1
+        names[node] = name if counts[name] == 1 else f"{name}-{counts[name]}"
+    are_numbered = all(re.fullmatch(r"hospital-\d+", each) for each in hospitals)
+    if are_numbered and counts.keys().isdisjoint(hospitals):
+        if len(names) != len(hospitals):
+            raise ScenarioError(
+                f"{path}: expected a node for each of {len(hospitals)} hospitals, "
+                f"found {len(names)}; write 'hospitals: {len(names)}'"
+            )
+        return dict(zip(names, hospitals, strict=True))
     for node, name in names.items():
         if name not in hospitals:
-            advice = suggestion(name, hospitals)
+            repeated = "; a repeated name gets a number, so add this one to 'hospitals'"
+            advice = suggestion(name, hospitals) if name in counts else repeated
             raise ScenarioError(
                 f"{path}: node '{sanitise_input(str(node))}': unknown hospital "
                 f"'{sanitise_input(name)}'{advice}"
@@ -226,8 +297,11 @@ def _supported_attributes(attributes: Mapping[str, Any], place: str) -> dict[str
     return supported
 
 
-def _read_link(attributes: Mapping[str, Any], hosts: Sequence[object], place: str) -> LinkSection:
+def _read_link(
+    attributes: Attributes, nodes: Sequence[Attributes], network: NetworkSection, place: str
+) -> LinkSection:
     """Read an edge; without a bandwidth of its own it has the lowest of its two hosts."""
+    hosts = [node[key] for node in nodes for key in _HOST_BANDWIDTHS if node.get(key)]
     supported, key = _supported_attributes(attributes, place), ""
     try:
         mean = jitter = loss = None
@@ -241,6 +315,10 @@ def _read_link(attributes: Mapping[str, Any], hosts: Sequence[object], place: st
         bandwidth = min(map(_read_bandwidth, limits), default=None)
     except ScenarioError as error:
         raise ScenarioError(f"{place}: {key}: {error}") from None
+    if mean is None and network.regions is None and network.latency == _DEFAULTS.latency:
+        mean = propagation_us(attributes, *nodes)
+    if bandwidth is None and network.bandwidth_bits_per_s is None:
+        bandwidth = speed_bits_per_s(attributes)
     if jitter is not None and not mean:
         raise ScenarioError(f"{place}: jitter: requires a latency above zero")
     return LinkSection.model_construct(
@@ -269,6 +347,7 @@ FILE_SUFFIXES: Final[Mapping[YamlPath, tuple[str, ...]]] = {
     ("network", "graph"): GRAPH_SUFFIXES,
     ("network", "graph", "*", 2, "file"): DELAYS_SUFFIXES,
     ("network", "graph", "*", 2, "latency", "file"): DELAYS_SUFFIXES,
+    ("network", "latencies"): DELAYS_SUFFIXES,
     ("network", "latency", "file"): DELAYS_SUFFIXES,
     ("network", "before_gst", "latency", "file"): DELAYS_SUFFIXES,
 }

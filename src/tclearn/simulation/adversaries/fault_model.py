@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence, Set
 
-from tclearn.config.faults import Fault, hospital_of
+from tclearn.config.faults import Crash, Fault, hospital_of
 from tclearn.config.network import NetworkSection
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
@@ -47,4 +47,6 @@ def awaited_instances(correct: Set[str], quorum_sets: QuorumSets) -> frozenset[s
 
 def may_lose(network: NetworkSection, faults: Sequence[Fault]) -> bool:
     """Whether a message between running hospitals can be lost, so that they must retransmit."""
-    return network.loses or any(fault.loses_messages for fault in faults)
+    # A crash empties the queue of an uplink, so that a broadcast may reach only some peers.
+    cuts_broadcasts = network.has_uplinks and any(isinstance(fault, Crash) for fault in faults)
+    return network.loses or cuts_broadcasts or any(fault.loses_messages for fault in faults)

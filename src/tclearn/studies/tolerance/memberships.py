@@ -136,6 +136,8 @@ def _restrict_network(network: Mapping[str, Any], members: Collection[str]) -> d
         restricted["graph"] = [
             edge for edge in network["graph"] if edge[0] in members and edge[1] in members
         ]
+    uplinks = network["uplinks"]
+    restricted["uplinks"] = {name: uplinks[name] for name in uplinks if name in members}
     if "regions" in network:
         places = network["regions"]["places"]
         restricted["regions"] = {

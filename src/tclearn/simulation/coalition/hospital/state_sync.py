@@ -127,7 +127,10 @@ class CatchUp:
         if self._polling:
             return ()
         self._polling = True
-        return (Wait(READ_EVERY_US, READ, None),)
+        scenario = self._mine.shared.scenario
+        # Every request is answered with all new blocks, which would congest an uplink.
+        wait_us = scenario.protocol.catch_up_us if scenario.network.has_uplinks else READ_EVERY_US
+        return (Wait(wait_us, READ, None),)
 
     def poll(self) -> Effects:
         """Ask the members in turn for new blocks, until this hospital votes again."""

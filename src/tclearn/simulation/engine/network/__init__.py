@@ -5,13 +5,15 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Protocol
 
-from tclearn.config.faults import Fault
+from tclearn.config.faults import Fault, Partition
 from tclearn.config.network import NetworkSection
+from tclearn.config.network_files import files_in
 
 from ..clock import Clock
 from .channel import Traffic
 from .network import RoutedNetwork
 from .partitions import Disturbances, collect_disturbances
+from .relays import Detours
 from .topology import build_graph
 from .uniform import UniformNetwork, supports_uniform
 
@@ -68,6 +70,12 @@ class Links:
     seed: int
     """The seed of the run."""
 
+    def separations(self) -> tuple[Partition, ...]:
+        """The partitions that arise because crashed hospitals relay nothing."""
+        if self.graph is None or self.section.relays_when_crashed:
+            return ()
+        return Detours(self.graph, self.disturbances.crashes).partitions()
+
 
 def resolve_links(
     section: NetworkSection,
@@ -103,9 +111,14 @@ def _resolve_graph(section: NetworkSection, hospitals: Sequence[str], seed: int)
     """The graph; a graph without randomness is built once."""
     if section.graph == "random-regular":
         return build_graph(section, hospitals, seed)
-    return _cached_graph(section, tuple(hospitals))
+    # A notebook may change a file between two runs.
+    stats = [file.stat() for file in files_in(section) if file.exists()]
+    versions = tuple((each.st_mtime_ns, each.st_size) for each in stats)
+    return _cached_graph(section, tuple(hospitals), versions)
 
 
 @lru_cache(maxsize=_GRAPH_CACHE_SIZE)
-def _cached_graph(section: NetworkSection, hospitals: tuple[str, ...]) -> "nx.Graph[str]":
+def _cached_graph(
+    section: NetworkSection, hospitals: tuple[str, ...], _file_versions: object
+) -> "nx.Graph[str]":
     return build_graph(section, hospitals, 0)

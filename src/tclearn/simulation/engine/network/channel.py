@@ -2,14 +2,14 @@
 
 The kind of a channel is chosen when it is opened. A reliable channel only delays messages. A faulty
 one applies the network section and the faults of the scenario, in this order:
-firewall, partition, loss and retransmission, delay, stabilisation, order, duplication.
+firewall, uplink, partition, loss and retransmission, delay, stabilisation, order, duplication.
 
 Sources: TCP's timer as in RFC 6298, section 5, with Linux' limits (ip-sysctl, tcp_retries2: 15
 retransmissions; TCP_RTO_MAX: 120 s). Partial synchrony: C. Dwork, N. Lynch, L. Stockmeyer,
 Consensus in the presence of partial synchrony, JACM 35, 1988, section 2.3; page 305, remark 2.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
 from typing import Any, Final, Protocol
@@ -17,6 +17,7 @@ from typing import Any, Final, Protocol
 from ..clock import Scheduler, Target
 from .delays import at_least_one
 from .partitions import Cut, RoundFirewall, Rounds, release_us
+from .uplink import Uplink
 
 RETRIES_MAX: Final = 15
 """The number of retransmissions before a message is given up."""
@@ -41,7 +42,7 @@ class Traffic:
     """Messages that waited for a partition to heal or a firewall to end."""
 
     dropped_count: int = 0
-    """Messages that met a partition or firewall that drops, or a partition that never heals."""
+    """Messages that a partition or firewall never let through, or that a crash left unsent."""
 
     lost_count: int = 0
     """Messages that were lost at random and given up."""
@@ -118,6 +119,9 @@ class Conditions:
     loads: tuple[tuple[int, int], ...] = ()
     """The delay for bandwidth: size x first / second microseconds for each entry."""
 
+    uplink: Uplink | None = None
+    """The queue that the sender's channels share."""
+
     firewalls: tuple[RoundFirewall, ...] = ()
 
     holds: tuple[Cut, ...] = ()
@@ -176,8 +180,15 @@ class FaultyChannel:
     """A channel that applies `Conditions` to its messages."""
 
     def __init__(
-        self, clock: Scheduler, sender: str, receive: Target, conditions: Conditions
+        self,
+        clock: Scheduler,
+        sender: str,
+        receive: Target,
+        conditions: Conditions,
+        changes: Sequence[tuple[int, Conditions]] = (),
     ) -> None:
+        """Take the first conditions, and those of each later route with the time of its start."""
+        self._changes = list(changes)
         self._clock = clock
         self._sender = sender
         self._receive = receive
@@ -196,6 +207,8 @@ class FaultyChannel:
         """Put a message on its way, if nothing stops it."""
         self._messages += 1
         self._size_bytes += size_bytes
+        while self._changes and self._changes[0][0] <= self._clock.now_us:
+            _, self._conditions = self._changes.pop(0)
         if self._conditions.firewalls:
             if slot is not None and self._waiting:
                 self._let_through(slot)
@@ -252,7 +265,12 @@ class FaultyChannel:
         if conditions.reordering and next(conditions.reordering_chances) < conditions.reordering:
             more += next(conditions.second_delays)
         early = next(conditions.delays_before) if now_us < conditions.gst_us else 0.0
-        departure_us = self._draw_departure_us(now_us)
+        uplink = conditions.uplink
+        sent_us = now_us if uplink is None else uplink.enqueue(now_us, size_bytes)
+        if sent_us is None:
+            self._dropped += 1
+            return []
+        departure_us = self._draw_departure_us(sent_us)
         if departure_us is None:
             return []
         extra_us = sum(extra for rounds, extra in conditions.extras if rounds.cover(slot))
@@ -294,7 +312,7 @@ class FaultyChannel:
                 self._lost += 1
                 return None
             self._resent += 1
-            later_us = time_us + _backoff_us(conditions.retransmit_us, retries)
+            later_us = time_us + backoff_us(conditions.retransmit_us, retries)
             if early and (later_us >= conditions.gst_us or retries == RETRIES_MAX):
                 time_us, retries = conditions.gst_us, 0
             else:
@@ -307,6 +325,6 @@ class FaultyChannel:
         return arrival_us
 
 
-def _backoff_us(first_us: int, retries: int) -> int:
+def backoff_us(first_us: int, retries: int) -> int:
     """Return how long to wait before a message is sent again."""
     return min(first_us << retries, max(first_us, BACKOFF_MAX_US))

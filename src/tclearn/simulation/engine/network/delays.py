@@ -9,7 +9,7 @@ Source of the resampling: B. Efron, Bootstrap methods, 1979, section 2.
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, repeat
-from math import log, log1p, sqrt
+from math import exp, log, log1p, sqrt
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -18,6 +18,11 @@ import numpy.typing as npt
 
 from tclearn.config.delay_files import read_delays
 from tclearn.config.network import Constant, Empirical, Gamma, Latency, Lognormal, Normal, Uniform
+
+RARE: Final = 1e-6
+"""The probability of a delay for which timeouts leave no room."""
+_RARE_DEVIATIONS: Final = 4.753
+"""A normal variable exceeds its mean by so many deviations with that probability."""
 
 _BLOCK_MIN, _BLOCK_MAX = 16, 1024
 """The sizes of the first and the largest block of random values."""
@@ -55,6 +60,11 @@ def load_latency(latency: Latency) -> LinkLatency:
     delays = latency.delays_us
     if delays is None:
         delays = read_delays(Path(latency.file or ""))
+    return make_sample(delays)
+
+
+def make_sample(delays: Sequence[int]) -> Sample:
+    """Return the latency that draws one of these delays, which are in microseconds."""
     return Sample(np.array(delays, np.float64), sum(delays) // len(delays))
 
 
@@ -69,6 +79,25 @@ def mean_us(latency: LinkLatency) -> int:
             return mean_us(load_latency(latency))
         case Normal() | Lognormal() | Gamma() | Sample():
             return latency.mean_us
+
+
+def rare_delay_us(latency: LinkLatency) -> float:
+    """Return a delay that is exceeded with a probability of about `RARE` at most."""
+    match latency:
+        case Constant(value_us=longest) | Uniform(high_us=longest):
+            return longest
+        case Normal(mean_us=mean, deviation_us=deviation):
+            return mean + _RARE_DEVIATIONS * deviation
+        case Lognormal(mean_us=mean, deviation_us=deviation):
+            variance = log1p((deviation / mean) ** 2)
+            return mean * exp(_RARE_DEVIATIONS * sqrt(variance) - variance / 2)
+        case Gamma(mean_us=mean, deviation_us=deviation):
+            # The Chernoff bound of a gamma variable.
+            return mean + deviation * sqrt(-2 * log(RARE)) - deviation**2 / mean * log(RARE)
+        case Empirical():
+            return rare_delay_us(load_latency(latency))
+        case Sample(delays=delays):
+            return float(delays.max())
 
 
 def draw(latency: LinkLatency, rng: np.random.Generator, count: int) -> npt.NDArray[np.float64]:

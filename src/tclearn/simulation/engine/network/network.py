@@ -9,7 +9,7 @@ another.
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
 import numpy as np
 
@@ -23,7 +23,9 @@ from ..clock import Scheduler
 from .channel import Channel, Conditions, FaultyChannel, ReliableChannel, Traffic
 from .delays import LinkLatency, delays_over, draw_uniform, load_latency, whole_delays_over
 from .partitions import Disturbances, collect_extra_delays, cuts_between, firewalls_between
-from .topology import Route, Routes
+from .relays import Detours
+from .topology import Route, Routes, latency_over
+from .uplink import MICROBITS, Uplink
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -34,9 +36,6 @@ Message = TypeVar("Message")
 
 Receive: TypeAlias = Callable[[str, Message], None]
 """Called with the sender and the message when it arrives."""
-
-_MICROBITS: Final = 8_000_000
-"""Bits in a byte times microseconds in a second."""
 
 
 class RoutedNetwork(Generic[Message]):
@@ -58,6 +57,14 @@ class RoutedNetwork(Generic[Message]):
         self._section = section
         self._seed = seed
         self._disturbances = disturbances or Disturbances()
+        crashes = self._disturbances.crashes
+        self._detours = None if section.relays_when_crashed else Detours(graph, crashes)
+        self._separations = () if self._detours is None else self._detours.partitions()
+        self._uplinks = {
+            hospital: Uplink(rate, [each.at_us for each in crashes if each.hospital == hospital])
+            for hospital in graph
+            if (rate := section.uplink_of(hospital)) is not None
+        }
         before = section.before_gst
         self._latency_before = load_latency(before.latency) if before and before.latency else None
         self._receivers: dict[str, Receive[Message]] = {}
@@ -131,16 +138,21 @@ class RoutedNetwork(Generic[Message]):
             if instance not in self._receivers:
                 raise SimulationError(f"expected a connected instance: '{instance}' is not")
         # A hospital and its twin stand at one place: no link lies between them.
-        route = self._routes.between(hospital_of(sender), hospital_of(receiver))
+        ends = hospital_of(sender), hospital_of(receiver)
+        route = self._routes.between(*ends)
         receive = self._receivers[receiver]
-        latencies: list[LinkLatency] = [self._graph.edges[link]["latency"] for link in route]
         channel: Channel
         if self._is_reliable(sender, receiver, route):
+            latencies = [latency_over(self._graph, link) for link in route]
             delays = whole_delays_over(latencies, self._stream("network", sender, receiver))
             channel = ReliableChannel(self._clock, sender, receive, delays)
         else:
-            conditions = self._conditions(sender, receiver, route, latencies)
-            channel = FaultyChannel(self._clock, sender, receive, conditions)
+            conditions = self._conditions(sender, receiver, route)
+            changes = [
+                (since_us, self._conditions(sender, receiver, detour, since_us))
+                for since_us, detour in (self._detours.between(*ends) if self._detours else ())
+            ]
+            channel = FaultyChannel(self._clock, sender, receive, conditions, changes)
         self._channels[sender, receiver] = channel
         return channel
 
@@ -156,6 +168,8 @@ class RoutedNetwork(Generic[Message]):
             or section.reordering_ppm
             or section.order == "fifo"
             or section.gst_us
+            or self._detours is not None
+            or hospital_of(sender) in self._uplinks
             or any(edge["loss_ppm"] or edge["bandwidth_bits_per_s"] for edge in edges)
             or (faults.partitions and cuts_between(faults.partitions, sender, receiver))
             or (faults.firewalls and firewalls_between(faults.firewalls, sender, receiver))
@@ -163,9 +177,12 @@ class RoutedNetwork(Generic[Message]):
         )
 
     def _conditions(
-        self, sender: str, receiver: str, route: Route, latencies: Sequence[LinkLatency]
+        self, sender: str, receiver: str, route: Route, since_us: int = 0
     ) -> Conditions:
-        """Collect the conditions between a pair."""
+        """Collect the conditions between a pair, on the route that it takes from some time on."""
+        latencies = [latency_over(self._graph, link) for link in route]
+        # A later route must not repeat the random numbers of the first.
+        labels = (sender, receiver, str(since_us)) if since_us else (sender, receiver)
         section, faults = self._section, self._disturbances
         edges = [self._graph.edges[link] for link in route]
         limits = [edge["bandwidth_bits_per_s"] for edge in edges if edge["bandwidth_bits_per_s"]]
@@ -179,18 +196,20 @@ class RoutedNetwork(Generic[Message]):
         latencies_before = latencies if latency_before is None else [latency_before] * len(route)
 
         def over(purpose: str, path: Sequence[LinkLatency] = latencies) -> Iterator[float]:
-            return delays_over(path, self._stream(purpose, sender, receiver))
+            return delays_over(path, self._stream(purpose, *labels))
 
         def deciding(purpose: str) -> Iterator[float]:
-            return draw_uniform(self._stream(purpose, sender, receiver))
+            return draw_uniform(self._stream(purpose, *labels))
 
+        holding = [each for each in faults.partitions if not each.drop]
         return Conditions(
             delays=over("network"),
             loads=tuple(
-                (_MICROBITS * limits.count(limit), limit) for limit in dict.fromkeys(limits)
+                (MICROBITS * limits.count(limit), limit) for limit in dict.fromkeys(limits)
             ),
+            uplink=self._uplinks.get(hospital_of(sender)),
             firewalls=firewalls_between(faults.firewalls, sender, receiver),
-            holds=cuts_between([p for p in faults.partitions if not p.drop], sender, receiver),
+            holds=cuts_between([*holding, *self._separations], sender, receiver),
             drops=cuts_between([p for p in faults.partitions if p.drop], sender, receiver),
             extras=collect_extra_delays(faults.delays, sender),
             loss=_route_loss(losses),

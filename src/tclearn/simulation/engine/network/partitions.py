@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from tclearn.config.faults import Delay, Fault, Firewall, Partition, hospital_of
+from tclearn.config.faults import Crash, Delay, Fault, Firewall, Partition, hospital_of
 
 Cut: TypeAlias = tuple[int, int | None]
 """The start and end of a separation, in microseconds; None for no end."""
@@ -22,6 +22,9 @@ class Disturbances:
     delays: tuple[Delay, ...] = ()
     """Rules that delay the messages of some rounds."""
 
+    crashes: tuple[Crash, ...] = ()
+    """Crashes, which empty a hospital's uplink and may stop it from relaying."""
+
 
 def collect_disturbances(faults: Sequence[Fault]) -> Disturbances:
     """Return the faults that the network carries out."""
@@ -29,6 +32,7 @@ def collect_disturbances(faults: Sequence[Fault]) -> Disturbances:
         tuple(fault for fault in faults if isinstance(fault, Partition)),
         tuple(fault for fault in faults if isinstance(fault, Firewall)),
         tuple(fault for fault in faults if isinstance(fault, Delay)),
+        tuple(fault for fault in faults if isinstance(fault, Crash)),
     )
 
 

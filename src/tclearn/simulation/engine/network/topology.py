@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from tclearn.config.errors import SimulationError
+from tclearn.config.latency_tables import read_latencies
 from tclearn.config.network import (
-    GRAPH_SUFFIXES,
     Constant,
     Edge,
     Lognormal,
@@ -29,12 +29,12 @@ from tclearn.config.region_presets import assign_regions, region_preset
 from tclearn.config.rng import stream_seed
 from tclearn.config.units import PPM
 
-from .delays import LinkLatency, load_latency, mean_us
+from .delays import LinkLatency, load_latency, make_sample, mean_us
 
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Link", "Route", "Routes", "build_graph", "mean_us"]
+__all__ = ["Link", "Route", "Routes", "build_graph", "latency_over", "mean_us"]
 
 Link: TypeAlias = tuple[str, str]
 """One step of a route, in the direction of the message."""
@@ -50,7 +50,8 @@ def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) ->
     """Return the graph, with its nodes sorted by name.
 
     An edge has a ``latency`` (``LinkLatency``), a ``loss_ppm``, and ``bandwidth_bits_per_s`` or
-    None. The graph has ``direct``: whether no message takes a detour.
+    None. The graph has ``direct``: whether no message takes a detour, and ``measured``: the
+    latencies by direction, if the network has a file of them.
 
     Raises:
         SimulationError: No connected random regular graph was found.
@@ -58,7 +59,9 @@ def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) ->
     """
     import networkx as nx  # most runs take the fast path, which needs no graph
 
-    graph: nx.Graph[str] = nx.Graph(direct=network.graph == "complete")
+    graph: nx.Graph[str] = nx.Graph(
+        direct=network.graph == "complete", measured=_read_measured(network, hospitals)
+    )
     graph.add_nodes_from(sorted(hospitals))
     latency_of = _latencies(network, hospitals)
     common = {
@@ -87,12 +90,25 @@ def build_graph(network: NetworkSection, hospitals: Sequence[str], seed: int) ->
     return graph
 
 
+def latency_over(graph: "nx.Graph[str]", link: Link) -> LinkLatency:
+    """Return the latency of a link in its direction."""
+    latency: LinkLatency = graph.graph["measured"].get(link) or graph.edges[link]["latency"]
+    return latency
+
+
+def _read_measured(network: NetworkSection, hospitals: Sequence[str]) -> dict[Link, LinkLatency]:
+    if network.latencies is None:
+        return {}
+    measured = read_latencies(Path(network.latencies), hospitals)
+    return {pair: make_sample(delays) for pair, delays in measured.items()}
+
+
 def _read_edges(network: NetworkSection, hospitals: Sequence[str]) -> Sequence[Edge] | None:
     """Return the listed edges, or those of a file, or None for a named graph."""
     if not isinstance(network.graph, str):
         return network.graph
-    if network.graph.lower().endswith(GRAPH_SUFFIXES):
-        return read_graph(Path(network.graph), hospitals)
+    if network.graph_file is not None:
+        return read_graph(network.graph_file, hospitals, network)
     return None
 
 

@@ -45,6 +45,8 @@ def supports_uniform(section: NetworkSection, disturbances: Disturbances) -> boo
         section.graph == "complete"
         and section.regions is None
         and section.bandwidth_bits_per_s is None
+        and section.latencies is None
+        and not section.has_uplinks
         and section.gst_us is None
         and section.before_gst is None
         and section.order == "free"

@@ -1,0 +1,98 @@
+"""Upper estimates of the time that messages take, from which timeouts follow."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache
+from itertools import permutations
+from math import ceil, hypot, prod, sqrt
+from typing import NamedTuple
+
+from tclearn.config.network import NetworkSection
+from tclearn.config.units import DURATION_MAX_US, PPM
+
+from . import Links
+from .channel import RETRIES_MAX, backoff_us
+from .delays import RARE, LinkLatency, load_latency, mean_us, rare_delay_us
+from .relays import Detours
+from .topology import Routes, latency_over
+from .uplink import MICROBITS
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NetworkBounds:
+    """The worst of each property over all routes, after the stabilisation time."""
+
+    mean_us: int
+    """The mean latency."""
+    tail_us: float
+    """What a rare delay adds to the mean."""
+    route_us_per_byte: float
+    """The time for one byte over all links of a route."""
+    uplink_us_per_byte: float
+    """The time for one byte over an uplink."""
+    resending_us: int
+    """What a rare series of losses adds to a message."""
+
+    def latency_us(self, message_count: int) -> int:
+        """The latency of messages that follow each other; their tails add as deviations do."""
+        return ceil(message_count * self.mean_us + sqrt(message_count) * self.tail_us)
+
+    def transfer_us(self, size_bytes: int, receiver_count: int = 1) -> int:
+        """What the size of a message adds, until the last of its receivers has it."""
+        us_per_byte = self.route_us_per_byte + receiver_count * self.uplink_us_per_byte
+        return ceil(size_bytes * us_per_byte)
+
+
+class _Link(NamedTuple):
+    latency: LinkLatency
+    bits_per_s: int | None
+    loss_ppm: int
+
+
+def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
+    """Estimate the slowest route of a network, without partitions and adversarial delays."""
+    section = links.section
+    routes = set(_list_routes(links)) or {()}
+    tail_of = cache(lambda latency: rare_delay_us(latency) - mean_us(latency))
+    draw_count = 2 if section.reordering_ppm else 1
+    uplinks = filter(None, map(section.uplink_of, hospitals))
+    passing = min(prod(1 - link.loss_ppm / PPM for link in route) for route in routes)
+    return NetworkBounds(
+        mean_us=draw_count * max(sum(mean_us(link.latency) for link in each) for each in routes),
+        tail_us=draw_count
+        * max(hypot(*(tail_of(link.latency) for link in each)) for each in routes),
+        route_us_per_byte=max(
+            sum(MICROBITS / link.bits_per_s for link in each if link.bits_per_s) for each in routes
+        ),
+        uplink_us_per_byte=max((MICROBITS / each for each in uplinks), default=0),
+        resending_us=_resending_us(section, 1 - passing),
+    )
+
+
+def _list_routes(links: Links) -> Iterator[tuple[_Link, ...]]:
+    """Yield the links of every route that a message may take."""
+    section, graph = links.section, links.graph
+    if graph is None:
+        yield (_Link(load_latency(section.latency), None, section.loss_ppm),)
+        return
+    properties = {
+        (first, second): _Link(
+            latency_over(graph, (first, second)), edge["bandwidth_bits_per_s"], edge["loss_ppm"]
+        )
+        for first, edges in graph.adjacency()
+        for second, edge in edges.items()
+    }
+    routes = Routes(graph)
+    detours = None if section.relays_when_crashed else Detours(graph, links.disturbances.crashes)
+    for pair in permutations(graph, 2):
+        yield tuple(properties[link] for link in routes.between(*pair))
+        for _, detour in detours.between(*pair) if detours else ():
+            yield tuple(properties[link] for link in detour)
+
+
+def _resending_us(section: NetworkSection, loss: float) -> int:
+    """The waits before all retransmissions that are not rare; without any, longer than a run."""
+    if section.retransmit_us is None:
+        return DURATION_MAX_US if loss else 0
+    likely = (retries for retries in range(RETRIES_MAX) if loss ** (retries + 1) > RARE)
+    return sum(backoff_us(section.retransmit_us, retries) for retries in likely)

@@ -1,0 +1,84 @@
+"""What crashes do to the routes of others, if a crashed hospital relays nothing.
+
+Messages take the best route around the hospitals that are down. Where there is none, the crashes
+act as a partition that holds messages.
+"""
+
+from collections.abc import Sequence
+from itertools import permutations
+from typing import TYPE_CHECKING, NamedTuple
+
+from tclearn.config.faults import Crash, Partition, twin_of
+
+from .topology import Route, Routes
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+
+class _Period(NamedTuple):
+    """A time in which the same hospitals are up."""
+
+    start_us: int
+    end_us: int | None
+    routes: Routes
+    islands: Sequence[set[str]]
+    """The groups of running hospitals that can reach each other."""
+
+
+class Detours:
+    """The routes of a graph over time, as hospitals crash and recover."""
+
+    def __init__(self, graph: "nx.Graph[str]", crashes: Sequence[Crash]) -> None:
+        import networkx as nx
+
+        changes_us = {at or 0 for each in crashes for at in (each.at_us, each.recover_us)}
+        starts_us = sorted({0, *changes_us})
+        self._periods: list[_Period] = []
+        for start_us, end_us in zip(starts_us, [*starts_us[1:], None], strict=True):
+            down = {each.hospital for each in crashes if _is_down(each, start_us)}
+            running = graph.subgraph(set(graph) - down)
+            islands = sorted(nx.connected_components(running), key=min)
+            self._periods.append(_Period(start_us, end_us, Routes(running), islands))
+
+    def between(self, sender: str, receiver: str) -> list[tuple[int, Route]]:
+        """Return each route of a pair, with the time from which new messages take it."""
+        changes: list[tuple[int, Route]] = []
+        since_us = 0
+        for period in self._periods:
+            if not any({sender, receiver} <= island for island in period.islands):
+                continue  # the messages of this period wait for the next route
+            route = period.routes.between(sender, receiver)
+            if not changes or changes[-1][1] != route:
+                changes.append((since_us, route))
+            since_us = period.end_us or 0
+        return changes
+
+    def partitions(self) -> tuple[Partition, ...]:
+        """Return the times in which the crashes separate running hospitals."""
+        return tuple(
+            Partition.model_construct(
+                kind="partition",
+                groups=tuple(map(_list_instances, period.islands)),
+                start_us=period.start_us,
+                heal_us=period.end_us,
+                drop=False,
+            )
+            for period in self._periods
+            if len(period.islands) > 1
+        )
+
+
+def find_relays(graph: "nx.Graph[str]") -> set[str]:
+    """Return the hospitals that lie on the route between two others."""
+    routes = Routes(graph)
+    return {relay for pair in permutations(graph, 2) for relay, _ in routes.between(*pair)[1:]}
+
+
+def _is_down(crash: Crash, time_us: int) -> bool:
+    return crash.at_us <= time_us and (crash.recover_us is None or time_us < crash.recover_us)
+
+
+def _list_instances(hospitals: set[str]) -> tuple[str, ...]:
+    """The hospitals and their possible twins, which stand at the same places."""
+    return tuple(each for name in sorted(hospitals) for each in (name, twin_of(name)))

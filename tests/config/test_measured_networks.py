@@ -1,0 +1,121 @@
+"""Latencies as people measure them, and topologies as they are published."""
+
+import pytest
+
+from tclearn.config.delay_files import read_delays
+from tclearn.config.errors import ScenarioError
+from tclearn.config.latency_tables import read_latencies
+from tclearn.config.network import NetworkSection
+from tclearn.config.network_files import describe_unused, read_graph
+from tclearn.loading.scenario import parse
+
+HOSPITALS = ("ghent", "liege", "mons")
+
+
+def written(folder, text, name="times.csv"):
+    (folder / name).write_text(text, "utf-8")
+    return folder / name
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        ",ghent,liege,mons\nghent,0,1.5,2\nliege,1.5,0,3\nmons,2,3,0",
+        "RTT (ms);Ghent;Liège;Mons;Paris\nGhent;-;3,0;4;9\nLiège;;-;6;N/A\nParis;1;1;1",
+        "Round trips (s)\n\nfrom/to\tghent\tliege\nliege\t0.003\nmons\t0.004\t0.006",
+        "from,to,time\nghent,liege,1.5 ms\nghent,mons,2\nmons,liege,3000 us",
+        "hops,ping_us,Source,Destination\n7,3000,ghent,liege\n7,4000,ghent,mons\n7,6000,mons,liege",
+        "from,to,delay\n,,s\nghent,liege,0.0015\nghent,mons,0.002\nmons,liege,0.003",
+    ],
+)
+def test_a_matrix_and_a_table_give_the_same_pairs(tmp_path, text):
+    there = {("ghent", "liege"): (1500,), ("ghent", "mons"): (2000,), ("liege", "mons"): (3000,)}
+    back = {pair[::-1]: delays for pair, delays in there.items()}
+    assert read_latencies(written(tmp_path, text), HOSPITALS) == there | back
+
+
+def test_repeated_measurements_of_a_pair_are_all_kept(tmp_path):
+    file = written(tmp_path, "from,to,ms\nghent,liege,2\nghent,liege,1")
+    assert read_latencies(file, HOSPITALS[:2])["liege", "ghent"] == (1000, 2000)
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("0,1\n1,0", "first row and column name the hospitals"),
+        ("from,to,rtt\nghent,liege,1", "none between 'ghent' and 'mons'"),
+        ("from,to,rtt\nghent,liege,-1", ":2: expected a delay"),
+        ("from,to,rtt\nghent,liege,1,5", ":2: found 4 cells, expected 3"),
+        ("from,to,min,max\nghent,liege,1,2", "one column named latency or rtt"),
+        ("from;to;rtt\nghent;liege;1,5\nghent;mons;1.200", ":3: '1.200' may be"),
+    ],
+)
+def test_an_unclear_table_is_refused_with_its_cause(tmp_path, text, cause):
+    with pytest.raises(ScenarioError, match=cause):
+        read_latencies(written(tmp_path, text), HOSPITALS)
+
+
+@pytest.mark.parametrize(
+    ("network", "cause"),
+    [
+        ("{latencies: a.csv, graph: ring}", "measured pairs take no route"),
+        ("{latencies: a.csv, regions: {preset: world}}", "remove one of them"),
+        ("{latencies: a.xlsx}", "ends in .csv or .txt"),
+        ("{uplinks: {nowhere: 1 Mbit/s}}", "unknown hospital 'nowhere'"),
+    ],
+)
+def test_keys_that_cannot_apply_are_refused(network, cause):
+    with pytest.raises(ScenarioError, match=cause):
+        parse(f"scenario: s\nnetwork: {network}", "s.yaml")
+
+
+@pytest.mark.parametrize(
+    ("text", "delay_ms"),
+    [
+        ("probe,rtt\n1,200", 100),
+        ("probe,medianRtt\n1,200", 100),
+        ("Round-trip time (ms)\n200", 100),
+        ("# ping, ms\n200", 100),
+        ("rtt/2 [ms]\n200", 200),
+        ("shipping delay\n200", 200),
+        ("200", 200),
+    ],
+)
+def test_round_trips_are_halved(tmp_path, text, delay_ms):
+    assert read_delays(written(tmp_path, text)) == (1000 * delay_ms,)
+
+
+PUBLISHED = """graph [
+  node [ id 0 label "London" Latitude 51.5074 Longitude -0.1278 ]
+  node [ id 1 label "Paris" Latitude 48.8566 Longitude 2.3522 ]
+  node [ id 2 label "London" ]
+  edge [ source 0 target 1 LinkSpeedRaw 155000000.0 ]
+  edge [ source 0 target 1 LinkSpeedRaw 1000000000.0 ]
+  edge [ source 1 target 2 dist 400 ]
+  edge [ source 2 target 1 dist 150 ]
+]"""
+CITIES = ("london", "paris", "london-2")
+
+
+@pytest.mark.parametrize("names", [CITIES, ("hospital-1", "hospital-2", "hospital-3")])
+def test_a_graph_may_have_parallel_links_repeated_names_lengths_and_speeds(tmp_path, names):
+    by_places, by_length = read_graph(written(tmp_path, PUBLISHED, "zoo.gml"), names)
+    assert by_places.link.latency.value_us == pytest.approx(5 * 343.5, abs=1)
+    assert by_places.link.bandwidth_bits_per_s == 10**9
+    assert {by_length.first, by_length.second} == set(names[1:])
+    assert by_length.link.latency.value_us == 750
+
+
+def test_lengths_and_speeds_yield_to_the_scenario_and_that_is_said(tmp_path):
+    def unused(**keys):
+        graph = str(written(tmp_path, PUBLISHED, "zoo.gml"))
+        return list(
+            describe_unused(NetworkSection.model_validate({"graph": graph, **keys}), CITIES)
+        )
+
+    speeds = "links follow network.bandwidth, and not the graph file's LinkSpeedRaw"
+    assert unused() == [f"1 of 2 {speeds}"]
+    assert unused(bandwidth="1 Mbit/s", latency={"distribution": "constant", "value": "1 ms"}) == [
+        "2 of 2 links follow network.latency, and not the graph file's Latitude, dist",
+        f"2 of 2 {speeds}",
+    ]
