@@ -79,6 +79,8 @@ class Semantics:
     # Runs
     times_models_by_size: bool = True
     """Whether a larger model takes more simulated time."""
+    fits_timeouts: bool = True
+    """Whether default timeouts grow to fit the largest hospital and the slowest route."""
     hashes_sibling_modules: bool = True
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
@@ -90,6 +92,7 @@ _RELEASE_0_5: Final = replace(
     number=4,
     floors_first_vote=False,
     limits_steps=False,
+    fits_timeouts=False,
 )
 _RELEASE_0_4: Final = replace(
     _RELEASE_0_5,

@@ -27,7 +27,8 @@ def test_proofs_as_slow_as_those_of_resnet_18_get_their_time(tmp_path, monkeypat
         monkeypatch.setattr(CostProfile, name, lambda self, _, cost=cost: cost(self, 11_194_278))
     if is_large:
         monkeypatch.setattr(timeouts, "UNEXTENDED_MAX", 0)
-    assert run(tmp_path, MASKED, rounds=1).outcome.accepted_count == int(is_large)
+    written = {"proposal_timeout": "4 s"}
+    assert run(tmp_path, MASKED, rounds=1, protocol=written).outcome.accepted_count == int(is_large)
 
 
 LENIENT = {"epsilon_global": "100 %", "epsilon_local": "100 %"}

@@ -1,21 +1,109 @@
-"""Timeouts that leave a round the simulated time for training, ranking, validation and proofs."""
+"""The timeouts of a run, and whether an honest round fits into them.
 
+All timeouts grow by the work of a large model and of ranking updates. One that has its default
+value grows further if a round may need more.
+"""
+
+from collections.abc import Mapping
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.backdoor_detection import SCAN_TRIGGERS_MAX
-from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.config.sections import ProtocolSection
 
 from .bootstrap import Coalition
 from .learning.building import building_us
+from .round_times import RoundTimes, count_rows, count_validated, estimate_round
 
 UNEXTENDED_MAX: Final = 2**22
 """The most proven parameters for which proofs extend no timeout."""
 
 _DEFAULT_LIMIT_US: Final = 3_600_000_000
+_DEFAULTS: Final = ProtocolSection()
+_SECOND_US: Final = 1_000_000
 
 
 def extend_timeouts(scenario: Scenario, coalition: Coalition) -> Scenario:
+    """Return the scenario with the timeouts and the time limit that apply in its run."""
+    return _fit_timeouts(scenario, coalition, estimate_round(scenario, coalition))
+
+
+def find_short_timeouts(scenario: Scenario, coalition: Coalition) -> Mapping[str, int]:
+    """Return the keys of the timeouts that a round without faults may exceed, and what suffices."""
+    times = estimate_round(scenario, coalition)
+    return _list_short(_fit_timeouts(scenario, coalition, times), times)
+
+
+def find_untimely_setting(scenario: Scenario, coalition: Coalition) -> str | None:
+    """Return the key of a setting by which time may change a run's models; None if none can."""
+    times = estimate_round(scenario, coalition)
+    fitted = _fit_timeouts(scenario, coalition, times)
+    if short := _list_short(fitted, times):
+        return next(iter(short))
+    loss_us = 2 * times.resending_us  # of a decision, and of the message that follows from it
+    if _list_short(fitted, times, loss_us):
+        return "network.loss"
+    gst_us = scenario.network.gst_us or 0
+    if _list_short(fitted, times, loss_us + gst_us):
+        return "network.gst"
+    if gst_us + _run_us(scenario, times.slot_us + loss_us) > fitted.time_limit_us:
+        return "time_limit"
+    return None
+
+
+def _list_short(fitted: Scenario, times: RoundTimes, delay_us: int = 0) -> dict[str, int]:
+    """The timeouts that are too short if every wait takes `delay_us` longer, and what suffices."""
+    protocol = fitted.protocol
+    # A leader waits half of the timeout for updates, and a quarter for the shares of a sum.
+    waits = ((1, times.candidate_us), (2, times.update_us), (4, times.opening_us))
+    proposal_us = max(factor * (wait_us + delay_us) for factor, wait_us in waits if wait_us)
+    timeouts = {
+        "protocol.proposal_timeout": (protocol.proposal_timeout_us, proposal_us),
+        "protocol.vote_timeout": (protocol.vote_timeout_us, times.decision_us + delay_us),
+        "protocol.round_timeout": (protocol.round_timeout_us, times.ballot_us),
+    }
+    if fitted.network.has_uplinks:
+        timeouts["protocol.catch_up"] = protocol.catch_up_us, times.decision_us
+    return {key: _round_up(needed) for key, (given, needed) in timeouts.items() if given < needed}
+
+
+def _fit_timeouts(scenario: Scenario, coalition: Coalition, times: RoundTimes) -> Scenario:
+    extended = _add_model_time(scenario, coalition)
+    if not scenario.data.behaviour.fits_timeouts:
+        return extended
+    # A leader that has waited in vain for a faulty hospital has half of the timeout left.
+    half_us = max(times.update_us, times.proposing_us) if times.update_us else 0
+    needs = {
+        "proposal_timeout_us": max(times.candidate_us, 2 * half_us, 4 * times.opening_us),
+        "vote_timeout_us": times.decision_us,
+        "round_timeout_us": times.ballot_us,
+        # Repeating a message that is still in the queue would congest an uplink.
+        "catch_up_us": times.decision_us if scenario.network.has_uplinks else 0,
+    }
+    longer = {
+        name: _round_up(needed_us)
+        for name, needed_us in needs.items()
+        if getattr(scenario.protocol, name) == getattr(_DEFAULTS, name)
+        and getattr(extended.protocol, name) < needed_us
+    }
+    if not longer:
+        return extended
+    protocol, limit_us = extended.protocol.model_copy(update=longer), extended.time_limit_us
+    if scenario.time_limit_us == _DEFAULT_LIMIT_US:
+        limit_us = max(limit_us, _run_us(scenario, times.slot_us + protocol.proposal_timeout_us))
+    return extended.model_copy(update={"protocol": protocol, "time_limit_us": limit_us})
+
+
+def _run_us(scenario: Scenario, slot_us: int) -> int:
+    """The time for the rounds, the notices, a block about each hospital, and the end."""
+    slot_count = scenario.rounds + len(scenario.notices) + len(scenario.hospitals) + 1
+    return slot_count * (slot_us + scenario.protocol.round_timeout_us)
+
+
+def _round_up(time_us: int) -> int:
+    return -(-time_us // _SECOND_US) * _SECOND_US
+
+
+def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:
     """Add the extra time of a round to the timeouts, twice: a leader waits only half of one.
 
     A time limit other than the default is a deadline that the user chose, and stays.
@@ -41,33 +129,16 @@ def extend_timeouts(scenario: Scenario, coalition: Coalition) -> Scenario:
 def _learning_us(scenario: Scenario, coalition: Coalition) -> int:
     """What the size of the model adds to a round of the largest hospital."""
     costs, operations = coalition.costs, coalition.operations
-    train, local, shared = _largest_sets(coalition)
-    trained = coalition.plan.training.sample_count(train)
-    validated = shared + local
-    if (recall := scenario.recall) is not None:
-        triggers = len(coalition.reported) + SCAN_TRIGGERS_MAX * ("backdoor" in recall.watch)
-        model_count = min(max(recall.depth, recall.every), scenario.rounds) + 1
-        validated += model_count * ((2 + triggers) * shared + local)
+    trained = coalition.plan.training.sample_count(count_rows(coalition).train)
+    validated = count_validated(scenario, coalition)
     training_ns = trained * costs.extra_ns(operations.training)
     return (training_ns + validated * costs.extra_ns(operations.forward)) // 1000
 
 
 def _ranking_us(scenario: Scenario, coalition: Coalition) -> int:
     """The time to filter and rank the updates of all hospitals on the largest G."""
-    _, _, global_count = _largest_sets(coalition)
+    global_count = count_rows(coalition).shared
     return building_us(coalition.plan, coalition.costs, len(scenario.hospitals), global_count)
-
-
-def _largest_sets(coalition: Coalition) -> list[int]:
-    """The rows of the largest training set, L and G, rounded: the ledger shows timeouts."""
-    if coalition.data is None:
-        shares, shared = coalition.cohort.shares, coalition.cohort.global_set
-        sets = [each.train for each in shares], [each.local for each in shares], [shared]
-    else:
-        timeline = coalition.data.timeline
-        train, local = ([e.samples for e in each] for each in (timeline.train, timeline.local))
-        sets = train, local, [timeline.global_set.samples]
-    return [rounded_count(max(map(len, each))) for each in sets]
 
 
 def _proofs_us(scenario: Scenario, coalition: Coalition) -> int:

@@ -18,6 +18,7 @@ from tclearn.ledger.format.norm import derive_proof_params
 
 from ...coalition.baselines import count_authors
 from ...coalition.bootstrap import Coalition
+from ...coalition.round_times import CIPHERTEXT_BYTES
 from ...coalition.timeouts import extend_timeouts
 from ...coalition.wire.joint_key import count_ciphertexts
 
@@ -25,7 +26,6 @@ LARGE_BYTES: Final = 10**9
 """A run says what it will take if it writes this much."""
 _PAIR_BYTES: Final = 2400
 """Trace and cosignatures of one round, for each pair of hospitals."""
-_CIPHERTEXT_BYTES: Final = 229_376
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,7 +68,7 @@ def _files_bytes(coalition: Coalition, author_count: int) -> int:
         return (1 + stored_count) * model_bytes
     params = derive_proof_params(norm.rule)
     ciphertexts = count_ciphertexts(norm.rule) if coalition.sum_keys else 0
-    update_bytes = size_estimate(params) + ciphertexts * _CIPHERTEXT_BYTES
+    update_bytes = size_estimate(params) + ciphertexts * CIPHERTEXT_BYTES
     opening_bytes = 8 * payload_count(params)
     return model_bytes + author_count * update_bytes + (1 + stored_count) * opening_bytes
 

@@ -1,0 +1,195 @@
+"""Upper estimates of how long hospitals wait for each other in a round without faults.
+
+Every step is taken at its worst: the largest hospital, the slowest route and a rare delay. The
+ledger shows timeouts, so the estimates use only the rounded counts of rows that it states anyway.
+"""
+
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.algorithm import Algorithm
+from tclearn.crypto.masking.masks import payload_count
+from tclearn.crypto.norm_proof.parameters import size_estimate
+from tclearn.fl.backdoor_detection import SCAN_TRIGGERS_MAX
+from tclearn.ledger.format.data_blocks import rounded_count
+from tclearn.ledger.format.norm import derive_proof_params
+
+from ..engine.network import resolve_links
+from ..engine.network.bounds import NetworkBounds, bound_network
+from .baselines import count_authors
+from .bootstrap import Coalition
+from .learning.building import building_us
+from .wire.joint_key import count_ciphertexts
+
+CIPHERTEXT_BYTES: Final = 229_376
+
+_FIELDS_BYTES: Final = 500
+"""What a statement or an entry of a block holds beside its signature."""
+_PLEDGE_BYTES: Final = 1500
+"""What masking adds to a message for each member: an encapsulated key, or a share of one."""
+_STATEMENT_COUNT: Final = 12
+"""What a hospital sends to each peer in a slot: its verdict, votes, checkpoint and cosignature."""
+_BALLOT_MESSAGES: Final = 4
+"""The messages in a row that a ballot or a view takes."""
+_LAG_MESSAGES: Final = 3
+"""The messages in a row by which a hospital may learn of a decision later than another."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RoundTimes:
+    """The longest waits of a round, in simulated microseconds."""
+
+    update_us: int
+    """A leader's wait for the last update; 0 if it trains alone."""
+    opening_us: int
+    """The wait for keys, or for the shares that open a hidden sum; 0 without either."""
+    proposing_us: int
+    """A hospital's wait for the candidate, without the leader's wait for updates."""
+    candidate_us: int
+    """A hospital's whole wait for the candidate."""
+    ballot_us: int
+    """One ballot of SCP or view of PBFT."""
+    decision_us: int
+    """A hospital's wait from its own verdict to the decision."""
+    slot_us: int
+    """A whole slot."""
+    resending_us: int
+    """What a rare series of losses adds to a message; the other fields leave it out."""
+
+
+class RowCounts(NamedTuple):
+    """The rounded sizes of the largest training set, L and G."""
+
+    train: int
+    local: int
+    shared: int
+
+
+class _Sizes(NamedTuple):
+    """The bytes of the messages of a round."""
+
+    statement: int
+    update: int
+    proposal: int
+
+
+def estimate_round(scenario: Scenario, coalition: Coalition) -> RoundTimes:
+    """Estimate the waits of a round from the cost profile, the data, the model and the network."""
+    costs, plan = coalition.costs, coalition.plan
+    count, author_count = len(scenario.hospitals), count_authors(scenario)
+    links = resolve_links(scenario.network, scenario.hospitals, scenario.seed, scenario.faults)
+    network = bound_network(links, scenario.hospitals)
+    rows, sizes = count_rows(coalition), _estimate_sizes(scenario, coalition)
+
+    proof_check_us = 0 if plan.norm is None else costs.check_us(plan.norm.rule.length)
+    checking_us = author_count * (2 * costs.verify_us + proof_check_us)
+    ranking_us = building_us(plan, costs, author_count, rows.shared)
+    spreading_us = network.transfer_us(sizes.proposal, count - 1) + checking_us
+    validating_us = ranking_us + costs.validate_us(count_validated(scenario, coalition))
+    voting_us = count * costs.sign_us + _STATEMENT_COUNT * (
+        costs.sign_us + count * costs.verify_us + network.transfer_us(sizes.statement, count - 1)
+    )
+    # A quorum opens the next slot while the last hospital still receives or validates a candidate.
+    lag_us = spreading_us + validating_us + voting_us
+    if author_count < count:  # nobody waits for it until its turn, so its backlog grows
+        lag_us += count * costs.validate_us(rows.local)
+
+    ready_us = lag_us + _contributing_us(scenario, coalition, rows.train)
+    averages = scenario.training.scheme == "fedavg"
+    collecting_us = network.transfer_us(sizes.update) + checking_us if averages else 0
+    update_us = ready_us + collecting_us + network.latency_us(_LAG_MESSAGES + 1)
+    opening_us = _decrypting_us(scenario, coalition, network, sizes)
+    if scenario.makes_keys:
+        # Keys are sent twice in that wait. The shares that unmask a sum are smaller.
+        keys_us = network.transfer_us(sizes.statement + count * _PLEDGE_BYTES, count - 1)
+        opening_us = max(opening_us, lag_us + 2 * keys_us + network.latency_us(_LAG_MESSAGES))
+    proposed_us = ready_us + opening_us + ranking_us + spreading_us
+    candidate_us = proposed_us + collecting_us + network.latency_us(_LAG_MESSAGES + 2)
+    # Timeouts that double while a hospital lags may outlast its lag by as much again.
+    decision_us = 2 * lag_us + network.latency_us(_STATEMENT_COUNT)
+    return RoundTimes(
+        update_us=update_us if averages else 0,
+        opening_us=opening_us,
+        proposing_us=proposed_us + network.latency_us(_LAG_MESSAGES + 1),
+        candidate_us=candidate_us,
+        ballot_us=voting_us + network.latency_us(_BALLOT_MESSAGES),
+        decision_us=decision_us,
+        slot_us=candidate_us + decision_us,
+        resending_us=network.resending_us,
+    )
+
+
+def count_rows(coalition: Coalition) -> RowCounts:
+    """Return the sizes of the largest sets over all rounds."""
+    if coalition.data is None:
+        shares, shared = coalition.cohort.shares, coalition.cohort.global_set
+        sets = [each.train for each in shares], [each.local for each in shares], [shared]
+    else:
+        timeline = coalition.data.timeline
+        train, local = ([e.samples for e in each] for each in (timeline.train, timeline.local))
+        sets = train, local, [timeline.global_set.samples]
+    return RowCounts(*(rounded_count(max(map(len, each))) for each in sets))
+
+
+def count_validated(scenario: Scenario, coalition: Coalition) -> int:
+    """Return the samples that a hospital scores in a round, for its verdict and for recalls."""
+    _, local, shared = count_rows(coalition)
+    validated = shared + local
+    if (recall := scenario.recall) is not None:
+        triggers = len(coalition.reported) + SCAN_TRIGGERS_MAX * ("backdoor" in recall.watch)
+        model_count = min(max(recall.depth, recall.every), scenario.rounds) + 1
+        validated += model_count * ((2 + triggers) * shared + local)
+    return validated
+
+
+def _contributing_us(scenario: Scenario, coalition: Coalition, row_count: int) -> int:
+    """The time to train, prove and hide an update."""
+    costs, norm = coalition.costs, coalition.plan.norm
+    # A training that began ahead takes its time even if it is discarded.
+    training_count = 2 if scenario.training.pipeline else 1
+    needed_us = training_count * costs.train_us(coalition.plan.training.sample_count(row_count))
+    if norm is None:
+        return needed_us
+    needed_us += costs.prove_us(norm.rule.length)
+    if coalition.sum_keys:
+        needed_us += costs.encrypt_us(count_ciphertexts(norm.rule))
+    elif coalition.founded.masks:
+        needed_us += costs.mask_us(norm.rule.length, len(scenario.hospitals))
+    return needed_us
+
+
+def _decrypting_us(
+    scenario: Scenario, coalition: Coalition, network: NetworkBounds, sizes: _Sizes
+) -> int:
+    """The time until all shares of an encrypted sum have arrived."""
+    costs, norm, count = coalition.costs, coalition.plan.norm, len(scenario.hospitals)
+    if norm is None or not coalition.sum_keys:
+        return 0
+    ciphertext_count, author_count = count_ciphertexts(norm.rule), count_authors(scenario)
+    encrypted_bytes = ciphertext_count * CIPHERTEXT_BYTES + sizes.statement
+    asking_us = network.transfer_us(author_count * encrypted_bytes, count - 1)
+    share_us = costs.decrypt_us(ciphertext_count) + costs.add_us(author_count * ciphertext_count)
+    # The leader computes its own share before it asks for the others.
+    return 2 * share_us + asking_us + network.transfer_us(encrypted_bytes) + network.latency_us(2)
+
+
+def _estimate_sizes(scenario: Scenario, coalition: Coalition) -> _Sizes:
+    plan, model = coalition.plan, len(coalition.first_model.file)
+    statement = Algorithm(scenario.signature).signature_size + _FIELDS_BYTES
+    content, proof, total = model, 0, 0
+    if plan.norm is not None:
+        params = derive_proof_params(plan.norm.rule)
+        content = total = 8 * payload_count(params)
+        proof = size_estimate(params)
+        if coalition.sum_keys:
+            content = count_ciphertexts(plan.norm.rule) * CIPHERTEXT_BYTES
+        elif coalition.founded.masks:
+            proof += len(scenario.hospitals) * _PLEDGE_BYTES
+    # Where a rule compares the updates, they all travel with the candidate.
+    per_author = statement + proof + (0 if plan.combination is None else content)
+    return _Sizes(
+        statement=statement,
+        update=2 * statement + proof + content,
+        proposal=statement + model + total + count_authors(scenario) * per_author,
+    )

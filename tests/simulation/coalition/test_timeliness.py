@@ -1,0 +1,98 @@
+"""Default timeouts fit a scenario, and learning alone is used only where time changes no model."""
+
+import random
+
+import pytest
+
+from tclearn.consensus.statements import REASON_DEADLINE
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.aggregation.clear import ClearAggregation
+from tclearn.simulation.coalition.baselines import count_authors
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.timeouts import extend_timeouts, find_untimely_setting
+from tclearn.simulation.engine.findings import Ending
+from tests.support.engine import run
+from tests.support.fl_only import played
+from tests.support.timing import PROVEN, slow_scenario, write_sites
+
+pytestmark = pytest.mark.slow
+
+
+def check_no_deadline_passed(outcome):
+    assert outcome.ending is Ending.FINISHED
+    assert not [row for row in outcome.verdicts if row.reason == REASON_DEADLINE]
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_with_defaults_every_update_is_in_time(seed, tmp_path, monkeypatch):
+    counts, aggregate = [], ClearAggregation.aggregate
+
+    def counted(self, parts):
+        counts.append(len(parts))
+        return aggregate(self, parts)
+
+    monkeypatch.setattr(ClearAggregation, "aggregate", counted)
+    scenario = slow_scenario(seed, tmp_path)
+    decided, outcome = played(scenario, whole=True)
+    check_no_deadline_passed(outcome)
+    assert counts == [count_authors(scenario)] * scenario.rounds
+    assert find_untimely_setting(scenario, bootstrap(scenario)) is None
+    if unsupported_reason(scenario) is None:
+        assert played(scenario, whole=False)[0] == decided
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_proven_and_hidden_updates_are_in_time_too(seed, tmp_path):
+    scenario = slow_scenario(seed, tmp_path, features=PROVEN[seed % 3], overrides=["rounds=2"])
+    _, outcome = played(scenario, whole=True)
+    check_no_deadline_passed(outcome)
+    assert {len(row.authors) for row in outcome.rounds if row.authors} == {count_authors(scenario)}
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_at_the_shortest_timeouts_that_allow_it_learning_gives_the_same_models(seed, tmp_path):
+    early = ["network.gst=20 s", "network.before_gst={loss: 90 %}"]
+    disturbed = ([], ["network.loss=5 %"], early)[seed % 3]
+
+    def with_timeouts(seconds):
+        written = [f"protocol.{each}_timeout={seconds} s" for each in ("proposal", "vote")]
+        settings = [*disturbed, *written, "time_limit=1000 h"]
+        return slow_scenario(seed, tmp_path, features={}, overrides=settings)
+
+    coalition = bootstrap(with_timeouts(1))
+    longer = (with_timeouts(round(1.3**power, 2)) for power in range(50))
+    scenario = next(each for each in longer if find_untimely_setting(each, coalition) is None)
+    assert played(scenario, whole=False)[0] == played(scenario, whole=True)[0]
+
+
+@pytest.mark.parametrize(("semantics", "author_counts"), [(5, [4, 4]), (4, [3, 3])])
+def test_a_site_with_most_rows_is_in_every_model(tmp_path, semantics, author_counts):
+    sizes = {"east": 400, "north": 400, "south": 400, "university": 40_000}
+    data = write_sites(tmp_path / "rows.csv", sizes, random.Random(1)) | {"semantics": semantics}
+    training = {"scheme": "fedavg", "baselines": "none", "batch_size": 1024}
+    rounds = run(tmp_path, hospitals="by-site", data=data, training=training).outcome.rounds
+    assert [len(row.authors) for row in rounds[:2]] == author_counts
+
+
+@pytest.mark.parametrize("name", ["quickstart", "fedavg", "masked-round"])
+def test_timeouts_that_suffice_stay(name):
+    scenario = load(name)
+    assert extend_timeouts(scenario, bootstrap(scenario)) == scenario
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ["protocol.proposal_timeout=50 ms"],
+        ["protocol.vote_timeout=1 ms"],
+        ["protocol.catch_up=1 s", "network.uplink=100 kbit/s"],
+        ["network.loss=30 %"],
+        ["network.gst=1 min", "network.before_gst={loss: 90 %}"],
+        ["protocol.round_timeout=1 ms"],
+        ["time_limit=1 s"],
+    ],
+)
+def test_the_setting_by_which_time_matters_is_named(settings):
+    scenario = load("fedavg", [*settings, "model=logistic", "rounds=3"])
+    assert find_untimely_setting(scenario, bootstrap(scenario)) == settings[0].partition("=")[0]
