@@ -12,7 +12,7 @@ from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.protocols import protocol_kind
 
-from .measures import MEASURES, Row
+from .measures import MEASURES, UNTIMELY, Row
 from .trial_readings import TrialReadings
 
 if TYPE_CHECKING:
@@ -53,17 +53,23 @@ def full_row(scenario: Scenario) -> Row:
 def learning_row(scenario: Scenario) -> Row:
     """Run only the learning of a scenario, and return the measures that a full run gives of it.
 
+    Where time may change the models, this takes a full run, and the row names the setting.
+
     Raises:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
     """
     from tclearn.simulation.coalition.fl_only import learn
+    from tclearn.simulation.coalition.timeouts import find_untimely_setting
 
     from .outcomes import measure_run
 
     coalition = found_coalition(scenario)
-    outcome = learn(scenario, coalition)
-    return measure_run(scenario, outcome, coalition, "learning")
+    setting = find_untimely_setting(scenario, coalition)
+    if setting is None:
+        return measure_run(scenario, learn(scenario, coalition), coalition, "learning")
+    row = measure_run(scenario, _simulate(scenario, coalition), coalition, "learning")
+    return {**row, UNTIMELY: setting}
 
 
 def full_outcome(scenario: Scenario) -> "Outcome":

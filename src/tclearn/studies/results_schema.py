@@ -291,7 +291,7 @@ class StudyFacts(_Shape):
     provisional: str | None = None
     """A note on how few runs an early pass has made; None after the last pass."""
     notes: list[str] = []
-    """Remarks on users' protocols that refute nothing."""
+    """Remarks that refute nothing, such as those on users' protocols or on the fidelity."""
     fault_axes: list[str] | None = None
     """The axes that set nothing but faults; None in the results of earlier releases."""
     outranked: list[str] | None = None

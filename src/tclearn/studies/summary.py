@@ -1,6 +1,7 @@
 """The summary of a study, from its cells alone: without times, engine or directory."""
 
 import json
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
@@ -12,6 +13,7 @@ from .family import Cell
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
 from .margins import group_rivals, margin_result
+from .measures import UNTIMELY
 from .own_properties import PropertyTallies
 from .plan import StudyPlan
 from .ranking import find_outranked
@@ -42,6 +44,7 @@ def summarise_rows(
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
     tallies = PropertyTallies()
+    untimely: Counter[str] = Counter()
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
     compared = Comparisons(planned, lambda cell: read_rows(cell) or ())
     controls = {each.number: group[0] for group in group_rivals(plan.families) for each in group}
@@ -54,6 +57,7 @@ def summarise_rows(
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
             tallies.add(cell, rows)
+            untimely.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
             if plan.searches:
                 probes[cell.task.faulty] = rows
         if family.question.margin_ppm is not None:
@@ -81,7 +85,7 @@ def summarise_rows(
     )
     if (outranked := find_outranked(measured, compared.paired)) is not None:
         measured = measured.model_copy(update={"outranked": outranked})
-    if notes := tallies.notes():
+    if notes := [*tallies.notes(), *_describe_full_runs(untimely)]:
         measured = measured.model_copy(update={"notes": notes})
     if runs_max is not None:
         measured = _mark_provisional(measured, runs_max)
@@ -94,6 +98,15 @@ def summarise_rows(
     expectations += (*report_breaches(breached), *tallies.expectations())
     as_expected = all(each.met for each in expectations if not each.skipped)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
+
+
+def _describe_full_runs(counts: Counter[str]) -> list[str]:
+    """Say for each setting how many replications needed more than the fidelity `learning`."""
+    return [
+        f"{plural(count, 'replication')} took a full run instead of the fidelity 'learning', "
+        f"because time may run out with this {setting}"
+        for setting, count in sorted(counts.items())
+    ]
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:

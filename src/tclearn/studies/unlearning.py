@@ -26,6 +26,7 @@ from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
 from tclearn.simulation.coalition.run import simulate
+from tclearn.simulation.coalition.timeouts import find_untimely_setting
 from tclearn.simulation.engine.directory import MemoryRun
 
 CONFIDENCE: Final = 0.95
@@ -166,7 +167,7 @@ def _never_seen(timeline: Timeline) -> Timeline:
 def _attack(
     scenario: Scenario, coalition: Coalition, withdrawn: Sequence[Samples], unseen: Samples
 ) -> _Attacked:
-    if unsupported_reason(scenario) is None:
+    if unsupported_reason(scenario) is None and find_untimely_setting(scenario, coalition) is None:
         outcome = learn(scenario, coalition)
     else:
         outcome = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)

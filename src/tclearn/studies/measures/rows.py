@@ -22,6 +22,8 @@ RECALLS: Final = "recalls"
 """The key of a row's recall on T for each class."""
 SITE_PATIENTS: Final = "site_patients"
 """The key of a row's number of patients in T for each site."""
+UNTIMELY: Final = "untimely_setting"
+"""The key of the setting for which a replication of the fidelity `learning` took a full run."""
 NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS})
 """The keys of a row whose values do not fit in a cell of a table."""
 
