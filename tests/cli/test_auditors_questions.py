@@ -119,6 +119,12 @@ def test_block_0_shows_the_quorum_sets_and_every_rule(lied, monkeypatch):
     assert any(line.startswith("step limit weights ") for line in show(lied, "0"))
 
 
+def test_block_0_shows_the_guide(tmp_path):
+    guided = "training.scheme=fedavg", "proof={guide: root}", "data.root_fraction=5 %"
+    lines = show(make_run(tmp_path, "rounds=1", "faults=[]", *guided), "0")
+    assert any(line.startswith("guide factors") for line in lines)
+
+
 def clone_as_on_windows(source, target):
     variables = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}
     for words in (["init"], ["add", "."], ["checkout-index", "-a", f"--prefix={target}/"]):

@@ -670,11 +670,6 @@ CHANGES: list[tuple[Callable[[Genesis], Genesis], str, str]] = [
         "G of digest ",
     ),
     (
-        lambda genesis: with_data(genesis, hospitals=genesis.data.hospitals[1:]),
-        "DATA_DIFFERS",
-        "L of hospital-1 of digest ",
-    ),
-    (
         lambda genesis: replace(genesis, model=replace(genesis.model, tensors=Digest(bytes(32)))),
         "MODEL_DIFFERS",
         "a first model of tensors ",
@@ -700,11 +695,21 @@ def test_a_genesis_that_names_another_scenario_is_found_in_its_replica(run: Path
     assert found_in(audit_by_replay(run, "L4")) == [("SCENARIO_DIFFERS", H2, 0)]
 
 
-def test_what_a_genesis_says_beside_its_inputs_is_compared_by_the_replay(run: Path) -> None:
-    with_genesis(run, H2, lambda genesis: replace(genesis, rule="majority"))
-    report = audit_by_replay(run, "L5")
-    assert found_in(report) == [("REPLAY_DIFFERS", H2, 0)]
-    assert report.findings[0].expected == "body.rule two-thirds"
+@pytest.mark.parametrize(
+    ("change", "found"),
+    [
+        (lambda genesis: replace(genesis, rule="majority"), "rule majority"),
+        (
+            lambda genesis: with_data(genesis, hospitals=genesis.data.hospitals[1:]),
+            "data.hospitals.hospital-1 none",
+        ),
+    ],
+)
+def test_a_genesis_that_contradicts_its_scenario_is_found_in_its_replica(run, change, found):
+    with_genesis(run, H2, change)
+    report = audit_by_replay(run, "L4")
+    assert found_in(report) == [("RULES_DIFFER", H2, 0)]
+    assert report.findings[0].found == f"one with {found}"
 
 
 def test_an_empty_replica_is_named_and_the_others_are_replayed(run: Path) -> None:

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from tclearn.simulation.runs.reading.inputs import RunInputs
 
 _NOT_SIMULATED = "The simulation was not repeated, because {}. Its timing was not compared."
+_NO_TRIAL = "The step limit, or its absence, was taken from the genesis; --level L5 checks it."
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +105,7 @@ def _recompute(
     engine: EngineChoice,
 ) -> None:
     """Follow the ledger; then simulate, if that can tell more."""
+    from tclearn.simulation.coalition.learning.step_trial import asks_for_step_limit
     from tclearn.simulation.runs.writing.worker_choice import open_workers
 
     from .differences import Comparisons
@@ -111,19 +113,21 @@ def _recompute(
     from .rerun import rerun
     from .retrain import retrain
     from .revalidate import revalidate
-    from .stated_results import check_test_score
+    from .stated_scores import check_test_scores
     from .step_trial import repeat_step_trial
     from .uncompared import Uncompared, describe_uncompared
 
     work = Recomputation(run, inputs, tally, Comparisons(inputs, tolerance_ppm))
     revalidate(work, replicas, scope, progress)
-    check_test_score(run, work.ends.values(), inputs, tally)
+    check_test_scores(run, work.ends.values(), inputs, tally)
     if level == "L4":
+        if asks_for_step_limit(inputs.scenario):
+            tally.limit(_NO_TRIAL)
         work.conclude()
         return
     repeat_step_trial(inputs, tally, progress, is_tolerant=tolerance_ppm is not None)
     with open_workers(engine, inputs.scenario, inputs.coalition, write_stderr) as workers:
-        retrain(work, replicas, scope, progress, workers)
+        declarations = retrain(work, replicas, scope, progress, workers)
         work.conclude()
         uncompared: Mapping[Uncompared, set[int]] = work.uncompared
         if work.obstacle is None:
@@ -132,6 +136,8 @@ def _recompute(
         else:
             tally.limit(_NOT_SIMULATED.format(work.obstacle))
     for sentence in describe_uncompared(uncompared):
+        tally.limit(sentence)
+    for sentence in declarations.describe_gaps(is_simulated=work.obstacle is None):
         tally.limit(sentence)
 
 

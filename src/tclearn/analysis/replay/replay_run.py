@@ -146,7 +146,8 @@ def _replay(
     from .differences import simulation_causes
     from .repetition import replay_in_scratch
     from .rerun import compare_replicas
-    from .stated_results import check_test_score, compare_results, is_cut_short
+    from .stated_results import compare_results, is_cut_short
+    from .stated_scores import check_test_scores
 
     stated = read_summary_or_unknown(run)
     status = stated.status
@@ -178,7 +179,7 @@ def _replay(
         if has_same_blocks and whole:
             compare_results(run, repetition, inputs, tally, NO_WORKERS)
         elif has_same_blocks and is_cut_short(stated):
-            check_test_score(run, [each for each in states.values() if each], inputs, tally)
+            check_test_scores(run, [each for each in states.values() if each], inputs, tally)
         ends = {row.instance: (row.height, row.chain_head.hex()) for row in outcome.instances}
     causes = simulation_causes(inputs)
     if causes and trace is not None and trace.parting is not None:

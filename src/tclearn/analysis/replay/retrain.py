@@ -18,24 +18,25 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
 from tclearn.ledger.audit.chains import ConvictionScope
-from tclearn.ledger.errors import BlobError, StoreError, Violation
+from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.folder_names import private_file
-from tclearn.ledger.storage.record_list import RECORDS_FILE, read_record_list
+from tclearn.ledger.storage.record_list import RECORDS_FILE
 from tclearn.ledger.storage.salt_secrets import SALTS_FILE
 from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.learning.building import build_model
 from tclearn.simulation.coalition.learning.committed_data import CommittedData
-from tclearn.simulation.coalition.learning.salts import Records
 from tclearn.simulation.coalition.wire.verifier import Verifier
 from tclearn.simulation.coalition.workers import Pending, Workers
 from tclearn.simulation.runs.stored.walk import ChainStep
 
+from .declared import Declarations
 from .differences import Kind, Place
 from .distance import measure_distance
 from .recomputation import Recomputation, read_in_lockstep
+from .registers import Registers
 from .report import Progress, finding_at
 from .signers import Signers
 from .trainers import Retrained, Trainers
@@ -50,8 +51,8 @@ def retrain(
     scope: ConvictionScope,
     progress: Progress,
     workers: Workers,
-) -> None:
-    """Check the updates in all blocks of some replicas, each block once."""
+) -> Declarations:
+    """Check the updates of some replicas, each block once; return what they show of the faults."""
     retraining = _Retraining(work, workers)
     for steps in read_in_lockstep(replicas, scope, "retraining", progress):
         checked: set[Digest] = set()
@@ -66,6 +67,9 @@ def retrain(
         for name, step, _ in steps:
             if isinstance(step, ChainStep):
                 retraining.honest.follow(name, step)
+                retraining.registers.follow(name, step.after)
+    retraining.registers.conclude()
+    return retraining.declarations
 
 
 class _Retraining:
@@ -82,20 +86,13 @@ class _Retraining:
         self._lying = lying_hospitals(scenario.faults)
         self._collected: dict[Digest, tuple[Place, Sequence[Retrained]]] = {}
         """By core hash, the collections whose updates differ, until their model comes."""
-        self._opened: dict[tuple[NodeId, int], Records] = {}
-        for node in () if coalition.data is None else coalition.data.secrets:
-            name = private_file(work.run, node, RECORDS_FILE)
-            try:
-                listed = read_record_list(work.run / name)
-            except StoreError as error:
-                if (work.run / name).exists():  # a hospital without an update has none
-                    work.tally.leave(f"{name} was not compared: {error}")
-            else:
-                self._opened[node, listed.round_number] = listed.records
+        self.registers = Registers(work)
+        self.declarations = Declarations(work.inputs.scenario)
 
     def check_block(self, step: ChainStep, signers: Signers) -> bool:
         """Check the updates of a block; False if this replica does not show whose they are."""
         body, state = step.block.core.body, step.before
+        self.declarations.add_block(step)
         for each in find_uncompared(self._work.inputs.scenario, step):
             self._work.uncompared[each].add(step.after.height)
         if isinstance(body, ModelCandidate):
@@ -117,6 +114,9 @@ class _Retraining:
             self._check_update(entry, trainings, step, state, signers)
             for entry, trainings in zip(body.entries, begun, strict=True)
         ]
+        for entry, each in zip(body.entries, retrained, strict=True):
+            number = state.round_count + 1
+            self.declarations.add_update(entry.author, number, step.after.height, each)
         differs = any(not each.is_equal and not each.is_attack for each in retrained)
         if isinstance(body, ModelCandidate) and not differs:
             differs = self._check_mean(body, retrained, step, state, signers)
@@ -237,7 +237,7 @@ class _Retraining:
         """
         work, author = self._work, entry.author
         ours, theirs = data.hospitals[author].statement(state), entry.data
-        opened = self._opened.get((author, state.round_count + 1))
+        opened = self.registers.find_records(author, state.round_count + 1)
         file = None
         if data.secrets and theirs is not None and replace(ours, root=theirs.root) == theirs:
             if ours.root != theirs.root:

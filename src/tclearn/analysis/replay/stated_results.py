@@ -1,31 +1,24 @@
 """Checks the results that a run states beside its ledger: its summary, tables and trace.
 
-Any version scores the final model on T again. A repeated simulation writes all results by the code
-of a run, so a new result is compared without being listed here, and a user's own files are never
-read. Source: docs/auditing.md, results beside the ledger.
+A repeated simulation writes all results by the code of a run, so a new result is compared without
+being listed here, and a user's own files are never read. `stated_scores` needs no simulation.
+Source: docs/auditing.md, results beside the ledger.
 """
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import fields, replace
-from functools import partial
 from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
 from tclearn.crypto.digest import sha256
-from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import from_bytes
 from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
 from tclearn.ledger.audit.finding import Finding
-from tclearn.ledger.audit.summary import OTHER_RESULTS, SUMMARY_FILE
+from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
-from tclearn.ledger.errors import BlobError
-from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.barrier import BARRIER_FILE
-from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE, BlobStore
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
-from tclearn.simulation.coalition.held_out import score_held_out
-from tclearn.simulation.coalition.learning.scorable import reported_score
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.coalition.workers import Workers
 from tclearn.simulation.engine.directory import TRACE_FILE
@@ -45,10 +38,9 @@ from tclearn.simulation.runs.writing.measuring import begin_summary, write_resul
 from tclearn.simulation.screening.result import Screening
 from tclearn.simulation.screening.trial import predict_screening
 
-from .differences import innocent_causes, simulation_causes
+from .differences import simulation_causes
 from .repetition import Repetition
 from .report import ReplayReportBuilder
-from .rounding import Gap, SetRounding, measure_rounding
 from .stated_values import Mismatch, compare_csv, compare_json, format_value
 
 _OF_THE_PROCESS: Final = ("started", "repeat", "environment", "sources", "signatures.provider")
@@ -68,45 +60,6 @@ _SKIPPED: Final = frozenset(
     }
 )
 """The entries of a run that have checks of their own, or only serve to resume it."""
-
-
-def check_test_score(
-    run: Path, ends: Collection[ChainState], inputs: RunInputs, tally: ReplayReportBuilder
-) -> None:
-    """Score the model at the stated head of the chain on T, and compare the stated score."""
-    stated = read_summary_or_unknown(run)
-    theirs = (stated.test_score or {}).get("coalition")
-    coalition = inputs.coalition
-    spec, test_set = coalition.plan.model, coalition.cohort.test_set
-    if theirs is None or not len(test_set):
-        return
-    end = next((each for each in ends if each.head.hex() == stated.chain_head), None)
-    if end is None:
-        # A false head among stated replicas is a finding of level L1.
-        if stated.chain_head is None or stated.replicas is None:
-            tally.leave(f"the score on T was not compared: {SUMMARY_FILE} names no replica's head")
-        return
-    if any(each.accepted_count > end.accepted_count for each in ends):
-        tally.limit(
-            f"The score on T refers to height {end.height}. Other replicas have later models."
-        )
-    try:
-        weights = from_bytes(spec, BlobStore(run / BLOBS_FOLDER).get(end.model.file))
-    except (BlobError, WeightsError):
-        return  # a finding of level L3
-    ours = score_held_out(coalition, weights).score_ppm
-    if ours == theirs:
-        tally.stated = f"the scores on T other than test_score.coalition, {OTHER_RESULTS}"
-        return
-    score = reported_score(spec.task, coalition.plan.thresholds.score)
-    measure = partial(measure_rounding, spec, weights, test_set, score)
-    both = f"{ours} millionths here, and {theirs} in {SUMMARY_FILE}"
-    if SetRounding(score, len(test_set), measure).grade(ours - theirs) is Gap.ROUNDING:
-        tally.limit(f"The score on T is equal only up to rounding: {both}.")
-    elif causes := innocent_causes(inputs):
-        tally.not_reproduced(f"the score on T, which is {both}", causes)
-    else:
-        tally.add(_make_finding(SUMMARY_FILE, Mismatch("test_score.coalition", ours, theirs)))
 
 
 def is_cut_short(stated: Summary) -> bool:
@@ -169,7 +122,7 @@ def report_mismatches(
         if causes := simulation_causes(inputs):
             tally.not_reproduced(f"{each.place} of {file}", causes)
         else:
-            tally.add(_make_finding(file, each))
+            tally.add(make_finding(file, each))
         return
     if rounded is not None:
         tally.limit(f"{file} is equal only up to the seventh digit, as in {rounded.place}.")
@@ -213,7 +166,8 @@ def _compare_file(ours: Path, theirs: Path) -> Iterator[Mismatch]:
         yield Mismatch("the SHA-256", sha256(expected).hex(), sha256(actual).hex())
 
 
-def _make_finding(file: str, mismatch: Mismatch) -> Finding:
+def make_finding(file: str, mismatch: Mismatch) -> Finding:
+    """The finding for a value of a file beside the ledger."""
     expected, found = format_value(mismatch.ours), format_value(mismatch.theirs)
     if file == PREDICTIONS_FILE:  # a report is passed on, and these values are a patient's
         expected, found = "as it is computed here", "another"

@@ -31,6 +31,12 @@ class Mismatch:
             return False
         return math.isclose(self.ours, self.theirs, rel_tol=_RELATIVE_ROUNDING)
 
+    def is_within(self, error: float) -> bool:
+        """Whether both are floats that differ by at most an absolute or a relative error."""
+        if not isinstance(self.ours, float) or not isinstance(self.theirs, float):
+            return False
+        return math.isclose(self.ours, self.theirs, rel_tol=error, abs_tol=error)
+
 
 def format_value(value: object) -> str:
     """A value for a finding: short, and without the control characters of an edited file."""
@@ -59,6 +65,8 @@ def _is_nan(value: object) -> bool:
 
 def compare_csv(ours: bytes, theirs: bytes) -> Iterator[Mismatch]:
     """Yield the cells in which two tables differ; line ends and quotes do not count."""
+    if ours == theirs:
+        return
     header = next(_read_rows(ours))
     pairs = zip_longest(_read_rows(ours), _read_rows(theirs))
     try:

@@ -92,8 +92,13 @@ def describe_uncompared(heights: Mapping[Uncompared, Set[int]]) -> Iterator[str]
     """Yield a sentence for each kind, which names all its heights."""
     for kind in Uncompared:
         if named := heights.get(kind):
-            unit = "height" if len(named) == 1 else "heights"
-            yield kind.value.format(f"{unit} {', '.join(_list_heights(named))}")
+            yield kind.value.format(name_heights(named))
+
+
+def name_heights(heights: Set[int]) -> str:
+    """Some heights in a sentence, such as "heights 2, 5"."""
+    unit = "height" if len(heights) == 1 else "heights"
+    return f"{unit} {', '.join(_list_heights(heights))}"
 
 
 def _list_heights(heights: Iterable[int]) -> Iterator[str]:

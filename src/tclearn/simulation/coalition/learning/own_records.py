@@ -131,11 +131,17 @@ class OwnRecords:
         number = state.round_count + 1
         records = self.records(state)
         salts = self.salts.round_salts(number, len(records))
+        if salts is None:
+            return None
+        return RecordList(number, records, salts, self.list_withdrawals(number))
+
+    def list_withdrawals(self, number: int) -> dict[str, int]:
+        """The patients without consent in a round, each with the first such round."""
         withdrawn: dict[str, int] = {}
         for each in (self.train.records, self.local.records, self.experts):
             if each is not None:
                 withdrawn |= each.withdrawals(number)
-        return None if salts is None else RecordList(number, records, salts, withdrawn)
+        return withdrawn
 
     def renew_salts(self, state: ChainState) -> SaltSecrets | None:
         """Move random secrets on to the next round, and return them if they have changed."""

@@ -70,25 +70,37 @@ def write_performance(
             )
     if scenario.keeps_blocks:
         scores = [replace(each, row_count=None) for each in scores]
-    columns = {**_identify_rows(cohort), **dict(prediction_columns(own, cohort, metrics[0]))}
     tables = {
-        SCORES_FILE: csv_text(_tabulate_scores(scores)),
-        PREDICTIONS_FILE: csv_text((columns, *zip(*columns.values(), strict=True))),
+        SCORES_FILE: csv_text(tabulate_scores(scores)),
+        PREDICTIONS_FILE: csv_text(tabulate_predictions(own, cohort, metrics[0])),
     }
     with directory.writing():
         for name, text in tables.items():
             write_private(directory.path / name, text.encode())
-    is_binary = any(metric.label is not None for metric in metrics)
-    positive = cohort.class_names[1] if is_binary else None
     return Performance(
-        positive=positive,
+        positive=name_positive_class(cohort, metrics),
         resamples=resamples,
         scores=tuple(scores),
         cut_off=None if own.cut_off is None else own.cut_off.probability,
     )
 
 
-def _tabulate_scores(scores: Sequence[SiteScore]) -> Iterator[Sequence[object]]:
+def name_positive_class(cohort: Cohort, metrics: Sequence[Metric]) -> str | None:
+    """The class that the sensitivity counts; None unless there are two."""
+    is_binary = any(metric.label is not None for metric in metrics)
+    return cohort.class_names[1] if is_binary else None
+
+
+def tabulate_predictions(
+    evaluation: Evaluation, cohort: Cohort, reported: Metric
+) -> Iterator[Sequence[object]]:
+    """Yield the heading and the rows of a model's predictions on T."""
+    columns = {**_identify_rows(cohort), **dict(prediction_columns(evaluation, cohort, reported))}
+    yield list(columns)
+    yield from zip(*columns.values(), strict=True)
+
+
+def tabulate_scores(scores: Sequence[SiteScore]) -> Iterator[Sequence[object]]:
     """Yield the heading and the rows of the scores: in millionths, and then as fractions."""
     in_millionths = [name for name in SCORE_COLUMNS if name.endswith("_score")]
     yield *SCORE_COLUMNS, *(f"{name}_fraction" for name in in_millionths)

@@ -29,6 +29,7 @@ from ...engine.directory import SCENARIO_FILE
 from ..stored.recorded import locate_run_data, read_run_scenario
 from ..stored.secret_file import read_secret
 from .commitments import find_changed_lists, find_differences
+from .genesis_check import describe_contradictions, find_contradictions
 from .private_inputs import PrivateInputs
 from .scenario_check import FIRST_FORMAT, IncomparableError, check_scenario
 
@@ -70,7 +71,8 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
     """Read the scenario of a run and rebuild its coalition; `data` is a moved data file.
 
     Raises:
-        IncomparableError: The scenario or the data are missing, unusable or changed.
+        IncomparableError: The scenario or the data are missing, unusable or changed, or the
+            genesis contradicts the scenario.
         ScenarioError: `data` is not the data set of the run.
     """
     state = chain.start(block, core_hash(block.core))
@@ -91,6 +93,7 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
         elif not unopened:  # the roots of the data depend on the private files
             differences.setdefault(each.code, f"{each}{private.suspects}")
     unopened += differences.values()
+    unopened += _check_rules(scenario, coalition.founded, block, has_same_inputs=not unopened)
     is_bound = private.secrets is None or genesis.format.keys_records
     return RunInputs(
         scenario=private.scenario,
@@ -102,6 +105,23 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
         other_sources=not written_by(block, here.sources),
         other_first_model=differences.get("MODEL_DIFFERS"),
     )
+
+
+def _check_rules(
+    scenario: Scenario, rebuilt: Genesis, block: Block, *, has_same_inputs: bool
+) -> list[str]:
+    """Return, in words, the differences of a genesis that other inputs may have caused.
+
+    Raises:
+        IncomparableError: The genesis contradicts the scenario. Recomputing under other rules than
+            the hospitals followed would blame honest ones.
+    """
+    contradictions = find_contradictions(scenario, rebuilt, block)
+    certain = [each for each in contradictions if has_same_inputs or not each.depends_on_inputs]
+    if certain:
+        reason = f"the genesis contradicts the {SCENARIO_FILE} that it commits to"
+        raise IncomparableError(reason, {SCENARIO_FILE: describe_contradictions(certain)})
+    return [str(describe_contradictions(contradictions))] if contradictions else []
 
 
 def _bootstrap(run: Path, private: PrivateInputs, genesis: Genesis) -> Coalition:

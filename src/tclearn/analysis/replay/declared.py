@@ -1,0 +1,114 @@
+"""Names the attacks, notices and faults that a scenario declares, and its ledger does not show.
+
+An honest run can have each of these gaps: an attack may change nothing, an attacker may never have
+its turn, and a hospital may find no cause for its notice. They are therefore remarks, which change
+no status. Source: docs/auditing.md, the ledger and its scenario.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from enum import Enum, auto
+from typing import Final
+
+from tclearn.config.faults import Poison
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names
+from tclearn.ledger.format.notice import Notice, QualityNotice
+from tclearn.simulation.coalition.governance.agenda import topic_of
+from tclearn.simulation.coalition.governance.topics import About, notice_topic
+from tclearn.simulation.runs.stored.walk import ChainStep
+
+from .trainers import Retrained
+from .uncompared import name_heights
+
+_NAMES_MAX: Final = 10
+
+
+class Showing(Enum):
+    """What a signed update shows of the attack that is declared for its round."""
+
+    ATTACK = auto()
+    """It equals the attack as it is repeated here."""
+    HONEST = auto()
+    """It equals honest training."""
+    UNKNOWN = auto()
+    """It equals neither, or the attack was not repeated."""
+
+
+_REMARKS: Final[Mapping[Showing, str]] = {
+    Showing.HONEST: (
+        "The declared attack of {} did not take effect at {}: its updates equal honest training."
+    ),
+    Showing.UNKNOWN: (
+        "The declared attack of {} was not reproduced at {}. It may have been weaker, or absent."
+    ),
+}
+
+
+class Declarations:
+    """Collects what the blocks of a run show of its scenario's faults and notices."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._scenario = scenario
+        self._attacks = [each for each in scenario.faults if isinstance(each, Poison)]
+        self._without_update = list(self._attacks)
+        self._updates: dict[tuple[NodeId, Showing], set[int]] = defaultdict(set)
+        self._notices: dict[About, set[int]] = defaultdict(set)
+        self._has_review = False
+
+    def add_block(self, step: ChainStep) -> None:
+        """Note the notice of a block, whether it was accepted or rejected."""
+        body = step.block.core.body
+        self._has_review |= isinstance(body, QualityNotice)
+        if isinstance(body, Notice) and (topic := notice_topic(body)) is not None:
+            self._notices[topic].add(step.after.height)
+
+    def add_update(
+        self, author: NodeId, round_number: int, height: int, retrained: Retrained
+    ) -> None:
+        """Note an update, if an attack is declared for its author and round."""
+        due = [e for e in self._attacks if e.hospital == author and e.active(round_number)]
+        if due:
+            self._updates[author, _classify(retrained)].add(height)
+            self._without_update = [each for each in self._without_update if each not in due]
+
+    def describe_gaps(self, *, is_simulated: bool) -> Iterator[str]:
+        """Yield a sentence for each gap. A repeated simulation has played all faults again."""
+        for (author, showing), heights in self._updates.items():
+            if showing is Showing.HONEST or (showing is Showing.UNKNOWN and not is_simulated):
+                yield _REMARKS[showing].format(author, name_heights(heights))
+        if attackers := _join(each.hospital for each in self._without_update):
+            yield (
+                f"No block has an update from the rounds of a declared attack of {attackers}. "
+                "Such updates were refused, or never sent."
+            )
+        if notices := _join(self._list_missing_notices()):
+            yield f"These declared notices are in no block: {notices}."
+        if self._scenario.review is not None and not self._has_review:
+            yield "The scenario declares reviews of data, but no block has one."
+        if not is_simulated and (faults := _join(self._list_other_faults())):
+            yield f"Whether these declared faults took place was not checked: {faults}."
+
+    def _list_missing_notices(self) -> Iterator[str]:
+        for topic, count in Counter(map(topic_of, self._scenario.notices)).items():
+            kind, author = topic
+            missing_count = count - len(self._notices[topic])
+            if missing_count > 0:
+                share = f" ({missing_count} of {count})" if count > 1 else ""
+                yield f"{kind} of {author}{share}"
+
+    def _list_other_faults(self) -> Iterator[str]:
+        for fault in self._scenario.faults:
+            if not isinstance(fault, Poison):
+                yield from [f"{fault.kind} of {each}" for each in fault.subjects] or [fault.kind]
+
+
+def _classify(retrained: Retrained) -> Showing:
+    if not retrained.is_equal:
+        return Showing.UNKNOWN
+    return Showing.ATTACK if retrained.is_attack else Showing.HONEST
+
+
+def _join(names: Iterable[str]) -> str:
+    return abbreviate_names(sorted(set(names), key=natural_sort_key), _NAMES_MAX)

@@ -1,0 +1,106 @@
+"""Level L5 for each hospital's own files: its register of withdrawals, its salts and secrets.
+
+Anybody who has the folder can change them, so a difference is about a file and names no signer. No
+finding quotes their content, which is private. Source: docs/records.md.
+"""
+
+from collections.abc import Iterator
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.format.data_blocks import salted_root
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.folder_names import owner_of, private_file
+from tclearn.ledger.storage.record_list import RECORDS_FILE, RecordList, read_record_list
+from tclearn.ledger.storage.salt_secrets import SALTS_FILE
+from tclearn.simulation.coalition.learning.salts import RandomSalts, Records
+
+from .recomputation import Recomputation
+
+
+class Registers:
+    """Compares the files in ``hospitals/`` with the data; a run without blocks of data has none."""
+
+    def __init__(self, work: Recomputation) -> None:
+        self._work = work
+        data = work.inputs.coalition.data
+        self._hospitals = {} if data is None else data.hospitals
+        # These are the secrets as they are stored: computing a missing root would replace them.
+        self._secrets = {} if data is None else data.secrets
+        self._lists = {node: _read_list(work, node) for node in self._hospitals}
+        self._opens_newest_root: dict[NodeId, bool] = {}
+
+    def find_records(self, node: NodeId, round_number: int) -> Records | None:
+        """The records that a hospital lists for a round; None if its list is of another."""
+        listed = self._lists.get(node)
+        return listed.records if listed and listed.round_number == round_number else None
+
+    def follow(self, replica: str, state: ChainState) -> None:
+        """Try a hospital's newest secret, once its own replica reaches the round of that secret."""
+        node = owner_of(replica)
+        secrets = self._secrets.get(node)
+        number = state.round_count + 1
+        if secrets is None or self._opens_newest_root.get(node):
+            return
+        if number == max(secrets.roots, default=None):
+            records = self._hospitals[node].records(state)
+            salts = RandomSalts(secrets).round_salts(number, len(records)) or b""
+            self._opens_newest_root[node] = salted_root(records, salts) == secrets.roots[number]
+
+    def conclude(self) -> None:
+        """Report the files that differ, after all blocks were followed."""
+        for node in self._hospitals:
+            for expected in self._compare_list(node):
+                _report(self._work, node, RECORDS_FILE, expected)
+        for node in self._secrets:
+            for expected in self._compare_secrets(node):
+                _report(self._work, node, SALTS_FILE, expected)
+        if untried := [node for node in self._secrets if node not in self._opens_newest_root]:
+            self._work.tally.limit(
+                f"The newest secret in {SALTS_FILE} was not compared at {', '.join(untried)}: "
+                "the hospital's replica does not reach its round."
+            )
+
+    def _compare_list(self, node: NodeId) -> Iterator[str]:
+        """Yield what a hospital's list of records lacks."""
+        own = self._hospitals[node]
+        listed = self._lists[node]
+        if listed is None:
+            return
+        number = listed.round_number
+        if listed.withdrawn != own.list_withdrawals(number):
+            yield "the register of withdrawals that the scenario gives"
+        if node in self._secrets:
+            if self._secrets[node].roots.get(number) != salted_root(listed.records, listed.salts):
+                yield f"the list that opens the root of its round in {SALTS_FILE}"
+        elif listed.salts != own.salts.round_salts(number, len(listed.records)):
+            yield "the salts that the seed gives for its round"
+
+    def _compare_secrets(self, node: NodeId) -> Iterator[str]:
+        """Yield what a hospital's secrets lack."""
+        # The genesis was rebuilt from the first hospital's copy of this secret.
+        if self._secrets[node].global_blocks != self._hospitals[node].global_set.salts.key:
+            yield "the secret of G that the genesis commits to"
+        if self._opens_newest_root.get(node) is False:
+            yield "a secret that opens its newest root"
+
+
+def _read_list(work: Recomputation, node: NodeId) -> RecordList | None:
+    name = private_file(work.run, node, RECORDS_FILE)
+    try:
+        return read_record_list(work.run / name)
+    except StoreError as error:
+        if (work.run / name).exists():  # a hospital without an update has none
+            work.tally.leave(f"{name} was not compared: {error}")
+        return None
+
+
+def _report(work: Recomputation, node: NodeId, name: str, expected: str) -> None:
+    file = private_file(work.run, node, name)
+    # Nothing here is rounded, so other libraries or kernels are no excuse.
+    if causes := [*work.inputs.unopened, *work.inputs.uncommitted]:
+        work.tally.not_reproduced(f"{expected}, in {file}", causes)
+    else:
+        found = "something else"
+        work.tally.add(Finding("RECORDS_DIFFER", "L5", None, None, file, None, expected, found))

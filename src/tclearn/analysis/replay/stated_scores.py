@@ -1,0 +1,224 @@
+"""Checks what a run states about its final model on T, without repeating the simulation.
+
+One pass over T gives every score by metric, class and site, and every prediction. Baselines would
+need training, and releases differ in their intervals, so those stay as stated. Source:
+docs/auditing.md, results beside the ledger.
+"""
+
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.fl.errors import WeightsError
+from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.performance import Evaluation, Metric, list_metrics
+from tclearn.fl.text import csv_text
+from tclearn.ledger.audit.summary import SUMMARY_FILE
+from tclearn.ledger.audit.target import BLOBS_FOLDER
+from tclearn.ledger.errors import BlobError
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, BlobStore
+from tclearn.ledger.storage.durability import read_regular
+from tclearn.simulation.coalition.evaluation import trigger_success
+from tclearn.simulation.coalition.held_out import HeldOutModel, score_held_out
+from tclearn.simulation.coalition.learning.scorable import reported_score
+from tclearn.simulation.runs.measurements.performance_files import (
+    group_by_site,
+    name_positive_class,
+    tabulate_predictions,
+    tabulate_scores,
+)
+from tclearn.simulation.runs.reading.inputs import RunInputs
+from tclearn.simulation.runs.summary import Summary, read_summary_or_unknown
+from tclearn.simulation.runs.summary_parts.performance import (
+    PREDICTIONS_FILE,
+    SCORE_COLUMNS,
+    SCORES_FILE,
+    Performance,
+)
+
+from .differences import innocent_causes
+from .report import ReplayReportBuilder
+from .rounding import Gap, SetRounding, measure_rounding
+from .stated_results import make_finding
+from .stated_values import Mismatch, compare_csv, compare_json, format_value
+
+_STILL_STATED: Final = (
+    "baselines, intervals, epsilon, invariants, the tables in metrics/, the trace, and all other "
+    "results beside the ledger, except the final model's scores and predictions on T"
+)
+_OUTPUT_ROUNDING: Final = 1e-4
+"""How far other kernels may move a prediction or the cut-off; a share of it, if it exceeds 1."""
+
+
+def check_test_scores(
+    run: Path, ends: Collection[ChainState], inputs: RunInputs, tally: ReplayReportBuilder
+) -> None:
+    """Evaluate the model at the stated head of the chain on T, and compare what the run states."""
+    stated = read_summary_or_unknown(run)
+    coalition = inputs.coalition
+    if not (stated.test_score or stated.test_recalls or stated.performance):
+        return
+    if not len(coalition.cohort.test_set):
+        tally.add(make_finding(SUMMARY_FILE, Mismatch("without T,", None, "scores on T")))
+        return
+    end = _find_stated_end(stated, ends, tally)
+    if end is None:
+        return
+    try:
+        file = BlobStore(run / BLOBS_FOLDER).get(end.model.file)
+        weights = from_bytes(coalition.plan.model, file)
+    except (BlobError, WeightsError):
+        return  # a finding of level L3
+    model = _FinalModel(inputs, tally, weights, score_held_out(coalition, weights))
+    model.report(SUMMARY_FILE, model.compare_summary(stated))
+    for name in (SCORES_FILE, PREDICTIONS_FILE):
+        try:
+            table = read_regular(run / name, BLOB_SIZE_MAX)
+        except OSError:
+            continue  # early releases wrote none, and a missing table states nothing
+        model.report(name, model.compare_table(name, table, stated.performance))
+    tally.stated = _STILL_STATED
+
+
+def _find_stated_end(
+    stated: Summary, ends: Collection[ChainState], tally: ReplayReportBuilder
+) -> ChainState | None:
+    end = next((each for each in ends if each.head.hex() == stated.chain_head), None)
+    if end is None:
+        # A false head among stated replicas is a finding of level L1.
+        if stated.chain_head is None or stated.replicas is None:
+            tally.leave(f"the score on T was not compared: {SUMMARY_FILE} names no replica's head")
+    elif any(each.accepted_count > end.accepted_count for each in ends):
+        tally.limit(
+            f"The score on T refers to height {end.height}. Other replicas have later models."
+        )
+    return end
+
+
+@dataclass(frozen=True, slots=True)
+class _FinalModel:
+    """The final model of a run. Its comparisons yield the differences that exceed rounding."""
+
+    inputs: RunInputs
+    tally: ReplayReportBuilder
+    weights: Weights
+    on_test: HeldOutModel
+
+    @property
+    def _reported(self) -> str:
+        plan = self.inputs.coalition.plan
+        return reported_score(plan.model.task, plan.thresholds.score)
+
+    def report(self, file: str, mismatches: Iterable[Mismatch]) -> None:
+        """Report the first difference of a file."""
+        first = next(iter(mismatches), None)
+        if first is None:
+            return
+        finding = make_finding(file, first)
+        if causes := innocent_causes(self.inputs):
+            what = f"{file}, with {finding.found} instead of {finding.expected}"
+            self.tally.not_reproduced(what, causes)
+        else:
+            self.tally.add(finding)
+
+    def compare_summary(self, stated: Summary) -> Iterator[Mismatch]:
+        """Compare each score that a summary states; earlier releases state fewer."""
+        coalition = self.inputs.coalition
+        rows = np.arange(len(coalition.cohort.test_set))
+        if stated.test_score is not None:
+            theirs = stated.test_score.get("coalition")
+            pair = Mismatch("test_score.coalition", self.on_test.score_ppm, theirs)
+            yield from self._beyond_rounding(pair, Metric(self._reported, self._reported), rows)
+        if stated.test_score_name is not None:
+            yield from compare_json("test_score_name", self._reported, stated.test_score_name)
+        labels = {name: label for label, name in enumerate(coalition.cohort.class_names)}
+        class_score = self._reported if coalition.plan.model.task.is_policy else "accuracy"
+        for name, recall in (stated.test_recalls or {}).items():
+            place = f"test_recalls.{name if name in labels else format_value(name)}"
+            pair = Mismatch(place, self.on_test.recalls.get(name), recall)
+            yield from self._beyond_rounding(
+                pair, Metric(name, class_score, labels.get(name)), rows
+            )
+        if stated.trigger_success is not None:
+            success = trigger_success(coalition, self.weights)
+            yield from compare_json("trigger_success", success, stated.trigger_success)
+        if stated.performance is not None:
+            yield from self._compare_performance(stated.performance, self.on_test.rows)
+
+    def _compare_performance(
+        self, stated: Performance, own: Evaluation | None
+    ) -> Iterator[Mismatch]:
+        if own is None:
+            yield Mismatch("performance", None, "scores of predictions")
+            return
+        coalition = self.inputs.coalition
+        listed = list_metrics(coalition.plan.model, self._reported, coalition.cohort.target_names)
+        metrics = {each.name: each for each in listed}
+        sites = dict(group_by_site(coalition.cohort))
+        positive = name_positive_class(coalition.cohort, listed)
+        yield from compare_json("performance.positive", positive, stated.positive)
+        for number, each in enumerate(stated.scores):
+            place = f"performance.scores.{number}"
+            if each.metric not in metrics or each.site not in sites:
+                yield Mismatch(place, None, f"{each.metric} on {each.site or 'T'}")
+                continue
+            metric = metrics[each.metric]
+            rows = sites[each.site]
+            if each.row_count is not None:
+                row_count = int(metric.select(own.samples, rows).sum())
+                yield from compare_json(f"{place}.row_count", row_count, each.row_count)
+            pair = Mismatch(f"{place}.score", own.score(metric, rows), each.score)
+            yield from self._beyond_rounding(pair, metric, rows)
+        if stated.cut_off is not None:
+            cut_off = None if own.cut_off is None else own.cut_off.probability
+            mismatches = compare_json("performance.cut_off", cut_off, stated.cut_off)
+            yield from self._beyond_last_digits(mismatches)
+
+    def compare_table(
+        self, name: str, table: bytes, stated: Performance | None
+    ) -> Iterator[Mismatch]:
+        """Compare the predictions with the model's, or the scores with those of the summary."""
+        if stated is None or self.on_test.rows is None:
+            self.tally.leave(f"{name} was not compared: {SUMMARY_FILE} has no scores by site")
+        elif name == SCORES_FILE:
+            # Release 0.3.0 did not repeat the scores as fractions.
+            width = None if b"_fraction" in table.partition(b"\n")[0] else len(SCORE_COLUMNS)
+            ours = csv_text(row[:width] for row in tabulate_scores(stated.scores))
+            yield from compare_csv(ours.encode(), table)
+        else:
+            metric = Metric(self._reported, self._reported)
+            cohort = self.inputs.coalition.cohort
+            ours = csv_text(tabulate_predictions(self.on_test.rows, cohort, metric))
+            yield from self._beyond_last_digits(compare_csv(ours.encode(), table))
+
+    def _beyond_rounding(
+        self, pair: Mismatch, metric: Metric, rows: NDArray[np.intp]
+    ) -> Iterator[Mismatch]:
+        """Yield two values of a metric on some rows of T, unless they are equal up to rounding."""
+        if pair.ours == pair.theirs:
+            return
+        if not isinstance(pair.ours, int) or not isinstance(pair.theirs, int):
+            yield pair
+            return
+        spec = self.inputs.coalition.plan.model
+        test_set = self.inputs.coalition.cohort.test_set
+        samples = test_set.take(rows[metric.select(test_set, rows)])
+        measure = partial(measure_rounding, spec, self.weights, samples, metric.score)
+        gap = SetRounding(metric.score, len(samples), measure).grade(pair.ours - pair.theirs)
+        if gap is Gap.ROUNDING:
+            self.tally.limit("Some scores on T are equal only up to rounding.")
+        else:
+            yield pair
+
+    def _beyond_last_digits(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
+        for each in mismatches:
+            if each.is_within(_OUTPUT_ROUNDING):
+                self.tally.limit("The predictions on T, or their cut-off, differ by rounding.")
+            else:
+                yield each
