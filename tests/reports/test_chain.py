@@ -109,7 +109,7 @@ def test_a_reader_follows_a_block_to_its_messages_and_steps_to_the_fork(browser,
         expect(said).to_contain_text("at 5.000 s: hospital-3 times out")
         assert page.evaluate("document.documentElement.scrollWidth") <= width
 
-        diagram.get_by_role("link", name="no candidate").click()
+        diagram.get_by_role("link", name="empty").click()
         expect(page.locator("#explorer article:visible")).to_contain_text("Height 1, branch 2")
         assert window.troubles == []
 
@@ -153,5 +153,5 @@ def test_names_of_replicas_stay_text(forked):
 
 
 def test_a_round_without_a_candidate_is_no_refused_model(forked, file):
-    assert "height 3: no candidate" in file.read_text("utf-8")
+    assert "height 3: empty" in file.read_text("utf-8")
     assert "refused" not in summarise_run(forked, ())

@@ -49,5 +49,7 @@ class Format:
     """Whether the data blocks of a run with differential privacy state no quality."""
     lists_submitted: bool = True
     """Whether a model that is built from single updates lists all that were submitted."""
+    counts_only_rounds: bool = True
+    """Whether the summary of a run counts as rejected only the blocks that end a round."""
     counts_rejected_ends: bool = False
     """Whether the summary of a run counts a rejected end of the ledger as a rejected round."""

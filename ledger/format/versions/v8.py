@@ -19,4 +19,4 @@ def _upgrade(core: Map) -> Map:
     return core
 
 
-FORMAT_8 = replace(FORMAT_9, number=8, as_now=_upgrade)
+FORMAT_8 = replace(FORMAT_9, number=8, as_now=_upgrade, counts_only_rounds=False)

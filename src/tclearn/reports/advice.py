@@ -1,7 +1,7 @@
 """The likely causes of a run that did not end as expected, and the settings to try.
 
-The causes are read from the scenario and from the run's verdicts. They are hints: nothing is run
-again to confirm them.
+The causes come from the run's accounts, so a fault that never acted explains nothing. The settings
+are hints: nothing is run again to confirm them.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,18 +15,23 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.selection import HOSPITALS_MIN
 from tclearn.config.units import format_duration
 from tclearn.consensus.quorums.sets import greatest_quorum
-from tclearn.consensus.statements import REASON_DEADLINE
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
-from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
+from tclearn.simulation.coalition.accounts import Accounts, Cause, LossAccount
+from tclearn.simulation.coalition.monitor.vetoes import BLOCKED, SPLIT
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.accounts import describe_loss
+
+from .accounts_part import find_acted_faults
 
 NAMES_MAX: Final = 6
 OUTAGE_US: Final = 10_000_000
 """The proposed length of an outage that the scenario never ends."""
+TIMEOUT_MIN_US: Final = 5_000_000
+"""The shortest timeout that is proposed; ten times a tiny one may still be too short."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +66,10 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
         if result.verdict == Status.HELD:
             why = f"the scenario expects {name} to be {result.expected}, but nothing broke it here"
             found.append(Advice(why, ()))
-        elif run.facts.reason == BLOCKED and name in (Invariant.TERMINATION, Invariant.LEARNING):
+        elif run.facts.reason in (BLOCKED, SPLIT) and name in (
+            Invariant.TERMINATION,
+            Invariant.LEARNING,
+        ):
             found += _explain_by_faults(run)  # no protocol or tolerance helps against a veto
         elif name == Invariant.TERMINATION:
             found += _explain_stop(run, origins)
@@ -80,13 +88,17 @@ def advise(run: RunResult, fault_origins: Sequence[int] | None = ()) -> list[Adv
 def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
     scenario = run.scenario
     if outages := [
-        *_missing_quorum(scenario, origins),
-        *_lasting_network_faults(scenario, origins),
+        *_missing_quorum(run, origins),
+        *_lasting_network_faults(run, origins),
     ]:
         return outages
     if run.status == Ending.TIME_LIMIT:
-        if (run.verdicts["reason"] == REASON_DEADLINE).mean() > 1 / 2:
-            return [_explain_missed_deadlines(scenario)]  # the end block misses them too
+        accounts = run.facts.accounts
+        losses = [] if accounts is None else accounts.losses
+        empty = [each for each in losses if each.cause is not Cause.REJECTED]
+        if accounts is not None and 2 * sum(each.slots for each in empty) > len(run.rounds):
+            # More time would only add more empty slots.
+            return _explain_loss(run, accounts, max(empty, key=lambda each: each.slots))
         why = "the simulated time ran out while hospitals were still at work"
         return [Advice(why, (f"time_limit={format_duration(10 * scenario.time_limit_us)}",))]
     if scenario.protocol.name == "majority":
@@ -95,9 +107,10 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
     return _explain_by_faults(run)
 
 
-def _missing_quorum(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advice]:
+def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
     """Yield advice if hospitals that stop for good leave a running one without a quorum."""
-    stops = {index: each for index, each in enumerate(scenario.faults) if each.stops}
+    scenario = run.scenario
+    stops = {index: each for index, each in find_acted_faults(run).items() if each.stops}
     stopped = {node for each in stops.values() for node in each.subjects}
     running = frozenset(scenario.founders) - stopped
     sets = declared_quorum_sets(scenario.protocol, scenario.founders)
@@ -115,8 +128,9 @@ def _missing_quorum(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advi
     yield Advice(why, tuple(dict.fromkeys(recoveries)))
 
 
-def _lasting_network_faults(scenario: Scenario, origins: Sequence[int]) -> Iterator[Advice]:
-    for index, fault in zip(origins, scenario.faults, strict=True):
+def _lasting_network_faults(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
+    for position, fault in find_acted_faults(run).items():
+        index = origins[position]
         match fault:
             case Partition(from_round=None, heal_us=None):
                 heal = f"faults.{index}.heal={format_duration(fault.start_us + OUTAGE_US)}"
@@ -129,6 +143,10 @@ def _lasting_network_faults(scenario: Scenario, origins: Sequence[int]) -> Itera
                 yield Advice(why, ())
             case _:
                 pass
+    yield from _lost_messages(run.scenario)
+
+
+def _lost_messages(scenario: Scenario) -> Iterator[Advice]:
     if scenario.network.loss_ppm and scenario.network.retransmit_us is None:
         yield Advice("lost messages are never sent again", ("network.retransmit=200 ms",))
 
@@ -146,42 +164,70 @@ def _explain_accepted_poison(run: RunResult) -> list[Advice]:
     if scenario.has_guide:
         why = "a guide bounds the poison and leaves it in the sum, so containment cannot hold"
         return [Advice(why, ("expect.containment=any",))]
-    if any(isinstance(each, Poison) and each.accepts for each in scenario.faults) or any(
+    faults = find_acted_faults(run).values()
+    if any(isinstance(each, Poison) and each.accepts for each in faults) or any(
         isinstance(each, Collude) or (isinstance(each, Bias) and each.verdict == "accept")
-        for each in scenario.faults
+        for each in faults
     ):
-        return [*_averaged_poison(scenario), *_explain_by_faults(run)]
+        return [*_averaged_poison(run), *_explain_by_faults(run)]
     why = (
         "a poisoned model passes if it lowers the scores by less than validation.epsilon_global"
         " and epsilon_local; tighter ones also reject more honest models"
     )
-    return [*_averaged_poison(scenario)] or [Advice(why, ())]
+    return [*_averaged_poison(run)] or [Advice(why, ())]
 
 
 def _explain_lost_rounds(run: RunResult) -> list[Advice]:
-    scenario = run.scenario
-    if averaged := [*_averaged_poison(scenario)]:
-        return averaged
-    reasons = run.verdicts.loc[~run.verdicts["accept"], "reason"].mode()
-    reason = reasons.iloc[0] if len(reasons) else ""
-    if reason in ("global-score", "local-score"):
-        key = f"validation.epsilon_{reason.removesuffix('-score')}"
-        why = f"most rejections say {reason}: candidates were poisoned, or {key} is too tight"
-        return [Advice(why, (f"{key}=auto",))]
-    if reason == REASON_DEADLINE:
-        return [_explain_missed_deadlines(scenario)]
-    return _explain_by_faults(run)
+    """Explain each cause of lost rounds, the costliest first."""
+    accounts = run.facts.accounts
+    if accounts is None:
+        return []
+    losses = (each for each in accounts.losses if each.rounds)
+    return [advice for loss in losses for advice in _explain_loss(run, accounts, loss)]
 
 
-def _explain_missed_deadlines(scenario: Scenario) -> Advice:
-    longer = format_duration(10 * scenario.protocol.proposal_timeout_us)
-    why = "most rejections say that no candidate came in time: its leader was absent or slow"
-    return Advice(why, (f"protocol.proposal_timeout={longer}",))
+def _explain_loss(run: RunResult, accounts: Accounts, loss: LossAccount) -> list[Advice]:
+    seen = describe_loss(loss)
+    match loss.cause:
+        case Cause.REJECTED | Cause.SPLIT_VERDICTS:
+            return _explain_rejections(run, accounts, loss)
+        case Cause.LATE_VERDICTS:
+            return _wait_longer(run, seen, "vote_timeout", accounts.vote_timeout_us)
+        case Cause.NO_KEYS | Cause.UNOPENED_SUM if faulty := _explain_by_faults(run):
+            return [Advice(seen, ()), *faulty]
+        case Cause.LATE_CANDIDATE | Cause.LATE_UPDATES | Cause.NO_KEYS | Cause.UNOPENED_SUM:
+            return _wait_longer(run, seen, "proposal_timeout", accounts.proposal_timeout_us)
+        case Cause.ABSENT_LEADER | Cause.TOO_FEW_FOR_RULE | Cause.TOO_FEW_FOR_SUM:
+            return [Advice(f"{seen}; more hospitals must take part", ())]
+        case Cause.NO_QUORUM | Cause.BYZANTINE_LEADER | Cause.NO_UPDATE | Cause.REFUSED_UPDATES:
+            return [Advice(seen, ())]
 
 
-def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
+def _wait_longer(run: RunResult, seen: str, key: str, timeout_us: int) -> list[Advice]:
+    longer = format_duration(max(10 * timeout_us, TIMEOUT_MIN_US))
+    return [*_lost_messages(run.scenario), Advice(seen, (f"protocol.{key}={longer}",))]
+
+
+def _explain_rejections(run: RunResult, accounts: Accounts, loss: LossAccount) -> list[Advice]:
+    seen = describe_loss(loss)
+    byzantine = {name for name, each in accounts.hospitals.items() if each.byzantine}
+    if not byzantine.issuperset(loss.hospitals):  # no tolerance changes the verdict of a liar
+        if averaged := [*_averaged_poison(run)]:
+            return averaged
+        if loss.detail in ("global-score", "local-score"):
+            key = f"validation.epsilon_{loss.detail.removesuffix('-score')}"
+            is_poisoned = any(isinstance(each, Poison) for each in find_acted_faults(run).values())
+            poison = "candidates were poisoned, or " if is_poisoned else ""
+            return [Advice(f"{seen}; {poison}{key} may be too tight", (f"{key}=auto",))]
+    return [Advice(seen, ()), *_explain_by_faults(run)]
+
+
+def _averaged_poison(run: RunResult) -> Iterator[Advice]:
     """Yield advice if a poisoner's update enters every average unchecked."""
-    poisoners = {each.hospital for each in scenario.faults if isinstance(each, Poison)}
+    scenario = run.scenario
+    poisoners = {
+        each.hospital for each in find_acted_faults(run).values() if isinstance(each, Poison)
+    }
     if not poisoners or scenario.training.scheme != "fedavg":
         return
     if scenario.admission is not None or scenario.selection is not None or scenario.has_guide:
@@ -205,7 +251,7 @@ def _averaged_poison(scenario: Scenario) -> Iterator[Advice]:
 
 
 def _explain_by_faults(run: RunResult) -> list[Advice]:
-    faulty = {node for each in run.scenario.faults for node in each.subjects}
+    faulty = {node for each in find_acted_faults(run).values() for node in each.subjects}
     if not faulty:
         return []
     why = (

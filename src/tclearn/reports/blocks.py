@@ -115,7 +115,7 @@ def block_look(stored: StoredBlock) -> BlockLook:
     """The sign, name and colour of a block; a rejected block without a model has its own."""
     core = stored.block.core
     if core.type is RecordType.REJECTED and core.body is None:
-        return BlockLook("○", "no candidate", "undecided")
+        return BlockLook("○", "empty", "undecided")
     if core.type is RecordType.REJECTED and not isinstance(core.body, ModelCandidate):
         return BlockLook("✕", "rejected proposal", "rejected")
     return _LOOKS.get(core.type, BlockLook("•", core.type.value, "global"))

@@ -15,12 +15,14 @@ from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.folder_names import find_folder
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.stored.walk import ChainStep, walk
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_parts.norm_proofs import read_norm_bound
 
-from .blocks import ReplicaBlocks
+from .blocks import ReplicaBlocks, read_blocks
 
 _Row = Mapping[str, Any]
 
@@ -32,7 +34,7 @@ class LedgerBackedRun(RunResult):
         facts = run.facts
         self._blocks: list[Block] = []
         end = None
-        for step in walk(run.path / LEDGER_FOLDER / replica.name):
+        for step in walk(run.path / LEDGER_FOLDER / _choose_correct(run, replica)):
             if isinstance(step, ChainStep):
                 self._blocks.append(step.block)
                 end = step.after
@@ -50,6 +52,23 @@ class LedgerBackedRun(RunResult):
         if name == "updates":
             return _overwrite(table, ["slot", "hospital"], [*_update_rows(blocks)])
         return table
+
+
+def _choose_correct(run: RunResult, reference: ReplicaBlocks) -> str:
+    """The folder of a correct hospital's replica with the blocks of the reference, if one exists.
+
+    The seals of a faulty hospital may hold verdicts that it never sent.
+    """
+    faulty = faulty_hospitals(run.scenario.faults)
+    correct = (each for each in run.scenario.hospitals if each not in faulty)
+    folders = [find_folder(run.path / LEDGER_FOLDER, each) for each in correct]
+    if any(folder.name == reference.name for folder in folders):
+        return reference.name
+    hashes = [each.core_hash for each in reference.blocks]
+    for folder in folders:
+        if [each.core_hash for each in read_blocks(folder)] == hashes:
+            return folder.name
+    return reference.name
 
 
 def _correct_summary(facts: Summary, blocks: Sequence[Block], end: ChainState) -> Summary:

@@ -221,7 +221,10 @@ def _rows(table: "pd.DataFrame") -> Iterable[Any]:
 
 
 def _name_block(row: Any) -> str:
-    return "no candidate" if row.type == "rejected" and not row.proposer else str(row.type)
+    if row.type != "rejected" or row.proposer:
+        return str(row.type)
+    cause = getattr(row, "cause", "")  # releases up to 0.5.0 recorded none
+    return f"empty: {cause}" if cause else "empty"
 
 
 def _whole(column: "pd.Series[int]") -> list[int | None]:
@@ -243,7 +246,7 @@ def _votes(run: RunResult) -> BarChart:
         "votes",
         "Verdicts per round",
         "The verdicts that each block records; a block may be decided before all have arrived. "
-        "If no candidate came in time, the verdicts say so.",
+        "An empty block has no verdict on a candidate.",
         ChartAxis("height", whole=True),
         ChartAxis("verdicts"),
         heights,

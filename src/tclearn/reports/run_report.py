@@ -24,6 +24,7 @@ from tclearn.simulation.runs.summary import FAILED, RUNNING
 from tclearn.simulation.runs.summary_text import measurement_rows as measurements
 from tclearn.simulation.runs.summary_text import secrecy_limit
 
+from .accounts_part import hospital_tables
 from .audit_part import audit_section
 from .audit_report import MEANINGS
 from .blocks import read_replica
@@ -164,6 +165,7 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
         "the test set T, which none sees.",
         (
             learning_table(run),
+            *hospital_tables(run),
             *_build_available_parts("Score and loss per round", lambda: learning_charts(run)),
             *_build_available_parts("The scores on T", lambda: score_charts(run)),
             *_build_available_parts("The curve on T", lambda: prediction_parts(run)),

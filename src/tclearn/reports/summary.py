@@ -5,13 +5,13 @@ from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 from tclearn.config.faults import Crash, Partition
-from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import join_names, percent, plural, seconds
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
+from .accounts_part import find_acted_faults
 from .blocks import read_rounds
 from .branches import ChainTree
 from .page_parts import mark_stated
@@ -35,7 +35,7 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
         return describe_ledger(tree, audit)
     stated = chain(_describe_violations(run), _describe_recalls(run), _describe_poisoning(run))
     events = chain(
-        map(mark_stated, stated), _describe_outages(run.scenario), _describe_decisions(run)
+        map(mark_stated, stated), map(mark_stated, _describe_outages(run)), _describe_decisions(run)
     )
     gain = map(mark_stated, _describe_gain(run))
     sentences = (f"{each}." for each in (*gain, *islice(events, 1)))
@@ -80,22 +80,23 @@ def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
         *_describe_violations(run),
         *_describe_recalls(run),
         *_describe_convictions(charged),
-        *_describe_outages(run.scenario),
+        *_describe_outages(run),
     ]
     poisoned = list(_describe_poisoning(run))
     return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
 
 
-def _describe_outages(scenario: Scenario) -> Iterator[str]:
-    """Yield sentences on the partitions and crashes of a scenario."""
-    for fault in scenario.faults:
+def _describe_outages(run: RunResult) -> Iterator[str]:
+    """Yield sentences on the partitions and crashes that took place."""
+    faults = find_acted_faults(run).values()
+    for fault in faults:
         if isinstance(fault, Partition) and fault.from_round is None:
             end = "on" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
             yield f"The network was partitioned from {seconds(fault.start_us)} {end}"
         elif isinstance(fault, Partition):
             last = "on" if fault.until_round is None else f"to round {fault.until_round}"
             yield f"The network was partitioned from round {fault.from_round} {last}"
-    crashed = dict.fromkeys(fault.hospital for fault in scenario.faults if isinstance(fault, Crash))
+    crashed = dict.fromkeys(fault.hospital for fault in faults if isinstance(fault, Crash))
     if crashed:
         yield f"{_name_or_count(list(crashed), 'hospital')} crashed"
 

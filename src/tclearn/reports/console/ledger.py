@@ -76,7 +76,7 @@ def log_output(replica: Path) -> Output:
 
 def _describe_content(row: dict[str, Any]) -> str:
     if row["type"] == "rejected" and not row["proposer"]:
-        return "no candidate"
+        return "empty"  # the ledger does not show whether a candidate came
     score = row["global_score"]
     return row["about"] or ("-" if score is None else f"G {percent(score)}")
 

@@ -26,6 +26,7 @@ from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_parts.accounts import describe_loss
 from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
@@ -83,8 +84,11 @@ def round_line(row: "RoundRow", scenario: Scenario) -> Text:
     verdicts += f": {', '.join(reasons)}" if reasons else ""
     score = "" if row.global_score is None else f"G {percent(row.global_score):>7}"
     what = row.about or score.ljust(_SCORE_WIDTH)
-    if row.is_empty:
-        what, verdicts = "no candidate", ", ".join(row.reject_reasons)
+    if row.is_empty and row.loss is not None:
+        what = "undecided" if row.loss.cause.had_candidate else "no candidate"
+        verdicts = describe_loss(row.loss)
+    elif row.late:
+        verdicts += f"; late: {abbreviate_names(row.late, _NAMES_MAX)}"
     if scenario.proof is not None and row.authors:
         what += f"  {proven_words(scenario.proof.norm_bound)}"
     if row.outranked:

@@ -26,6 +26,10 @@ from tclearn.config.faults.equivocation import false_reason
 from tclearn.consensus.messages import Validated
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.consensus.statements import (
+    Confirm,
+    Externalized,
+    Nominate,
+    Prepare,
     Statement,
 )
 from tclearn.crypto.digest import Digest
@@ -57,6 +61,8 @@ class Interposer:
     widenings: tuple[LongRandomness, ...] = ()
     round_of: Callable[[int], int] = int
     """The round of a slot; by default each slot is one."""
+    acted: Callable[[Fault], None] | None = None
+    """Tells an observer that a fault has changed a message."""
 
     def is_silent(self, slot: int) -> bool:
         """Whether it sends nothing in a slot."""
@@ -84,8 +90,16 @@ class Interposer:
         sent: Statement | None = statement
         for fault in self.rewriters:
             if sent is not None and fault.active(self.round_of(sent.slot)):
-                sent = fault.rewrite(sent, delivery)
+                given = sent
+                sent = fault.rewrite(given, delivery)
+                if self.acted is not None and (sent != given or self._claims_in(fault, given)):
+                    self.acted(fault)
         return sent
+
+    def _claims_in(self, fault: Fault, statement: Statement) -> bool:
+        """Whether the node itself has already put a fault's false quorum set into a statement."""
+        names_set = isinstance(statement, Nominate | Prepare | Confirm | Externalized)
+        return names_set and fault is self.slices and self.trusts is not None
 
     def outgoing_to(
         self, receivers: Sequence[str], statement: Statement, values: Sequence[Digest]
@@ -113,7 +127,10 @@ class Interposer:
 
     def adds_wrongly(self, slot: int) -> bool:
         """Whether it signs a false masked sum or decryption share in this slot."""
-        return any(each.active(self.round_of(slot)) for each in self.miscounts)
+        fault = next((each for each in self.miscounts if each.active(self.round_of(slot))), None)
+        if fault is not None and self.acted is not None:
+            self.acted(fault)
+        return fault is not None
 
     def widens_randomness(self, slot: int) -> bool:
         """Whether it commits to its update of this slot with too long randomness."""

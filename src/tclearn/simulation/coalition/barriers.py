@@ -58,6 +58,7 @@ def replay_to_monitors(
     highest = max(member.replica.state.height for _, member in hosts)
     for _ in range(highest):
         read = [(*each[:2], block) for each in replicas for block in islice(each[2], 1)]
+        before = dict(states)
         for instance, node, block in read:
             value, state = core_hash(block.core), states[instance]
             rounds.opened(state.height + 1, state.round_count + 1)
@@ -71,4 +72,5 @@ def replay_to_monitors(
             checker.appended(instance, block, block.core.time_us)
             if monitor.secrecy is not None:
                 monitor.secrecy.appended(block, block.core.time_us)
-            recorder.appended(block, block.core.time_us, states[instance].round_count)
+            after = states[instance]
+            recorder.appended(instance, block, before[instance], after, block.core.time_us)

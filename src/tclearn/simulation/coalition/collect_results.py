@@ -24,7 +24,6 @@ from .monitor.requests import judge_requests, list_open_requests
 from .monitor.run_monitor import RunMonitor
 from .monitor.tolerance import describe_weakenings
 from .monitor.traffic_meter import TrafficMeter
-from .monitor.vetoes import BLOCKED
 from .outcome import InstanceRow, Outcome, RoundRow, StageRow
 from .provisioning import announce_keys
 from .workers import Workers
@@ -52,6 +51,7 @@ def conclude(
 ) -> Outcome:
     """Assemble the outcome of a run; `awaited` are the instances whose end ends it."""
     recorder = monitor.recorder
+    recorder.flush()
     rounds = tuple(row for _, row in sorted(recorder.rounds.items()))
     reason = _explain_stop(end.ending, scenario, rounds, monitor)
     traffic = meter.traffic()
@@ -70,6 +70,8 @@ def conclude(
     model = replica.model
     sent = _sent_counts(hosts, monitor, end.ending)
     loss = privacy_loss(scenario, coalition.plan.privacy, coalition.cohort, sent, coalition.data)
+    updates = recorder.updates.rows()
+    instances = [row.instance for row in rows]
     return Outcome(
         scenario.name,
         scenario.seed,
@@ -77,7 +79,7 @@ def conclude(
         {invariant: Status(scenario.expected(invariant)) for invariant in Invariant},
         rounds,
         tuple(recorder.verdicts),
-        recorder.updates.rows(),
+        updates,
         rows,
         tuple(row for host, _ in hosts for row in _stage_rows(host, meter)),
         traffic,
@@ -96,6 +98,7 @@ def conclude(
         reason,
         end.signal,
         model,
+        recorder.accountant.accounts(instances, rounds, updates, trace.time_us),
         evaluate_on_test(
             scenario, coalition, model, author_count, workers, is_interrupted=end.signal is not None
         ),
@@ -183,8 +186,8 @@ def _explain_stop(
         case Ending.TIME_LIMIT:
             limit = format_duration(scenario.time_limit_us)
             return f"time limit of {limit} reached; no progress since {since}"
-        case Ending.STALLED if monitor.checker.vetoes.is_blocked:
-            return BLOCKED
+        case Ending.STALLED if monitor.recorder.vetoes.is_blocked:
+            return monitor.recorder.vetoes.reason
         case Ending.STALLED:
             return f"stalled: only retransmissions remained; no progress since {since}"
         case Ending.FINISHED | Ending.INTERRUPTED:

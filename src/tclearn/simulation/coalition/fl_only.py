@@ -31,6 +31,7 @@ from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, build_interposer
 from ..engine.findings import Ending, Invariant, Status
+from .accounts import ReceivedUpdates
 from .bootstrap import Coalition
 from .evaluation import evaluate_on_test
 from .hospital.validation import refusal_scores, validate_end
@@ -39,15 +40,16 @@ from .learning.candidates import list_submitted, make_candidate, model_candidate
 from .learning.hiding import Turn
 from .learning.participation import sample_authors
 from .learning.plan import RoundRules
-from .learning.privacy import budget_findings, privacy_loss
+from .learning.privacy import BUDGET_SPENT, budget_findings, privacy_loss
 from .learning.round_numbers import RoundNumbers
 from .learning.step_limit import refuse_long_step
 from .learning.sum_sizes import count_summed_min
 from .learning.trainer import TrainedUpdate
 from .learning.validator import Validator, stated_scores
+from .monitor.accountant import Accountant
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
-from .monitor.vetoes import BLOCKED
+from .monitor.vetoes import BLOCKED, VetoCounter
 from .outcome import Outcome
 from .provisioning import make_batch_training, make_trainer
 from .state.evidence_pool import EvidencePool
@@ -118,8 +120,11 @@ class _Run:
         self._first = min(honest, default="")
         awaited = honest & {self._first}  # its replica stands for those of all
         self.checker = InvariantChecker(genesis, honest, awaited, coalition.poisonings)
+        self.accountant = Accountant(scenario, scenario.faults, self._rounds.of, self._liars.keys())
         self.recorder = Recorder(
-            lambda body: coalition.plan.global_loss(self._proposed), len(coalition.nodes)
+            lambda body: coalition.plan.global_loss(self._proposed),
+            self.accountant,
+            VetoCounter(len(coalition.nodes)),
         )
         self._proposed = b""
         self._files: dict[ModelFile, bytes] = {}
@@ -129,7 +134,7 @@ class _Run:
     @property
     def is_over(self) -> bool:
         """Whether the chain has ended, or a blocking set keeps it from ending."""
-        return self.state.ended or self.checker.vetoes.is_blocked
+        return self.state.ended or self.recorder.vetoes.is_blocked
 
     def play(self) -> None:
         """Decide slot after slot, until the run is over."""
@@ -178,9 +183,11 @@ class _Run:
             authors = [each for each in authors if each == leader]
         else:
             authors = sorted(sample_authors(self._scenario, authors, slot))
+        awaited = frozenset(authors)
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
+        self._report_authors(slot, awaited, frozenset(authors))
         turn = Turn(self._scenario, state, slot)
         trained = [self._train(author, turn) for author in authors]
         shown = self._trainers[leader].choose_shown(turn, {each.node: each for each, _ in trained})
@@ -188,6 +195,7 @@ class _Run:
         plan = self._trainers[leader].data.plan
         built = build_model(plan, state, self.model, [update for update, _ in submitted])
         if not built.file or len(submitted) < count_summed_min(self._scenario, state):
+            self.accountant.abandoned(slot)
             late = Validated(slot, NO_CANDIDATE, accept=False, reason=REASON_DEADLINE, scores=())
             return None, dict.fromkeys(self._validators, late)
         candidate = make_candidate(plan, built.file)
@@ -203,6 +211,14 @@ class _Run:
         refused = tuple(refusal_scores(body).items())
         return body, dict(self._validate(slot, candidate_digest(body), candidate, refused))
 
+    def _report_authors(
+        self, slot: int, awaited: frozenset[NodeId], authors: frozenset[NodeId]
+    ) -> None:
+        for node in awaited - authors:
+            self.accountant.abstained(node, slot, BUDGET_SPENT)
+        updates = ReceivedUpdates(awaited=awaited, arrived=authors, valid=authors)
+        self.accountant.received(self.state.leader, slot, updates)
+
     def _train(self, author: NodeId, turn: Turn) -> tuple[TrainedUpdate, UpdateEntry]:
         """An author's update, clipped and rounded to a norm bound if there is one."""
         trainer = self._trainers[author]
@@ -216,7 +232,7 @@ class _Run:
         if rules.norm is not None:
             # The proof of a clipped update always verifies, so it cannot change the model.
             entry = replace(entry, proof=sha256(UNPROVEN))
-        self.recorder.updates.submitted(author, turn.slot, entry, update.origin)
+        self.recorder.submitted(author, turn.slot, entry, update.origin)
         return update, entry
 
     def _validate(
@@ -237,6 +253,7 @@ class _Run:
             core = absent_core(state, self._scenario.protocol.proposal_timeout_us)
         else:
             core = accepted_core(state, body, state.time_us + 1, leader)
+            self.accountant.proposed(leader, core.slot)
             answers = {
                 node: self._report_verdict(node, answer, leader) for node, answer in answers.items()
             }
@@ -264,15 +281,14 @@ class _Run:
             self._loop_states.follow(node, before, block.core, self.state)
         self.checker.said(self._first, Vote(block.core.slot, value))
         self.checker.appended(self._first, block, block.core.time_us)
-        row = self.recorder.appended(block, block.core.time_us, self.state.round_count)
+        for node in self._trainers:
+            self.recorder.appended(node, block, before, self.state, block.core.time_us)
+        self.recorder.flush()  # all hospitals may be Byzantine
+        row = self.recorder.rounds[self.state.height]
         if isinstance(block.core.body, ModelCandidate):
             for node, validator in self._validators.items():
                 self._validators[node] = validator.with_candidate(self._proposed)
-        if (
-            block.core.type is RecordType.ACCEPTED
-            and row is not None
-            and row.global_score is not None
-        ):
+        if block.core.type is RecordType.ACCEPTED and row.global_score is not None:
             self.model = self._proposed
             for node, validator in self._validators.items():
                 self._validators[node] = validator.with_accepted(self.model, row.global_score)
@@ -300,8 +316,9 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
     first, plan = coalition.first_model, coalition.plan
     first_score, first_loss = first.claim.global_score_ppm, plan.global_loss(first.file)
     loss = privacy_loss(scenario, plan.privacy, coalition.cohort, run.sent, coalition.data)
-    is_blocked = run.checker.vetoes.is_blocked
+    is_blocked = run.recorder.vetoes.is_blocked
     findings = run.checker.findings(still_running=is_blocked, why=f"{BLOCKED};")
+    updates = run.recorder.updates.rows()
     return Outcome(
         scenario=scenario.name,
         seed=scenario.seed,
@@ -309,7 +326,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         expected={name: Status(scenario.expected(name)) for name in Invariant},
         rounds=rounds,
         verdicts=tuple(run.recorder.verdicts),
-        updates=run.recorder.updates.rows(),
+        updates=updates,
         instances=(),
         stages=(),
         traffic={},
@@ -328,6 +345,7 @@ def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
         reason=BLOCKED if is_blocked else "",
         stopped_by=None,
         model=run.model,
+        accounts=run.accountant.accounts(scenario.hospitals, rounds, updates, 0),
         on_test=evaluate_on_test(scenario, coalition, run.model, len(last.authors) if last else 0),
         privacy_loss=loss,
     )

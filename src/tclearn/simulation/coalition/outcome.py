@@ -6,13 +6,13 @@ from dataclasses import dataclass, field
 from tclearn.crypto.digest import Digest
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.guide import GuidedStep
-from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.poisoner_search import Search
 from tclearn.ledger.wire import Purpose
 
 from ..engine.findings import Ending, Finding, Invariant, Status
 from ..engine.network import Traffic
 from ..engine.payload import Work
+from .accounts import Accounts, SlotLoss
 from .evaluation import HeldOutScores
 from .learning.privacy import PrivacyLoss
 from .learning.update_log import UpdateRow
@@ -20,7 +20,7 @@ from .learning.update_log import UpdateRow
 
 @dataclass(frozen=True, slots=True)
 class RoundRow:
-    """One height of the ledger, as the first hospital to record it did."""
+    """One height of the ledger, as the first correct hospital to record it did."""
 
     height: int
     """The height of the block, which is the number of its slot."""
@@ -50,16 +50,17 @@ class RoundRow:
     """The authors whose updates selection left out."""
     round_count: int = 0
     """The rounds of learning that have ended with it. Keys, collections and notices end none."""
+    ends_round: bool = False
+    """Whether a round of learning ends with it. Slots after the last round are no rounds."""
+    loss: SlotLoss | None = None
+    """Why the slot was lost; None if it was not."""
+    late: tuple[str, ...] = ()
+    """The hospitals whose update did not come in time."""
 
     @property
     def is_empty(self) -> bool:
-        """Whether the slot ended without a candidate."""
+        """Whether the block records no candidate."""
         return self.type is RecordType.REJECTED and not self.proposer
-
-    @property
-    def is_postponed_end(self) -> bool:
-        """Whether hospitals refused the end of the ledger because of a request."""
-        return not self.authors and not POSTPONING_REASONS.isdisjoint(self.reject_reasons)
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,6 +185,8 @@ class Outcome:
     """The signal that interrupted it."""
     model: bytes
     """The model accepted last."""
+    accounts: Accounts
+    """The causes of lost rounds, and the accounts of hospitals and faults."""
     on_test: HeldOutScores | None = None
     """The scores of the last accepted model on T; None without T."""
     privacy_loss: PrivacyLoss | None = None
@@ -203,13 +206,12 @@ class Outcome:
     @property
     def rejected_count(self) -> int:
         """Rounds whose candidate was rejected or never came."""
-        rejected = (row for row in self.rounds if row.type is RecordType.REJECTED and not row.about)
-        return sum(not row.is_postponed_end for row in rejected)
+        return sum(each.rounds for each in self.accounts.losses)
 
     @property
     def empty_count(self) -> int:
         """Those of them in which no candidate came."""
-        return sum(row.is_empty and not row.is_postponed_end for row in self.rounds)
+        return sum(each.rounds for each in self.accounts.losses if not each.cause.had_candidate)
 
     @property
     def as_expected(self) -> bool:

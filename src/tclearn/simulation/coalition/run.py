@@ -16,9 +16,10 @@ from tclearn.fl.training.loop_memory import LoopState
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.stores import Blobs
+from tclearn.ledger.wire import WireMessage
 
 from ..adversaries import expand_faults
-from ..engine.adversary_plugin import AdversaryPlugin
+from ..engine.adversary_plugin import AdversaryPlugin, find_adversary
 from ..engine.clock import Scheduler
 from ..engine.context import RunContext
 from ..engine.directory import BARRIER_STATE_FILE, LOOP_STATE_FILE, RunStore
@@ -38,6 +39,7 @@ from .hospital.hospital import Hospital
 from .learning.plan import TrainingPlan
 from .learning.round_numbers import RoundNumbers
 from .loop_state_files import load_states, save_states
+from .monitor.accountant import Accountant
 from .monitor.checker import InvariantChecker
 from .monitor.outages import Outages
 from .monitor.recorder import Recorder
@@ -45,6 +47,7 @@ from .monitor.run_monitor import Progress, RunMonitor
 from .monitor.secrecy import make_secrecy_checker
 from .monitor.stall import StallDetector
 from .monitor.traffic_meter import TrafficMeter
+from .monitor.vetoes import VetoCounter
 from .outcome import Outcome
 from .provisioning import announce_keys, make_batch_training, make_private_context
 from .state.shared import RunSegment, SharedContext
@@ -91,7 +94,6 @@ def simulate(
     """
     if scenario.seals_files:
         directory.encrypt(files_key(coalition))
-    scenario = extend_timeouts(expand_faults(scenario), coalition)
     run = _Simulation(scenario, coalition, directory, progress, follower, barrier, workers)
     hear = None if follower is None else follower.traced
     kept_bytes = None if barrier is None else barrier.trace_bytes
@@ -124,6 +126,8 @@ class _Simulation:
         barrier: Barrier | None,
         workers: Workers,
     ) -> None:
+        self._declared_faults = scenario.faults
+        scenario = extend_timeouts(expand_faults(scenario), coalition)
         self._scenario = scenario
         self._coalition = coalition
         self._directory = directory
@@ -133,7 +137,7 @@ class _Simulation:
         self._batch = make_batch_training(scenario, coalition, self._rounds, workers)
         self._restarts = Restarts(coalition.genesis, coalition.witness_keys)
         self._verifier = Verifier(coalition.launch_id, self._restarts.nonce_of)
-        self._plan = plan = _make_run_plan(scenario, coalition, self._rounds)
+        self._plan = plan = _make_run_plan(scenario, coalition)
         self._clock = SimpyClock(0 if barrier is None else barrier.time_us)
         network = open_network(self._clock, reseed_links(plan.links, barrier))
         self._meter = TrafficMeter(
@@ -149,25 +153,33 @@ class _Simulation:
         scenario, coalition, plan = self._scenario, self._coalition, self._plan
         outages = Outages(scenario.faults, scenario.network.gst_us)
         loss_of = partial(_loss_on_g, coalition.plan, self._directory.models)
+        without_quorum = plan.correct - plan.awaited
+        accountant = Accountant(
+            scenario, self._declared_faults, self._rounds.of, plan.lying, without_quorum
+        )
+        vetoes = VetoCounter(len(scenario.founders), plan.settled_us)
         return RunMonitor(
             clock=self._clock,
             stall=StallDetector(self._clock, plan, self._meter.worst_loss),
             checker=InvariantChecker(
-                coalition.genesis, plan.honest, plan.awaited, coalition.poisonings, outages
+                coalition.genesis,
+                plan.honest,
+                plan.awaited,
+                coalition.poisonings,
+                outages,
+                without_quorum,
             ),
-            recorder=Recorder(loss_of, len(scenario.founders)),
+            recorder=Recorder(loss_of, accountant, vetoes, progress),
             waiting=set(self._awaited),
-            progress=progress,
             directory=self._directory,
             segment=self._segment,
             secrecy=make_secrecy_checker(scenario, coalition, self._directory.models),
         )
 
-    def _overhear(self, sender: str, receivers: tuple[str, ...], message: object) -> None:
+    def _overhear(self, sender: str, receivers: tuple[str, ...], message: WireMessage) -> None:
         if self._follower is not None:
             self._follower.sent(sender, receivers, message)
-        if self._monitor.secrecy is not None:
-            self._monitor.secrecy.heard(message, self._clock.now_us)
+        self._monitor.sent(sender, receivers, message)
 
     def open_hosts(self, trace: TraceWriter, ledgers: ExitStack) -> None:
         """Make every instance, with files that `ledgers` closes."""
@@ -181,7 +193,7 @@ class _Simulation:
             loses_messages=self._plan.loses_messages,
         )
         shared = self._make_shared_context(trace)
-        for config in self._plan.configs:
+        for config in map(self._connect_faults, self._plan.configs):
             private = make_private_context(
                 scenario, coalition, config.instance, self._batch, self._directory
             )
@@ -189,6 +201,13 @@ class _Simulation:
             ledgers.callback(hospital.stop)
             host = Host(config, context, hospital, partial(self._new_node, config, hospital))
             self._hosts.append((host, hospital))
+
+    def _connect_faults(self, config: InstanceConfig) -> InstanceConfig:
+        """Let an instance's faults follow the rounds of this run, and report to its monitor."""
+        if config.interposer is None:
+            return config
+        interposer = replace(config.interposer, round_of=self._rounds.of, acted=self._monitor.acted)
+        return replace(config, interposer=interposer)
 
     def _make_shared_context(self, trace: TraceWriter) -> SharedContext:
         scenario, coalition, clock = self._scenario, self._coalition, self._clock
@@ -245,8 +264,13 @@ class _Simulation:
 
     def _held(self, hospital: NodeId, _: int, held: bool) -> None:
         """A released hospital still counts as Byzantine: its signatures are on the ledger."""
-        if held:
-            self._monitor.corrupted(hospital)
+        if not held:
+            return
+        self._monitor.corrupted(hospital)
+        # The adversary chooses its hospitals, so its faults act together.
+        _plugin, faults = find_adversary(self._declared_faults) or (None, ())
+        for fault in faults:
+            self._monitor.acted(fault)
 
     def play(self, trace: TraceWriter, stopped: Stopped) -> StopReason:
         """Run from barrier to barrier until the run ends."""
@@ -254,7 +278,7 @@ class _Simulation:
         while end.ending is Ending.FINISHED and is_over(self._segment, self._hosts, self._awaited):
             self._pass_barrier(trace)
             end = _run(self._clock, self._monitor, self._scenario, stopped)
-        if self._monitor.checker.vetoes.is_blocked:
+        if self._monitor.recorder.vetoes.is_blocked:
             return end
         waits = self._plan.loses_messages or any(host.waits for host, _ in self._hosts)
         if end.ending is Ending.STALLED and not waits:
@@ -274,7 +298,7 @@ class _Simulation:
             states = self._newest_loop_states()
             everybody = {each: states.get(each, {}) for each in self._scenario.instances}
             save_states(self._directory, BARRIER_STATE_FILE.format(barrier.height), everybody)
-        self._directory.keep_updates(barrier.height, self._monitor.recorder.updates.take_unsaved())
+        self._directory.keep_updates(barrier.height, self._monitor.recorder.take_unsaved())
         self._directory.keep_barrier(barrier)
         self._meter.switch_to(open_network(self._clock, reseed_links(self._plan.links, barrier)))
         self._segment.advance()
@@ -298,10 +322,10 @@ class _Simulation:
                 self._batch.states.restore(host.instance, state.head, states)
 
     def restore_updates(self, barrier: Barrier) -> None:
-        """Give the observer the updates before a barrier, so that its counts cover all rounds."""
+        """Give the observer what it saw before a barrier, so that its accounts cover all rounds."""
         every = self._scenario.ledger.barrier_every
         for height in range(every, barrier.height + 1, every) if every else ():
-            self._monitor.recorder.updates.restore(self._directory.read_updates(height))
+            self._monitor.recorder.restore(self._directory.read_updates(height))
 
     def outcome(self, trace: TraceWriter, end: StopReason) -> Outcome:
         """The result, without hospitals whose request to join was still open at the end."""
@@ -329,7 +353,7 @@ class _Simulation:
         return add_governance(outcome, self._scenario, self._coalition, self._hosts, correct)
 
 
-def _make_run_plan(scenario: Scenario, coalition: Coalition, rounds: RoundNumbers) -> RunPlan:
+def _make_run_plan(scenario: Scenario, coalition: Coalition) -> RunPlan:
     plan = plan_run(
         scenario.hospitals,
         scenario.instances,
@@ -341,13 +365,7 @@ def _make_run_plan(scenario: Scenario, coalition: Coalition, rounds: RoundNumber
     if plan.adversary is not None and scenario.ledger.barrier_every is not None:
         path = ("ledger", "barrier_every")
         raise MisfitError(path, "an adversary's state cannot be resumed; remove it")
-    configs = (
-        each
-        if each.interposer is None
-        else replace(each, interposer=replace(each.interposer, round_of=rounds.of))
-        for each in plan.configs
-    )
-    return replace(plan, configs=tuple(configs))
+    return plan
 
 
 @dataclass(frozen=True, slots=True)
@@ -376,7 +394,7 @@ def _run(
     limit_us = scenario.time_limit_us
     signal: int | None = None
     done = stalled = False
-    vetoes = monitor.checker.vetoes
+    vetoes = monitor.recorder.vetoes
 
     def interrupted(next_us: int) -> bool:
         nonlocal limit_us, signal, done, stalled

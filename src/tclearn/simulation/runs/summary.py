@@ -19,11 +19,13 @@ from tclearn.fl.row_counts import RowCounts
 from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
 
+from ..coalition.accounts import Accounts
 from ..engine.findings import Status
 from ..screening.result import Screening
 from .errors import ReportError
 from .measurements import lazy
 from .summary_parts import held_out, rounds
+from .summary_parts.accounts import loss_rows
 from .summary_parts.cheats import Cheats, cheat_rows
 from .summary_parts.defences import (
     SearchResult,
@@ -131,6 +133,8 @@ class Summary:
     """Rounds whose candidate was rejected or never came."""
     without_candidate: int | None = None
     """Those of them in which none came; releases up to 0.2.0 did not count them."""
+    accounts: Accounts | None = None
+    """Why rounds were lost, and what each hospital and fault did; not in releases up to 0.5.0."""
     dimensions: Dimensions | None = None
     """The sizes of the data and of the model."""
     proofs: NormProofs | None = None
@@ -239,6 +243,7 @@ PARTS: Final[tuple[SummaryPart[Any] | Callable[[Summary], Lines], ...]] = (
     lambda facts: rounds.model_rows(
         facts.accepted, facts.rejected, facts.without_candidate, facts.global_score
     ),
+    SummaryPart("accounts", lambda run: run.outcome.accounts, loss_rows),
     SummaryPart("outages", rounds.measure_outages, rounds.outage_rows),
     SummaryPart("unscored", describe=rounds.unscored_rows),  # known before the first round
     SummaryPart("proofs", measure_proofs),

@@ -395,6 +395,7 @@ class Hospital:
 
     def _append(self, block: Block, files: Sequence[bytes]) -> Effects:
         """Append a block that the node has decided, or that a peer has sent and proven."""
+        before = self.replica.state
         self._incarnation.append(block, files)
         value = self.replica.state.head
         if self._current is not None:
@@ -404,10 +405,7 @@ class Hospital:
         self._incarnation.note(
             "append", height=core.height, type=core.type.value, core=short(value)
         )
-        round_count = self.replica.state.round_count
-        self._shared.observer.appended(
-            self._config.instance, block, self._shared.now(), round_count
-        )
+        self._shared.observer.appended(self._config.instance, block, before, self.replica.state)
         # What the block has decided need not be proposed again.
         self._incarnation.evidence.settle(block)
         self._notices.settle(block)

@@ -16,6 +16,7 @@ from tclearn.ledger.poisoner_search import SearchStage
 from tclearn.ledger.selection import has_enough_authors
 
 from ...engine.payload import Compute, Effects, Post, Wait, Work
+from ..accounts import ReceivedUpdates
 from ..aggregation.base import Aggregation, Contribution
 from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
@@ -24,6 +25,7 @@ from ..aggregation.masked import MaskedAggregation
 from ..governance.agenda import Agenda
 from ..learning.building import building_us
 from ..learning.participation import sample_authors
+from ..learning.privacy import BUDGET_SPENT
 from ..state.memory import Training
 from ..state.slot import Slot
 from ..wire.handlers import handles
@@ -58,6 +60,10 @@ class TrainingRound:
         self._own: Pending[Contribution] | None = None
         """This hospital's update, while it is being proven."""
         self._received: dict[NodeId, Contribution] = {}
+        self._awaited: Set[NodeId] = frozenset()
+        """The hospitals whose turn it is to send an update."""
+        self._arrived: set[NodeId] = set()
+        """The hospitals whose update has arrived, valid or not."""
         self._collected: Sequence[Contribution] = ()
         """The updates that had arrived when the leader began to aggregate."""
         self._awaited_count = 0
@@ -76,7 +82,8 @@ class TrainingRound:
             if resumed:
                 slot.proposed = True
                 return resumed
-        self._awaited_count = len(self._authors(slot.number))
+        self._awaited = self._authors(slot.number) if self._averages else {slot.leader}
+        self._awaited_count = len(self._awaited)
         if slot.node in slot.state.excluded:
             return ()  # it leads only if all are excluded, and then only to end the ledger
         may_contribute = self.aggregation.has_keys and slot.state.search.admits(slot.node)
@@ -162,7 +169,7 @@ class TrainingRound:
             self._has_waited = True
             return self._aggregate()
         if key == _RANKED:
-            return self.aggregation.aggregate(self._collected)
+            return self._build(self._collected)
         return self.aggregation.due(key)
 
     def _authors(self, number: int) -> Set[NodeId]:
@@ -190,7 +197,7 @@ class TrainingRound:
         # The budget is charged before the next check, because abstaining also reveals something.
         is_within_budget = slot.mine.trainer.charge(slot.mine.budget, slot.number, update)
         if not is_within_budget:
-            return self._abstain("privacy budget spent")
+            return self._abstain(BUDGET_SPENT)
         if not slot.prover.can_prove(update):
             return self._abstain("the update goes against the gradient on G")
         self._own, cost = self.aggregation.begin_contribution(update)
@@ -202,6 +209,7 @@ class TrainingRound:
         """Send no update; a leader still collects those of the others."""
         slot = self._slot
         slot.mine.note("abstain", slot=slot.number, reason=reason)
+        slot.observer.abstained(slot.config.instance, slot.number, reason)
         return self._wait() if slot.leads and self._averages else ()
 
     def _submit(self, own: Contribution) -> Effects:
@@ -215,6 +223,7 @@ class TrainingRound:
 
     @handles(UpdateMessage)
     def _receive(self, _: str, message: UpdateMessage) -> Effects:
+        self._arrived.add(message.entry.author)
         check_update(self._slot, message)
         contribution = self.aggregation.check(message)
         # Two signed updates for one slot are evidence against their author.
@@ -245,6 +254,7 @@ class TrainingRound:
         slot = self._slot
         if slot.proposed or self._is_held:
             return ()
+        self._report_updates()
         if not has_enough_authors(slot.state, self._received.keys()):
             return ()  # the others still wait, so a late update can save the round
         slot.proposed = True
@@ -253,6 +263,20 @@ class TrainingRound:
             return ()
         needed_us = building_us(slot.plan, slot.costs, len(parts), len(slot.plan.global_set))
         if not needed_us:
-            return self.aggregation.aggregate(parts)
+            return self._build(parts)
         self._collected = parts
         return (Compute({Work.VALIDATE: needed_us}, _RANKED, slot.number),)
+
+    def _build(self, parts: Sequence[Contribution]) -> Effects:
+        effects = self.aggregation.aggregate(parts)
+        if not effects:
+            self._slot.observer.abandoned(self._slot.number)
+        return effects
+
+    def _report_updates(self) -> None:
+        slot = self._slot
+        valid = frozenset(self._received)
+        updates = ReceivedUpdates(
+            awaited=frozenset(self._awaited), arrived=valid | self._arrived, valid=valid
+        )
+        slot.observer.received(slot.config.instance, slot.number, updates)

@@ -69,6 +69,14 @@ class LocalData:
         return self._committed is not None
 
     @property
+    def lacks_consent(self) -> bool:
+        """Whether its training set has records whose consent was withdrawn."""
+        if self._committed is None or self._own.respects_consent:
+            return False
+        records, state = self._committed
+        return len(self._share.train) > len(records.share(state).train)
+
+    @property
     def train_count(self) -> int:
         """Samples it trains on, as others see it in the weight and the timing of its update."""
         if self._committed is None:

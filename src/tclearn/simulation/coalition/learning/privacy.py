@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from typing import Final
 
 import numpy as np
 
@@ -22,6 +23,9 @@ from tclearn.ledger.format.data_blocks import rounded_count
 from ...engine.findings import Finding, Invariant, Status
 from .committed_data import CommittedData
 from .norms import Norm
+
+BUDGET_SPENT: Final = "privacy budget spent"
+"""The reason of a hospital that may send no more updates."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -107,6 +107,7 @@ class Trainer:
             statistics_norm=l2_norm(delta[statistics_mask(spec)]) if has_statistics else None,
             rounding_error=rounding_error,
             diverged=trained.diverged,
+            lacks_consent=data.lacks_consent,
             kept_share=trained.shortening.kept_share,
             whole_loss=trained.shortening.whole_loss_ppm,
             is_whole_harmful=trained.shortening.exceeds(tolerances=1),

@@ -3,14 +3,14 @@
 Only the observer uses it. It is not part of any message, trace or ledger.
 """
 
-import json
+from collections.abc import Iterable
 from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum, unique
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -38,6 +38,8 @@ class Origin:
     """The distance of the integers from the clipped update, as a share of its norm."""
     diverged: bool = False
     """Whether its training gave values that are not finite."""
+    lacks_consent: bool = False
+    """Whether it was trained on records whose consent was withdrawn."""
     kept_share: float = 1.0
     """The share of the trained update's length that its author kept for the step limit."""
     whole_loss: int | None = None
@@ -111,28 +113,21 @@ class UpdateLog:
                 if entry.author in body.outranked:
                     self._outcomes[slot, _identify(entry)] = UpdateOutcome.OUTRANKED
 
-    def take_unsaved(self) -> bytes:
-        """Encode the updates since the last call, for `restore`; the ledger has their outcomes."""
+    def take_unsaved(self) -> list[Any]:
+        """The updates since the last call, as JSON values; the ledger has their outcomes."""
         saved = []
         for slot, instance in sorted(self._unsaved):
             entry, origin = self._submitted[slot, instance]
             refused_by = sorted(self._refused.get((slot, entry), ()))
             saved.append((slot, instance, entry, asdict(origin), refused_by))
         self._unsaved.clear()
-        return json.dumps(saved).encode()
+        return saved
 
-    def restore(self, content: bytes) -> None:
-        """Add the updates that `take_unsaved` has encoded.
-
-        Raises:
-            StoreError: The content is damaged.
-        """
-        try:
-            for slot, instance, entry, origin, refused_by in json.loads(content):
-                self._submitted[int(slot), str(instance)] = entry, Origin(**origin)
-                self._refused[slot, entry] = set(refused_by)
-        except (ValueError, TypeError, RecursionError):
-            raise StoreError("the updates that were saved at a barrier are damaged") from None
+    def restore(self, saved: Iterable[Any]) -> None:
+        """Add the updates that `take_unsaved` has returned."""
+        for slot, instance, entry, origin, refused_by in saved:
+            self._submitted[int(slot), str(instance)] = entry, Origin(**origin)
+            self._refused[slot, entry] = set(refused_by)
 
     def rows(self) -> tuple[UpdateRow, ...]:
         """One row per update, by round and name."""

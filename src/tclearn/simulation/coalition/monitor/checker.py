@@ -5,7 +5,7 @@
 | agreement | no two honest hospitals put different blocks at one height |
 | validity | every outcome is one that some honest hospital voted for and itself judged so |
 | chain | every honest replica is one unbroken chain |
-| termination | every correct hospital reaches the end record in time |
+| termination | every correct hospital with a quorum of correct ones reaches the end in time |
 | containment | no accepted model contains an update that was poisoned |
 | accountability | no honest hospital is convicted, or quarantined or suspended without cause |
 | learning | few rounds in a row are lost: see `lost_rounds` |
@@ -30,6 +30,7 @@ from tclearn.consensus.quorums.sets import is_v_blocking
 from tclearn.consensus.statements import Growing, Proposal, Statement, Verdict, values_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import abbreviate_names
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction, Evidence, ForkEvidence, check_evidence
@@ -47,11 +48,12 @@ from ..learning.poisoning import Poisoning
 from .defences import DefenceLog
 from .lost_rounds import LostRounds
 from .outages import Outages
-from .vetoes import VetoCounter
 
 _AT_REST = "no events remain"
 _VOTED_ONCE = " (majority has no second vote, so a split vote is never resolved)"
 """That protocol does not promise termination: ADR 0003."""
+
+_NAMES_MAX = 6
 
 _FORGET_EVERY = 32
 """Blocks between two clean-ups, which keep the memory of a long run flat."""
@@ -78,14 +80,17 @@ class InvariantChecker:
         correct: Set[str],
         poisonings: Mapping[NodeId, tuple[Poisoning, ...]],
         outages: Outages | None = None,
+        without_quorum: Set[str] = frozenset(),
     ) -> None:
         """Watch from the genesis block on.
 
         `honest` instances follow the protocol; `correct` ones also run to the end, and no fault can
         stop them. `outages` says when hospitals are down or cut off; by default never.
+        The instances `without_quorum` would be correct, but depend on faulty ones.
         """
         self._honest = honest
         self._correct = correct
+        self._without_quorum = without_quorum
         self._poisonings = poisonings
         self._blameless = {NodeId(hospital_of(each)) for each in honest} - poisonings.keys()
         self._externalized: dict[int, tuple[Digest, str]] = {}
@@ -94,8 +99,6 @@ class InvariantChecker:
         self._lost_rounds = LostRounds(first, outages or Outages())
         self.defences = DefenceLog(first)
         """The course of the adaptive bound and the search."""
-        self.vetoes = VetoCounter(len(first.members.nodes))
-        """Says whether Byzantine hospitals keep the ledger from ending."""
         self.genesis = genesis
         """The first block of every replica."""
         once = first.genesis.protocol == "majority"
@@ -160,7 +163,6 @@ class InvariantChecker:
 
     def appended(self, instance: str, block: Block, time_us: int) -> None:
         """Check a block that a hospital appended to its replica."""
-        self.vetoes.appended(block, self._honest)
         if instance not in self._honest:
             return
         self._check_agreement(instance, block, time_us)
@@ -219,13 +221,27 @@ class InvariantChecker:
     def _termination(self, why: str | None) -> Finding:
         late = sorted(each for each in self._correct if not self._chains[each].ended)
         if not late:
-            return Finding(Status.HELD, "every correct hospital reached the end block")
+            return Finding(Status.HELD, self._describe_end())
         first = late[0]
         where = f"{first} stopped at height {self._chains[first].height}"
         others = f", and {len(late) - 1} more" if len(late) > 1 else ""
         if why is not None:
             return Finding(Status.UNDECIDED, f"{why} {where}{others}")
         return Finding(Status.VIOLATED, f"{self._at_rest}, and {where}{others}")
+
+    def _describe_end(self) -> str:
+        """Say who reached the end block, once all correct hospitals with a quorum have."""
+        stranded = [
+            f"{each} (at height {self._chains[each].height})"
+            for each in sorted(self._without_quorum & self._honest, key=natural_sort_key)
+            if not self._chains[each].ended
+        ]
+        if not stranded:
+            return "every correct hospital reached the end block"
+        return (
+            "the hospitals with a quorum of correct ones reached the end block; without one,"
+            f" FBA promises nothing to {abbreviate_names(stranded, _NAMES_MAX)}"
+        )
 
     def _check_agreement(self, instance: str, block: Block, time_us: int) -> None:
         actual = core_hash(block.core)

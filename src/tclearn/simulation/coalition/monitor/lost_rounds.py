@@ -9,11 +9,11 @@ if too few authors were left for a rule that compares updates.
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.recall import POSTPONING_REASONS
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
 from ...engine.findings import Finding, Status
+from .causes import ends_round
 from .outages import Outages
 from .tolerance import count_tolerated_failures
 
@@ -26,7 +26,7 @@ class LostRounds:
         self._outages = outages
         self._tolerated: dict[int, int] = {}
         self._streak = self._longest = self._lost = self._excused = 0
-        self._is_end_delayed = False
+        self._round_count = 0
         self._violation: tuple[str, int] | None = None
 
     def appended(self, block: Block, after: ChainState, time_us: int) -> None:
@@ -35,12 +35,9 @@ class LostRounds:
         if core.prev != before.head:
             return
         self._state = after
-        if before.round_count >= before.genesis.round_count:
-            # While requests delay the end, a faulty leader's turn may come again and again.
-            reasons = {each.reason for each in block.seal.verdicts}
-            self._is_end_delayed |= core.body is not None or bool(reasons & POSTPONING_REASONS)
-        if after.round_count == before.round_count or self._is_end_delayed:
+        if not ends_round(before, after):
             return
+        self._round_count += 1
         if core.type is RecordType.ACCEPTED:
             self._streak = 0
             return
@@ -66,7 +63,7 @@ class LostRounds:
 
     def finding(self) -> Finding:
         """The verdict on the rounds so far."""
-        reason = f"{self._lost} of {plural(self._state.round_count, 'round')} lost"
+        reason = f"{self._lost} of {plural(self._round_count, 'round')} lost"
         if self._excused:
             reason += f" ({self._excused} during outages, not counted)"
         if self._longest:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from tclearn.config.faults import Crash, Delay, Fault, Firewall, Partition
+from tclearn.config.faults import Crash, Delay, Fault, Firewall, Partition, Silence
 from tclearn.config.units import format_duration
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
@@ -39,17 +39,33 @@ class Outages:
         self, node: NodeId, sets: QuorumSets, number: int, start_us: int, end_us: int
     ) -> bool:
         """Whether a hospital, member or not, had timely links with a quorum throughout a slot."""
-        lost: set[str] = set()
-        for fault in self._faults_during(number, start_us, end_us):
-            if isinstance(fault, Crash | Delay):
-                lost.add(fault.hospital)
-            elif isinstance(fault, Firewall):
-                lost |= set(fault.receivers if node in fault.senders else ()) - {node}
-                lost |= set(fault.senders if node in fault.receivers else ()) - {node}
-            elif isinstance(fault, Partition) and any(node in each for each in fault.groups):
-                lost.update(*(each for each in fault.groups if node not in each))
+        during = self._faults_during(number, start_us, end_us)
+        lost = {each.hospital for each in during if isinstance(each, Crash | Delay)}
+        lost |= self.find_cut_off(node, number, start_us, end_us)
         is_timely = node not in lost and start_us >= (self.gst_us or 0)
         return is_timely and bool(greatest_quorum(sets.keys() - lost, sets))
+
+    def list_silences(self) -> dict[str, int]:
+        """The first round in which each silent hospital sends nothing."""
+        return {each.hospital: each.from_round for each in self.faults if isinstance(each, Silence)}
+
+    def find_absent(self, number: int, start_us: int, end_us: int) -> set[NodeId]:
+        """The hospitals that were silent in a slot, or down during some of it."""
+        during = self._faults_during(number, start_us, end_us)
+        down = {each.hospital for each in during if isinstance(each, Crash)}
+        silent = {NodeId(name) for name, first in self.list_silences().items() if first <= number}
+        return down | silent
+
+    def find_cut_off(self, node: NodeId, number: int, start_us: int, end_us: int) -> set[NodeId]:
+        """The hospitals whose link to or from a node was blocked during some of a slot."""
+        lost: set[str] = set()
+        for fault in self._faults_during(number, start_us, end_us):
+            if isinstance(fault, Firewall):
+                lost.update(fault.receivers if node in fault.senders else ())
+                lost.update(fault.senders if node in fault.receivers else ())
+            elif isinstance(fault, Partition) and any(node in each for each in fault.groups):
+                lost.update(*(each for each in fault.groups if node not in each))
+        return set(map(NodeId, lost)) - {node}
 
     def describe(self, last_round: int, end_us: int) -> Iterator[str]:
         """Yield a sentence for each crash and partition that began before a run ended."""

@@ -1,28 +1,47 @@
 """Collects the rows of the result tables during a run."""
 
+import json
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Final
 
 from tclearn.consensus.statements import Statement, Verdict
+from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
-from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate
+from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.notice import Action, MembershipNotice, Notice, summary
+from tclearn.ledger.format.notice import Notice, summary
+from tclearn.ledger.state import ChainState
 
-from ..learning.update_log import UpdateLog
+from ..learning.update_log import Origin, UpdateLog
 from ..outcome import RoundRow, VerdictRow
+from .accountant import Accountant
+from .causes import ends_round
+from .vetoes import VetoCounter
+
+_WAITING_MAX: Final = 8
+"""The most heights that wait for a correct replica; all of those may be cut off for good."""
 
 
 class Recorder:
     """Collects the rows of a run's tables."""
 
     def __init__(
-        self, loss_of: Callable[[ModelCandidate], float | None], member_count: int
+        self,
+        loss_of: Callable[[ModelCandidate], float | None],
+        accountant: Accountant,
+        vetoes: VetoCounter,
+        progress: Callable[[RoundRow], None] = lambda _: None,
     ) -> None:
-        """Take the observer's measure of loss on G, and the number of founders."""
-        self._member_count = member_count
+        """Take the observer's measure of loss on G; `progress` gets each new row of a block."""
         self._loss_of = loss_of
+        self._progress = progress
+        self.accountant = accountant
+        self.vetoes = vetoes
         self.rounds: dict[int, RoundRow] = {}
-        """By height, as first recorded."""
+        """By height, as the first correct hospital recorded it."""
+        self._waiting: dict[int, tuple[Block, ChainState, ChainState, int]] = {}
+        """By height, the arguments of `_add_row` for blocks that only faulty hospitals have."""
         self.verdicts: list[VerdictRow] = []
         """In the order given."""
         self.updates = UpdateLog()
@@ -31,7 +50,8 @@ class Recorder:
         self._suspicions: dict[str, set[str]] = {}
 
     def said(self, instance: str, statement: Statement, time_us: int) -> None:
-        """Keep a verdict."""
+        """Keep a verdict, and pass every statement on to the accounts."""
+        self.accountant.said(instance, statement)
         match statement:
             case Verdict():
                 scores = dict(statement.scores)
@@ -48,19 +68,62 @@ class Recorder:
             case _:
                 pass  # only verdicts have a table
 
-    def appended(self, block: Block, time_us: int, round_count: int) -> RoundRow | None:
-        """Keep a block and the rounds so far; its row, if it is the first at its height."""
+    def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
+        """Keep an update."""
+        self.updates.submitted(instance, slot, entry, origin)
+        self.accountant.submitted(instance, slot, origin)
+
+    def appended(
+        self, instance: str, block: Block, before: ChainState, after: ChainState, time_us: int
+    ) -> None:
+        """Keep a block, if it is the first that a correct hospital has at its height."""
+        self.accountant.reached(instance, after, time_us)
         height = block.core.height
         if height in self.rounds:
-            return None
+            return
+        if self.accountant.is_correct(instance, height):
+            self._add_row(block, before, after, time_us)
+            return
+        # The seal of a faulty hospital may hold a verdict that it never sent.
+        self._waiting.setdefault(height, (block, before, after, time_us))
+        self.flush(kept_count=_WAITING_MAX)
+
+    def flush(self, kept_count: int = 0) -> None:
+        """Make rows of the blocks that only faulty hospitals have, except the newest ones."""
+        while len(self._waiting) > kept_count:
+            self._add_row(*self._waiting[min(self._waiting)])
+
+    def _add_row(self, block: Block, before: ChainState, after: ChainState, time_us: int) -> None:
+        self._waiting.pop(after.height, None)
+        is_replayed = self.accountant.is_settled(after.height)
         body = block.core.body
-        loss = self._loss_of(body) if isinstance(body, ModelCandidate) else None
+        global_loss = self._loss_of(body) if isinstance(body, ModelCandidate) else None
         self.updates.recorded(block)
-        row = _round_row(block, loss, time_us, self._member_count, round_count)
-        self.rounds[height] = row
-        if block.core.type is RecordType.MEMBERSHIP and isinstance(body, MembershipNotice):
-            self._member_count += _MORE.get(body.action, 0)
-        return row
+        loss, late = self.accountant.settle(block, before, after, time_us)
+        row = _round_row(block, global_loss, time_us, len(before.members.nodes), after.round_count)
+        row = replace(row, ends_round=ends_round(before, after), loss=loss, late=late)
+        self.rounds[row.height] = row
+        self.vetoes.recorded(row, self.accountant.byzantine)
+        if not is_replayed:
+            self._progress(row)
+
+    def take_unsaved(self) -> bytes:
+        """Encode what was observed since the last barrier, and is in no ledger."""
+        saved = {"updates": self.updates.take_unsaved(), "accounts": self.accountant.take_unsaved()}
+        return json.dumps(saved).encode()
+
+    def restore(self, content: bytes) -> None:
+        """Add what `take_unsaved` has encoded.
+
+        Raises:
+            StoreError: The content is damaged.
+        """
+        try:
+            saved = json.loads(content)
+            self.updates.restore(saved["updates"])
+            self.accountant.restore(saved["accounts"])
+        except (ValueError, TypeError, KeyError, OverflowError, RecursionError):
+            raise StoreError("the updates that were saved at a barrier are damaged") from None
 
     def accuse(self, node: str, lie: str) -> None:
         """Record a violation once, however many hospitals have seen it."""
@@ -79,9 +142,6 @@ class Recorder:
     def accused(self) -> Mapping[str, int]:
         """The number of proven violations, by node, sorted."""
         return {node: len(lies) for node, lies in sorted(self._lies.items())}
-
-
-_MORE = {Action.JOIN: 1, Action.LEAVE: -1}
 
 
 def _subject_of(block: Block) -> str:

@@ -1,9 +1,9 @@
-"""Passes the events of hospitals to the checkers, the recorder and the progress display."""
+"""Passes the events of hospitals to the checkers, the recorder and the accounts."""
 
-from collections.abc import Callable, Set
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Sequence, Set
+from dataclasses import dataclass
 
-from tclearn.config.faults import hospital_of
+from tclearn.config.faults import Fault, hospital_of
 from tclearn.consensus.statements import Statement, kind_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
@@ -17,19 +17,24 @@ from tclearn.ledger.evidence.verify import (
 )
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.wire import WireMessage
 
 from ...engine.directory import RunStore
 from ...engine.simpy_clock import SimpyClock
+from ..accounts import ReceivedUpdates
 from ..learning.update_log import Origin
 from ..outcome import RoundRow
 from ..state.shared import RunSegment
 from .checker import InvariantChecker
+from .fault_log import Occasion
 from .recorder import Recorder
 from .secrecy import SecrecyChecker
 from .stall import StallDetector
 
 Progress = Callable[[RoundRow], None]
-"""Called when a height is recorded for the first time."""
+"""Called once for each height, when it has its row."""
 
 
 @dataclass(slots=True)
@@ -42,7 +47,6 @@ class RunMonitor:
     recorder: Recorder
     waiting: set[str]
     """Correct instances that have not ended; where none is correct, all that have not."""
-    progress: Progress
     directory: RunStore
     segment: RunSegment
     secrecy: SecrecyChecker | None
@@ -56,7 +60,21 @@ class RunMonitor:
     def corrupted(self, hospital: NodeId) -> None:
         """Stop waiting for a hospital that an adversary has corrupted."""
         self.checker.corrupted(hospital)
+        self.recorder.accountant.byzantine.add(hospital)
         self.waiting = {each for each in self.waiting if hospital_of(each) != hospital}
+
+    def acted(self, fault: Fault) -> None:
+        """A fault changed what its hospital sends."""
+        self.recorder.accountant.faults.acted(fault)
+
+    def sent(self, sender: str, receivers: Sequence[str], message: WireMessage) -> None:
+        """An instance handed a message to the network."""
+        faults = self.recorder.accountant.faults
+        faults.sent(sender, receivers, message.slot, self.clock.now_us)
+        if self.secrecy is not None:
+            self.secrecy.heard(message, self.clock.now_us)
+            if isinstance(message, AnswerMessage):
+                faults.note(Occasion.COLLUSION, sender, message.slot)
 
     def externalized(self, instance: str, slot: int, value: Digest) -> None:
         """A node decided."""
@@ -73,19 +91,30 @@ class RunMonitor:
         self.stall.interrupt()
         if self.secrecy is not None and origin.integers is not None:
             self.secrecy.submitted(slot, entry, origin.integers)
-        self.recorder.updates.submitted(instance, slot, entry, replace(origin, integers=None))
+        self.recorder.submitted(instance, slot, entry, origin)
 
-    def appended(self, instance: str, block: Block, time_us: int, round_count: int) -> None:
+    def abstained(self, instance: str, slot: int, reason: str) -> None:
+        """A hospital chose to send no update."""
+        self.recorder.accountant.abstained(instance, slot, reason)
+
+    def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
+        """A leader stopped waiting for updates. If they are too few, it reports each later one."""
+        self.recorder.accountant.received(leader, slot, updates)
+
+    def abandoned(self, slot: int) -> None:
+        """A leader found that nothing follows from its updates."""
+        self.recorder.accountant.abandoned(slot)
+
+    def appended(self, instance: str, block: Block, before: ChainState, after: ChainState) -> None:
         """A hospital put a block on its replica."""
+        time_us = self.clock.now_us
         self.stall.interrupt()
         self.checker.appended(instance, block, time_us)
         if self.secrecy is not None:
             self.secrecy.appended(block, time_us)
         if block.core.type is RecordType.END or block.core.height == self.segment.until:
             self.waiting.discard(instance)
-        row = self.recorder.appended(block, time_us, round_count)
-        if row is not None:
-            self.progress(row)
+        self.recorder.appended(instance, block, before, after, time_us)
 
     def excluded(self, node: NodeId) -> None:
         """A node signed two statements that only the protocol's own rule forbids."""

@@ -1,53 +1,55 @@
-"""Detects that Byzantine hospitals keep a ledger from ending.
+"""Detects that verdicts keep a ledger from ending.
 
-A rejected model uses up a round, but a rejected end or notice is proposed again. A blocking set
-that rejects everything would therefore make a run append blocks for ever.
+A lost model uses up a round, but an end or a notice is proposed again. A blocking set that rejects
+everything would therefore make a run append blocks for ever. So would a single rejecter without
+which the running hospitals are no quorum, because the verdicts then stay split.
 """
 
 from collections.abc import Set
 from typing import Final
 
-from tclearn.config.faults import hospital_of
-from tclearn.ledger.format.block import Block, RecordType
-from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.ledger.format.collection import CollectionCandidate
-from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.format.recall import POSTPONING_REASONS
+
+from ..accounts import Cause
+from ..outcome import RoundRow
 
 VETOES_PER_FOUNDER: Final = 3
 """The run stops after so many vetoes in a row per founder, so that every leader has tried."""
 BLOCKED: Final = "stalled: Byzantine hospitals reject every proposal"
-"""The reason that such a run gives for stopping."""
+"""The reason that a run gives for stopping if its last proposal was rejected."""
+SPLIT: Final = "stalled: the verdicts on every proposal are split"
+"""The reason that a run gives for stopping if its last proposal was not decided."""
 
 
 class VetoCounter:
-    """Counts the latest ends and notices in a row that Byzantine hospitals alone have rejected."""
+    """Counts the latest ends and notices in a row that liars rejected, or that split the vote."""
 
-    def __init__(self, founder_count: int) -> None:
+    def __init__(self, founder_count: int, settled_us: int = 0) -> None:
+        """Count split verdicts from `settled_us` on: before it, a hospital may still return."""
         self._limit = VETOES_PER_FOUNDER * founder_count
-        self._height = 0
+        self._settled_us = settled_us
         self._count = 0
+        self.reason = BLOCKED
+        """Why the run stops, once it `is_blocked`."""
 
     @property
     def is_blocked(self) -> bool:
         """Whether so many proposals in a row were vetoed that the run should stop."""
         return self._count >= self._limit
 
-    def appended(self, block: Block, honest: Set[str]) -> None:
-        """Take in a block of any replica; `honest` are the instances that follow the protocol."""
-        if block.core.height <= self._height:
-            return
-        self._height = block.core.height
-        if _is_veto(block, honest):
+    def recorded(self, row: RoundRow, byzantine: Set[str]) -> None:
+        """Take in the row of the next height."""
+        if reason := self._name_veto(row, byzantine):
             self._count += 1
-        elif block.core.body is not None:  # the slot of a silent leader is no progress
+            self.reason = reason
+        elif row.ends_round or not row.is_empty:  # an absent leader's slot is no progress
             self._count = 0
 
-
-def _is_veto(block: Block, honest: Set[str]) -> bool:
-    ends_round = isinstance(
-        block.core.body, ModelCandidate | CollectionCandidate | EpochCandidate | None
-    )
-    if ends_round or block.core.type is not RecordType.REJECTED:
-        return False
-    rejecting = {verdict.node for verdict in block.seal.verdicts if not verdict.accept}
-    return rejecting.isdisjoint(map(hospital_of, honest))
+    def _name_veto(self, row: RoundRow, byzantine: Set[str]) -> str | None:
+        loss = row.loss
+        if loss is None or row.ends_round:
+            return None
+        if loss.cause is Cause.REJECTED and byzantine >= set(loss.hospitals):
+            return BLOCKED
+        may_pass_later = row.decided_us < self._settled_us or loss.detail in POSTPONING_REASONS
+        return SPLIT if loss.cause is Cause.SPLIT_VERDICTS and not may_pass_later else None

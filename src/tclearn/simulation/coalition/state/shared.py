@@ -13,10 +13,12 @@ from tclearn.fl.attack import Target
 from tclearn.ledger.evidence.verify import Evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import UpdateEntry
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.recent_blobs import RecentFiles
 
 from ...engine.resume_point import Barrier
 from ...engine.trace import TraceListener
+from ..accounts import ReceivedUpdates
 from ..costs import CostProfile
 from ..learning.plan import TrainingPlan
 from ..learning.round_numbers import RoundNumbers
@@ -35,8 +37,17 @@ class Observer(Protocol):
     def submitted(self, instance: str, slot: int, entry: UpdateEntry, origin: Origin) -> None:
         """A hospital signed an update of its own."""
 
-    def appended(self, instance: str, block: Block, time_us: int, round_count: int) -> None:
-        """A hospital put a block on its replica, which now has `round_count` rounds."""
+    def abstained(self, instance: str, slot: int, reason: str) -> None:
+        """A hospital chose to send no update."""
+
+    def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
+        """A leader stopped waiting for updates. If they are too few, it reports each later one."""
+
+    def abandoned(self, slot: int) -> None:
+        """A leader found that nothing follows from its updates."""
+
+    def appended(self, instance: str, block: Block, before: ChainState, after: ChainState) -> None:
+        """A hospital put a block on its replica."""
 
     def accused(self, instance: str, evidence: Evidence) -> None:
         """A hospital holds evidence that convicts a node by its own signature."""

@@ -21,6 +21,9 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
         "reject_reasons": "text",
         "voter_count": "whole",
         "decided_us": "whole",
+        "round_number": "whole",
+        "cause": "text",
+        "late": "text",
     },
     "verdicts": {
         "slot": "whole",
@@ -72,5 +75,5 @@ COLUMNS: Final[Mapping[str, Mapping[str, Kind]]] = {
     },
 }
 """Column to kind, by table; in the order in which they are written."""
-LATER_COLUMNS: Final = frozenset({"kept_share", "whole_loss"})
+LATER_COLUMNS: Final = frozenset({"round_number", "cause", "late", "kept_share", "whole_loss"})
 """The columns that the runs of some releases lack."""

@@ -24,6 +24,9 @@ _VALUES: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     "rounds": {
         "type": lambda row: row.type.value,
         "authors": lambda row: " ".join(row.authors),
+        "round_number": lambda row: row.round_count if row.ends_round else None,
+        "cause": lambda row: "" if row.loss is None else row.loss.cause.value,
+        "late": lambda row: " ".join(row.late),
         "reject_count": lambda row: sum(row.reject_reasons.values()),
         "reject_reasons": lambda row: " ".join(
             f"{reason}:{count}" for reason, count in row.reject_reasons.items()

@@ -1,0 +1,33 @@
+"""A run's accounts in its reports: the faults that acted, and what each hospital contributed."""
+
+from collections.abc import Iterator
+
+from tclearn.config.faults import Fault
+from tclearn.formatting.parts import Table
+from tclearn.simulation.runs.reading.results import RunResult
+
+
+def find_acted_faults(run: RunResult) -> dict[int, Fault]:
+    """The faults that acted, by their index; all of them in a run without accounts."""
+    accounts = () if run.facts.accounts is None else run.facts.accounts.faults
+    idle = {index for index, each in enumerate(accounts) if not each.acted}
+    return {index: each for index, each in enumerate(run.scenario.faults) if index not in idle}
+
+
+def hospital_tables(run: RunResult) -> Iterator[Table]:
+    """Yield the table of the hospitals' accounts, if the run has them."""
+    accounts = run.facts.accounts
+    if accounts is None:
+        return
+    rows = tuple(
+        (name, str(each.made), str(each.used), f"{each.late} of {each.due}", str(each.height))
+        for name, each in accounts.hospitals.items()
+    )
+    yield Table(
+        ("hospital", "updates made", "used", "late", "height"),
+        rows,
+        key="hospital-accounts",
+        title="What each hospital contributed",
+        about="An update is used if it is part of an accepted model, and late if its round could "
+        "not wait for it. The height is that of the hospital's last block.",
+    )

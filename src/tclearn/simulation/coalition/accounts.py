@@ -1,0 +1,144 @@
+"""The monitor's accounts of a run as values: its lost rounds, its hospitals and its faults.
+
+They are stored under `accounts` in ``run.json``, so this module loads no heavy library.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum, unique
+from typing import Final
+
+from tclearn.crypto.keys.identity import NodeId
+
+
+@unique
+class Cause(StrEnum):
+    """The observed reason why a slot was lost; `words` describes each."""
+
+    REJECTED = "rejected"
+    SPLIT_VERDICTS = "split-verdicts"
+    LATE_VERDICTS = "late-verdicts"
+    ABSENT_LEADER = "absent-leader"
+    NO_QUORUM = "no-quorum"
+    BYZANTINE_LEADER = "byzantine-leader"
+    LATE_CANDIDATE = "late-candidate"
+    LATE_UPDATES = "late-updates"
+    TOO_FEW_FOR_RULE = "too-few-for-rule"
+    TOO_FEW_FOR_SUM = "too-few-for-sum"
+    NO_UPDATE = "no-update"
+    REFUSED_UPDATES = "refused-updates"
+    NO_KEYS = "no-keys"
+    UNOPENED_SUM = "unopened-sum"
+
+    @property
+    def words(self) -> str:
+        """The cause as a clause."""
+        return _WORDS[self]
+
+    @property
+    def had_candidate(self) -> bool:
+        """Whether the hospitals got a candidate in time, and judged it."""
+        return self in (Cause.REJECTED, Cause.SPLIT_VERDICTS, Cause.LATE_VERDICTS)
+
+
+_WORDS: Final = {
+    Cause.REJECTED: "the candidate was rejected",
+    Cause.SPLIT_VERDICTS: "the verdicts were split",
+    Cause.LATE_VERDICTS: "too few verdicts came in time",
+    Cause.ABSENT_LEADER: "the leader was absent",
+    Cause.NO_QUORUM: "the leader reached no quorum",
+    Cause.BYZANTINE_LEADER: "no valid proposal came from a Byzantine leader",
+    Cause.LATE_CANDIDATE: "the leader's proposal was late",
+    Cause.LATE_UPDATES: "updates were late",
+    Cause.TOO_FEW_FOR_RULE: "too few updates came for the aggregation rule",
+    Cause.TOO_FEW_FOR_SUM: "too few updates came for a masked or encrypted sum",
+    Cause.NO_UPDATE: "no hospital sent an update",
+    Cause.REFUSED_UPDATES: "the leader could use none of the updates",
+    Cause.NO_KEYS: "the key exchange did not finish",
+    Cause.UNOPENED_SUM: "the hidden sum was not recovered",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReceivedUpdates:
+    """The authors of the updates that a leader had when it stopped waiting."""
+
+    awaited: frozenset[NodeId]
+    """The hospitals whose turn it was."""
+    arrived: frozenset[NodeId]
+    """The hospitals whose update had arrived, valid or not."""
+    valid: frozenset[NodeId]
+    """The hospitals whose update had passed the checks on arrival."""
+
+
+@dataclass(frozen=True, slots=True)
+class SlotLoss:
+    """Why one slot was lost."""
+
+    cause: Cause
+    hospitals: tuple[str, ...] = ()
+    """The hospitals that the cause concerns: the leader, the missing authors or the rejecters."""
+    detail: str = ""
+    """The commonest reason of the rejecters or abstainers, or the numbers of a hidden sum."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LossAccount:
+    """The slots of a run that were lost to one cause."""
+
+    cause: Cause
+    rounds: int
+    """The number of rounds of learning that were lost."""
+    slots: int
+    """The number of lost slots, including those that end no round."""
+    hospitals: tuple[str, ...]
+    """The hospitals that the cause concerned in those rounds or, without any, in those slots."""
+    detail: str
+    """Their commonest `SlotLoss.detail`."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HospitalAccount:
+    """What one hospital, or its twin, has contributed and recorded."""
+
+    made: int
+    """The number of updates that it signed."""
+    used: int
+    """The number of its updates that are part of an accepted model."""
+    due: int
+    """The number of slots in which its update was awaited, and it could have sent one."""
+    late: int
+    """The number of slots in which its update, or its proposal of a model, did not come in time."""
+    height: int
+    """The height of its replica."""
+    byzantine: bool
+    """Whether the scenario or an adversary makes it deviate from the protocol."""
+    stranded: bool
+    """Whether it is correct, but has no quorum of correct hospitals and missed the end block."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FaultAccount:
+    """Whether one fault of the scenario took place."""
+
+    kind: str
+    hospitals: tuple[str, ...]
+    """The hospitals that have the fault; empty for a fault of the network."""
+    acted: bool
+    """Whether it was carried out at least once, with or without success."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Accounts:
+    """What the monitor has observed of a run."""
+
+    losses: tuple[LossAccount, ...]
+    """The lost slots by cause; the cause that cost most rounds is first."""
+    hospitals: Mapping[str, HospitalAccount]
+    """The account of each instance, by name."""
+    faults: tuple[FaultAccount, ...]
+    """One account for each fault in the run's ``scenario.yaml``, in the same order."""
+    proposal_timeout_us: int
+    """The wait for a candidate that was in force."""
+    vote_timeout_us: int
+    """The wait for verdicts that was in force."""

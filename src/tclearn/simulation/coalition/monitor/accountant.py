@@ -1,0 +1,238 @@
+"""Keeps the accounts of a run: why slots were lost, who was late, and which faults acted."""
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from dataclasses import astuple
+from typing import Any
+
+from tclearn.config.faults import Fault, hospital_of
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.notice import QualityNotice
+from tclearn.ledger.state import ChainState
+
+from ..accounts import Accounts, Cause, HospitalAccount, LossAccount, ReceivedUpdates, SlotLoss
+from ..learning.update_log import Origin, UpdateOutcome, UpdateRow
+from ..outcome import RoundRow
+from .causes import DecidedSlot, SlotEvents, ends_round, find_commonest, sort_names
+from .fault_log import FaultLog, Occasion
+from .outages import Outages
+
+SlotAccount = tuple[SlotLoss | None, tuple[str, ...]]
+"""Why a slot was lost, if it was, and the hospitals that were late in it."""
+
+
+class Accountant:
+    """Follows the events of a run; ask for `accounts` when it is over."""
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        declared: Sequence[Fault],
+        round_of: Callable[[int], int],
+        byzantine: Set[NodeId],
+        without_quorum: Set[str] = frozenset(),
+    ) -> None:
+        """Begin with empty accounts.
+
+        Args:
+            scenario: The scenario as it runs, with expanded faults and its final timeouts.
+            declared: The faults before their expansion.
+            round_of: The round of a slot.
+            byzantine: The hospitals that deviate from the protocol.
+            without_quorum: The correct hospitals that have no quorum of correct ones.
+        """
+        self.faults = FaultLog(declared, round_of)
+        self.byzantine = set(byzantine)
+        """The Byzantine hospitals; an adversary may add to them."""
+        self._scenario = scenario
+        self._outages = Outages(scenario.faults)
+        self._silent_from = self._outages.list_silences()
+        self._round_of = round_of
+        self._without_quorum = without_quorum
+        self._open: dict[int, SlotEvents] = defaultdict(SlotEvents)
+        self._settled: dict[int, SlotAccount] = {}
+        self._saved_height = 0
+        self._settled_us = 0
+        """The time at which the last slot was settled, and the next one began."""
+        self._due_counts: Counter[str] = Counter()
+        self._heights: Counter[str] = Counter()
+        self._ended_us: dict[str, int] = {}
+
+    def is_correct(self, instance: str, slot: int) -> bool:
+        """Whether a running instance is neither Byzantine nor, in this slot, silent."""
+        return hospital_of(instance) not in self.byzantine and not self._is_silent(instance, slot)
+
+    def is_settled(self, slot: int) -> bool:
+        """Whether the account of a slot is closed."""
+        return slot in self._settled
+
+    def _is_silent(self, instance: str, slot: int) -> bool:
+        first = self._silent_from.get(hospital_of(instance))
+        return first is not None and self._round_of(slot) >= first
+
+    def _events(self, slot: int) -> SlotEvents:
+        # What a lagging hospital does in a settled slot explains nothing, and is not kept.
+        return SlotEvents() if slot in self._settled else self._open[slot]
+
+    # Events
+
+    def said(self, instance: str, statement: Statement) -> None:
+        """A hospital signed a statement of its own."""
+        slot = statement.slot
+        if self._silent_from and self._is_silent(instance, slot):
+            self.faults.note(Occasion.MUTED_MESSAGE, instance, slot)
+        elif isinstance(statement, Proposal):
+            self.proposed(instance, slot)
+        elif isinstance(statement, Verdict):
+            self._events(slot).verdicts.append((NodeId(hospital_of(instance)), statement))
+            if statement.candidate != NO_CANDIDATE:
+                self.faults.note(Occasion.VERDICT, instance, slot)
+
+    def proposed(self, leader: str, slot: int) -> None:
+        """A leader put a candidate to the vote."""
+        self._events(slot).is_proposed = True
+        self.faults.note(Occasion.COLLUSION, leader, slot)
+
+    def submitted(self, instance: str, slot: int, origin: Origin) -> None:
+        """A hospital signed an update of its own."""
+        if self._is_silent(instance, slot):
+            return
+        self.faults.note(Occasion.UPDATE, instance, slot)
+        if origin.poisoned:
+            self.faults.note(Occasion.POISONED_UPDATE, instance, slot)
+        if origin.lacks_consent:
+            self.faults.note(Occasion.UPDATE_WITHOUT_CONSENT, instance, slot)
+
+    def abstained(self, instance: str, slot: int, reason: str) -> None:
+        """A hospital chose to send no update."""
+        self._events(slot).abstentions[NodeId(hospital_of(instance))] = reason
+
+    def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
+        """A leader stopped waiting for updates. If they are too few, it reports each later one."""
+        self._events(slot).received.append(updates)
+        if not self._is_silent(leader, slot):
+            self.faults.aggregated(leader, slot, updates)
+
+    def abandoned(self, slot: int) -> None:
+        """A leader found that nothing follows from its updates."""
+        self._events(slot).is_abandoned = True
+
+    def reached(self, instance: str, state: ChainState, time_us: int) -> None:
+        """A hospital put a block on its replica."""
+        self._heights[instance] = state.height
+        if state.ended:
+            self._ended_us[instance] = time_us
+
+    def settle(
+        self, block: Block, before: ChainState, after: ChainState, time_us: int
+    ) -> SlotAccount:
+        """Close the account of a slot with the block that stands for its height."""
+        slot = block.core.slot
+        if slot in self._settled:
+            return self._settled[slot]  # a resumed run reads its ledger again
+        span = before.round_count + 1, self._settled_us, time_us
+        stuck = {NodeId(e) for e in self._without_quorum if self._heights[e] < before.height}
+        decided = DecidedSlot(
+            scenario=self._scenario,
+            block=block,
+            before=before,
+            after=after,
+            events=self._open.pop(slot, SlotEvents()),
+            absent=self._outages.find_absent(*span) | stuck,
+            cut_off=self._outages.find_cut_off(before.leader, *span),
+            has_byzantine_leader=before.leader in self.byzantine,
+        )
+        loss = decided.find_loss()
+        late = set(decided.find_late())
+        if loss is not None and loss.cause is Cause.LATE_CANDIDATE and ends_round(before, after):
+            late.add(before.leader)
+        self._due_counts.update(decided.find_due() | late)
+        body = block.core.body
+        if isinstance(body, QualityNotice) and body.owner in after.excluded:
+            # Reviewers may stop a poisoner by its data, before it has sent any update.
+            self.faults.note(Occasion.POISONED_UPDATE, body.owner, slot)
+        self._settled_us = time_us
+        self._settled[slot] = loss, sort_names(late)
+        return self._settled[slot]
+
+    # Barriers
+
+    def take_unsaved(self) -> dict[str, Any]:
+        """Return, as JSON values, what a resumed run cannot read from its ledgers."""
+        heights = range(self._saved_height + 1, len(self._settled) + 1)
+        self._saved_height = len(self._settled)
+        slots = ((height, *self._settled[height]) for height in heights)
+        return {
+            "slots": [(height, loss and astuple(loss), late) for height, loss, late in slots],
+            "settled_us": self._settled_us,
+            "due": dict(sorted(self._due_counts.items())),
+            "acted": [each.acted for each in self.faults.accounts()],
+        }
+
+    def restore(self, saved: Mapping[str, Any]) -> None:
+        """Add what `take_unsaved` has returned; the barriers must come in order."""
+        for height, stored, late in saved["slots"]:
+            loss = None
+            if stored is not None:
+                cause, hospitals, detail = stored
+                loss = SlotLoss(Cause(cause), sort_names(hospitals), str(detail))
+            self._settled[int(height)] = loss, sort_names(late)
+        self._saved_height = len(self._settled)
+        self._settled_us = int(saved["settled_us"])
+        self._due_counts = Counter({name: int(n) for name, n in dict(saved["due"]).items()})
+        self.faults.restore(saved["acted"])
+
+    # The result
+
+    def accounts(
+        self,
+        instances: Sequence[str],
+        rows: Sequence[RoundRow],
+        updates: Sequence[UpdateRow],
+        time_us: int,
+    ) -> Accounts:
+        """The accounts of a run that has stopped at `time_us` with these rows."""
+        for instance in instances:
+            self.faults.worked_until(instance, self._ended_us.get(instance, time_us))
+        made = Counter(each.instance for each in updates)
+        used = Counter(each.instance for each in updates if each.fate is UpdateOutcome.ACCEPTED)
+        late = Counter(name for row in rows for name in row.late)
+        stranded = self._without_quorum - self._ended_us.keys() if self._ended_us else set()
+        hospitals = {
+            name: HospitalAccount(
+                made=made[name],
+                used=used[name],
+                due=self._due_counts[name],
+                late=late[name],
+                height=self._heights[name],
+                byzantine=hospital_of(name) in self.byzantine,
+                stranded=name in stranded,
+            )
+            for name in instances
+        }
+        return Accounts(
+            losses=tuple(sorted(_sum_losses(rows), key=lambda each: (-each.rounds, -each.slots))),
+            hospitals=hospitals,
+            faults=self.faults.accounts(),
+            proposal_timeout_us=self._scenario.protocol.proposal_timeout_us,
+            vote_timeout_us=self._scenario.protocol.vote_timeout_us,
+        )
+
+
+def _sum_losses(rows: Sequence[RoundRow]) -> Iterator[LossAccount]:
+    for cause in Cause:
+        lost = [(row, row.loss) for row in rows if row.loss and row.loss.cause is cause]
+        if not lost:
+            continue
+        in_rounds = [loss for row, loss in lost if row.ends_round]
+        described = in_rounds or [loss for _, loss in lost]
+        yield LossAccount(
+            cause=cause,
+            rounds=len(in_rounds),
+            slots=len(lost),
+            hospitals=sort_names(name for each in described for name in each.hospitals),
+            detail=find_commonest(each.detail for each in described),
+        )

@@ -1,0 +1,190 @@
+"""Finds why a slot was lost, and whose updates were late, from what was observed in it.
+
+An empty block looks the same whatever its cause, so the ledger cannot tell.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Set
+from dataclasses import dataclass, field
+
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.consensus.statements import NO_CANDIDATE, Verdict
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.selection import has_enough_authors
+from tclearn.ledger.state import ChainState
+
+from ..accounts import Cause, ReceivedUpdates, SlotLoss
+from ..governance.agenda import is_training_over
+from ..learning.sum_sizes import count_summed_min
+
+
+@dataclass(slots=True)
+class SlotEvents:
+    """What the hospitals have reported in a slot that is still open."""
+
+    verdicts: list[tuple[NodeId, Verdict]] = field(default_factory=list)
+    """The verdicts that were sent, each with its signer."""
+    abstentions: dict[NodeId, str] = field(default_factory=dict)
+    """The reason of each hospital that chose to send no update."""
+    received: list[ReceivedUpdates] = field(default_factory=list)
+    """The leader's updates at the end of its wait and, while too few, after each later one."""
+    is_abandoned: bool = False
+    """Whether the leader found that nothing follows from its updates."""
+    is_proposed: bool = False
+    """Whether the leader signed a proposal."""
+
+
+def ends_round(before: ChainState, after: ChainState) -> bool:
+    """Whether a block ends a round of learning. Slots after the last round are no rounds."""
+    return after.round_count > before.round_count and not is_training_over(before)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DecidedSlot:
+    """A slot at the moment at which its block is recorded."""
+
+    scenario: Scenario
+    block: Block
+    before: ChainState
+    after: ChainState
+    events: SlotEvents
+    absent: Set[NodeId]
+    """The members that were down, silent, or stuck at an earlier height without a quorum."""
+    cut_off: Set[NodeId]
+    """The members that a partition or a firewall separated from the leader."""
+    has_byzantine_leader: bool
+
+    def find_loss(self) -> SlotLoss | None:
+        """Why the slot was lost; None if it was not."""
+        core = self.block.core
+        if core.body is None:
+            return self._explain_empty()
+        if core.type is RecordType.REJECTED:
+            return self._name_rejecters(Cause.REJECTED)
+        if core.type is not RecordType.ACCEPTED and ends_round(self.before, self.after):
+            return SlotLoss(Cause.UNOPENED_SUM)  # evidence has taken the place of the model
+        return None
+
+    def find_due(self) -> Set[NodeId]:
+        """The hospitals whose update the leader awaited, and that nothing kept from sending one."""
+        received = self._received
+        if received is None or self.before.leader in self.absent:
+            return frozenset()
+        excused = {*self.absent, *self.cut_off, *self.events.abstentions}
+        return received.awaited - excused
+
+    def find_late(self) -> Set[NodeId]:
+        """The due hospitals whose update had not arrived when the leader stopped waiting."""
+        received = self._received
+        return frozenset() if received is None else self.find_due() - received.arrived
+
+    @property
+    def _received(self) -> ReceivedUpdates | None:
+        """The updates that were in time: those after the leader's wait only if they saved it."""
+        reports = self.events.received
+        if not reports:
+            return None
+        missed_deadline = self.block.core.body is None and self._find_unserved()
+        return reports[0] if missed_deadline else reports[-1]
+
+    @property
+    def _summed_min(self) -> int:
+        """The fewest updates of a sum; under a joint key, only its authors help to open it."""
+        section = self.scenario.protection
+        has_joint_key = section is not None and section.aggregation == "he-threshold"
+        opener_count = section.openers if section and has_joint_key else None
+        return max(count_summed_min(self.scenario, self.before), opener_count or 0)
+
+    def _explain_empty(self) -> SlotLoss:
+        leader = self.before.leader
+        if self._is_split():
+            return self._name_rejecters(Cause.SPLIT_VERDICTS)
+        if leader in self.absent:
+            return SlotLoss(Cause.ABSENT_LEADER, (leader,))
+        if not self._has_quorum_without(self.absent | self.cut_off):
+            return SlotLoss(Cause.NO_QUORUM, (leader,))
+        if (received := self._received) is not None and not self._suffice(received.valid):
+            return self._explain_too_few(received)
+        if not self.events.is_proposed and (loss := self._explain_no_proposal()):
+            return loss
+        if self.events.is_proposed and not self._find_unserved() - self.absent - self.cut_off:
+            return SlotLoss(Cause.LATE_VERDICTS)
+        cause = Cause.BYZANTINE_LEADER if self.has_byzantine_leader else Cause.LATE_CANDIDATE
+        return SlotLoss(cause, (leader,))
+
+    def _is_split(self) -> bool:
+        """Whether a quorum judged a candidate, but no quorum came to the same verdict."""
+        sides: dict[tuple[bytes, bool], set[NodeId]] = {}
+        for node, verdict in self.events.verdicts:
+            if verdict.candidate != NO_CANDIDATE:
+                sides.setdefault((verdict.candidate, verdict.accept), set()).add(node)
+        judges = {node for side in sides.values() for node in side}
+        return self._has_quorum(judges) and not any(map(self._has_quorum, sides.values()))
+
+    def _explain_no_proposal(self) -> SlotLoss | None:
+        """What kept a running leader from proposing; None if it was still at work."""
+        state, events = self.before, self.events
+        if is_training_over(state):
+            return None
+        if state.needs_keys:
+            return SlotLoss(Cause.NO_KEYS)
+        if state.collection is not None:
+            return SlotLoss(Cause.UNOPENED_SUM)
+        if not events.received:
+            cannot_train = state.leader in events.abstentions or state.leader in state.excluded
+            return self._name_abstainers() if cannot_train else None
+        if self.scenario.encrypts_updates:
+            return SlotLoss(Cause.UNOPENED_SUM)
+        return SlotLoss(Cause.REFUSED_UPDATES) if events.is_abandoned else None
+
+    def _explain_too_few(self, received: ReceivedUpdates) -> SlotLoss:
+        late = self.find_late()
+        possible = received.valid | late
+        if self._suffice(possible):
+            return SlotLoss(Cause.LATE_UPDATES, sort_names(late))
+        if not possible:
+            return SlotLoss(Cause.REFUSED_UPDATES) if received.arrived else self._name_abstainers()
+        missing = sort_names((received.awaited | self.before.excluded) - possible)
+        if len(possible) < self._summed_min:
+            counts = f"it needs {self._summed_min}, and {len(possible)} took part"
+            return SlotLoss(Cause.TOO_FEW_FOR_SUM, missing, counts)
+        return SlotLoss(Cause.TOO_FEW_FOR_RULE, missing)
+
+    def _suffice(self, authors: Set[NodeId]) -> bool:
+        return len(authors) >= self._summed_min and has_enough_authors(self.before, authors)
+
+    def _find_unserved(self) -> set[NodeId]:
+        """The hospitals whose wait for a candidate ran out."""
+        return {node for node, each in self.events.verdicts if each.candidate == NO_CANDIDATE}
+
+    def _name_rejecters(self, cause: Cause) -> SlotLoss:
+        reasons = {
+            node: verdict.reason
+            for node, verdict in self.events.verdicts
+            if not verdict.accept and verdict.candidate != NO_CANDIDATE
+        }
+        return SlotLoss(cause, sort_names(reasons), find_commonest(reasons.values()))
+
+    def _name_abstainers(self) -> SlotLoss:
+        reasons = self.events.abstentions
+        return SlotLoss(Cause.NO_UPDATE, sort_names(reasons), find_commonest(reasons.values()))
+
+    def _has_quorum(self, nodes: Set[NodeId]) -> bool:
+        sets = self.before.members.quorum_sets
+        return bool(greatest_quorum(sets.keys() & nodes, sets))
+
+    def _has_quorum_without(self, nodes: Set[NodeId]) -> bool:
+        return self._has_quorum(self.before.members.nodes.keys() - nodes)
+
+
+def sort_names(names: Iterable[str]) -> tuple[str, ...]:
+    """The distinct names in natural order."""
+    return tuple(sorted(set(names), key=natural_sort_key))
+
+
+def find_commonest(texts: Iterable[str]) -> str:
+    """The most frequent text, and among equals the first by the alphabet; empty without any."""
+    counts = Counter(texts)
+    return max(sorted(counts), key=counts.__getitem__, default="")

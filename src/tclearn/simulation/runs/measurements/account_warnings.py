@@ -1,0 +1,46 @@
+"""The warnings that follow from a run's accounts: late and stranded hospitals, and idle faults."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import abbreviate_names, plural
+
+from ...coalition.accounts import Accounts
+from ...coalition.monitor.causes import sort_names
+from ...coalition.monitor.fault_log import OCCASIONS
+
+_NAMES_MAX: Final = 12
+_OFTEN: Final = 1 / 4
+"""The share of its turns from which a hospital counts as often late."""
+
+
+def warn_of_hospitals(scenario: Scenario, accounts: Accounts) -> Iterator[str]:
+    """Yield a sentence on honest hospitals that were often late, and one on stranded ones."""
+    honest = {name: each for name, each in accounts.hospitals.items() if not each.byzantine}
+    late = {name: e for name, e in honest.items() if e.late and e.late >= _OFTEN * e.due}
+    if late:
+        late_count = sum(each.late for each in late.values())
+        due = plural(sum(each.due for each in late.values()), "update")
+        remedy = "a longer protocol.proposal_timeout"
+        if scenario.network.loses:
+            remedy = f"network.retransmit, or {remedy}"
+        yield f"{late_count} of {due} of {_list(late)} did not come in time; try {remedy}"
+    if stranded := [name for name, each in honest.items() if each.stranded]:
+        yield (
+            f"faulty hospitals left {_list(stranded)} without a quorum;"
+            " tclearn quorums shows whom each hospital depends on"
+        )
+
+
+def warn_of_idle_faults(accounts: Accounts) -> Iterator[str]:
+    """Yield a sentence for each kind of fault that was declared and never acted."""
+    idle = [each for each in accounts.faults if not each.acted]
+    for kind in dict.fromkeys(each.kind for each in idle):
+        names = _list(name for each in idle if each.kind == kind for name in each.hospitals)
+        fault = f"a fault '{kind}' of {names}" if names else f"a fault '{kind}'"
+        yield f"{fault} never acted, so this run does not test it: {OCCASIONS[kind].value}"
+
+
+def _list(names: Iterable[str]) -> str:
+    return abbreviate_names(sort_names(names), _NAMES_MAX)

@@ -1,0 +1,32 @@
+"""The part of a run's summary that says why rounds were lost."""
+
+from typing import Final
+
+from tclearn.formatting.humanize import abbreviate_names, plural
+
+from ...coalition.accounts import Accounts, Cause, LossAccount, SlotLoss
+from .part import Lines
+
+_NAMES_MAX: Final = 6
+_ROLES: Final = {
+    Cause.REJECTED: "by ",
+    Cause.SPLIT_VERDICTS: "rejected by ",
+    Cause.TOO_FEW_FOR_RULE: "none from ",
+    Cause.TOO_FEW_FOR_SUM: "none from ",
+}
+"""The words before the hospitals of a loss, where its cause does not say who they are."""
+
+
+def describe_loss(loss: SlotLoss | LossAccount) -> str:
+    """The cause of a loss as a clause, with the hospitals that it concerns."""
+    details = [loss.detail] if loss.detail else []
+    if loss.hospitals:
+        details.append(_ROLES.get(loss.cause, "") + abbreviate_names(loss.hospitals, _NAMES_MAX))
+    return loss.cause.words + (f" ({'; '.join(details)})" if details else "")
+
+
+def loss_rows(accounts: Accounts) -> Lines:
+    """Yield a line for each cause of lost rounds; the line on models counts plain rejections."""
+    losses = (each for each in accounts.losses if each.rounds and each.cause is not Cause.REJECTED)
+    for index, loss in enumerate(losses):
+        yield "" if index else "lost", f"{plural(loss.rounds, 'round')}: {describe_loss(loss)}"
