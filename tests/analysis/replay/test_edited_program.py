@@ -164,3 +164,16 @@ def test_a_table_on_t_may_differ_only_by_rounding(run, file, factor, status):
     rows[1][3] = str(float(rows[1][3]) * factor)
     table.write_text("\n".join(map(",".join, rows)), "utf-8")
     assert audit(run, "L4").exit_status == status
+
+
+def test_a_turned_class_is_a_remark_only_if_other_kernels_moved_a_score(run, monkeypatch):
+    table = run / "test-set" / "predictions.csv"
+    table.write_bytes(table.read_bytes().replace(b"benign,benign", b"benign,malignant", 1))
+    score = tclearn.load_run(run).summary["test_score"]["coalition"]
+    elsewhere = replace(provenance(), environment={"processor": "other"})
+    with monkeypatch.context() as patch:
+        patch.setattr(inputs, "provenance", lambda: elsewhere)
+        assert audit(run, "L4").exit_status == 3
+        edit_json(run / "run.json", "test_score.coalition", score - 1)
+        assert any("near tie" in each for each in audit(run, "L4").limits)
+    assert audit(run, "L4").exit_status == 1

@@ -114,9 +114,9 @@ class _Retraining:
             self._check_update(entry, trainings, step, state, signers)
             for entry, trainings in zip(body.entries, begun, strict=True)
         ]
-        for entry, each in zip(body.entries, retrained, strict=True):
+        for entry, update in zip(body.entries, retrained, strict=True):
             number = state.round_count + 1
-            self.declarations.add_update(entry.author, number, step.after.height, each)
+            self.declarations.add_update(entry.author, number, step.after.height, update)
         differs = any(not each.is_equal and not each.is_attack for each in retrained)
         if isinstance(body, ModelCandidate) and not differs:
             differs = self._check_mean(body, retrained, step, state, signers)

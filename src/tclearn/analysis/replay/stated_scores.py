@@ -101,7 +101,7 @@ def _find_stated_end(
     return end
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _FinalModel:
     """The final model of a run. Its comparisons yield the differences that exceed rounding."""
 
@@ -109,6 +109,8 @@ class _FinalModel:
     tally: ReplayReportBuilder
     weights: Weights
     on_test: HeldOutModel
+    has_rounded_score: bool = False
+    """Whether a stated score was equal only up to rounding."""
 
     @property
     def _reported(self) -> str:
@@ -195,7 +197,13 @@ class _FinalModel:
             metric = Metric(self._reported, self._reported)
             cohort = self.inputs.coalition.cohort
             ours = csv_text(tabulate_predictions(self.on_test.rows, cohort, metric))
-            yield from self._beyond_last_digits(compare_csv(ours.encode(), table))
+            mismatches = self._beyond_last_digits(compare_csv(ours.encode(), table))
+            # A near tie that other kernels turn changes a whole class, or the score of one mask.
+            may_have_turned = self.has_rounded_score and innocent_causes(self.inputs)
+            if not may_have_turned:
+                yield from mismatches
+            elif any(mismatches):
+                self.tally.limit(f"{name} differs, perhaps by a near tie, and is not confirmed.")
 
     def _beyond_rounding(
         self, pair: Mismatch, metric: Metric, rows: NDArray[np.intp]
@@ -212,6 +220,7 @@ class _FinalModel:
         measure = partial(measure_rounding, spec, self.weights, samples, metric.score)
         gap = SetRounding(metric.score, len(samples), measure).grade(pair.ours - pair.theirs)
         if gap is Gap.ROUNDING:
+            self.has_rounded_score = True
             self.tally.limit("Some scores on T are equal only up to rounding.")
         else:
             yield pair
