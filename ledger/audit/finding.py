@@ -9,6 +9,7 @@ from tclearn.crypto.keys.identity import NodeId
 from ..evidence.files import Evidence
 from ..evidence.verify import Conviction
 from ..format.norm import NormRule
+from ..storage.folder_names import unescape
 
 
 class Level(IntEnum):
@@ -86,7 +87,8 @@ class Finding:
     def as_json(self) -> dict[str, object]:
         """The finding as ``--json`` shows it: with the names of the culprits."""
         names = ("culprits" if each.name == "conviction" else each.name for each in fields(self))
-        return {name: getattr(self, name) for name in names}
+        node = None if self.node is None else unescape(self.node)
+        return {name: getattr(self, name) for name in names} | {"node": node}
 
     def __str__(self) -> str:
         place = self.file if self.offset is None else f"{self.file} at byte {self.offset}"

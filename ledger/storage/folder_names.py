@@ -5,13 +5,16 @@ The instance ``lyon/twin`` has ``lyon.twin``. Windows takes some names for devic
 """
 
 import re
+from collections.abc import Collection, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 
 from tclearn import system
 from tclearn.crypto.keys.identity import NodeId
 
 from .record_list import HOSPITALS_FOLDER
+
+_Value = TypeVar("_Value")
 
 _INSTANCE: Final = "."
 _ESCAPE: Final = "_"
@@ -32,10 +35,24 @@ def owner_of(folder: str) -> NodeId:
     return NodeId(name if system.is_portable_name(unescaped) else unescaped)
 
 
+def unescape(folder: str) -> str:
+    """The name of a replica in JSON results, which is its hospital's own: ``aux_`` is ``aux``."""
+    _, dot, suffix = folder.partition(_INSTANCE)
+    return owner_of(folder) + dot + suffix
+
+
+def key_by_folder(stated: Mapping[str, _Value], folders: Collection[str]) -> dict[str, _Value]:
+    """Key the entries of JSON results by folder. Release 0.5 wrote the folders' names itself."""
+    folder_of = {unescape(each): each for each in folders if each not in stated}
+    return {
+        name if name in folders else folder_of.get(name, name): value
+        for name, value in stated.items()
+    }
+
+
 def is_replica_name(folder: str) -> bool:
     """Whether a run can have given this name to a replica."""
-    _, dot, suffix = folder.partition(_INSTANCE)
-    return _UNESCAPED.fullmatch(owner_of(folder) + dot + suffix) is not None
+    return _UNESCAPED.fullmatch(unescape(folder)) is not None
 
 
 def find_folder(parent: Path, instance: str) -> Path:

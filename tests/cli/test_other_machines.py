@@ -67,6 +67,26 @@ def test_hospitals_with_the_names_of_devices_get_other_folders(tmp_path):
     succeed("ledger", "show", "r", "1", "--replica", "aux", cwd=tmp_path)
 
 
+def test_such_hospitals_keep_their_names_in_json(tmp_path):
+    write_scenario(tmp_path, **DEVICES)
+    commands = ("replay r", "ledger log r", "ledger show r 1", "anchor r --out a.json", "audit r")
+    for words in ([*RUN, "r"], *map(str.split, commands)):
+        done = tclearn(*words, "--json", cwd=tmp_path)
+        assert (done.returncode, '"aux"' in done.stdout, '"aux_"' in done.stdout) == (
+            0,
+            True,
+            False,
+        )
+    (tmp_path / "earlier.json").write_text(done.stdout)
+    succeed("audit", "r", "--resume-from", "earlier.json", "--anchor", "a.json", cwd=tmp_path)
+    file = tmp_path / "r/run.json"
+    summary = json.loads(file.read_text())
+    assert list(summary["replicas"]) == DEVICES["hospitals"]
+    summary["replicas"]["aux_"] = summary["replicas"].pop("aux")  # as release 0.5 wrote it
+    file.write_text(json.dumps(summary))
+    succeed("audit", "r", cwd=tmp_path)
+
+
 @windows_lacks("folders with the names of devices")
 def test_an_earlier_run_with_such_folders_is_still_valid(tmp_path, monkeypatch):
     write_scenario(tmp_path, **DEVICES)

@@ -16,6 +16,7 @@ from tclearn.ledger.audit.causes import list_causes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
+from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.transparency.anchor import Anchor
 
 from ..audit_report import (
@@ -46,7 +47,7 @@ def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
         "findings": [finding.as_json() for finding in report.findings],
         "replicas": [
             {
-                "node": replica.node,
+                "node": unescape(replica.node),
                 "verdict": replica.judgement.value,
                 "height": replica.height,
                 "chain_head": replica.chain_head,
@@ -138,7 +139,7 @@ def _anchor_json(anchor: Anchor, path: Path) -> dict[str, Any]:
         "chain_id": anchor.chain_id.hex(),
         "replicas": [
             {
-                "replica": each.replica,
+                "replica": unescape(each.replica),
                 "size": each.size,
                 "root": each.root.hex(),
                 "chain_head": each.chain_head.hex(),

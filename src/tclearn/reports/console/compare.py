@@ -7,6 +7,7 @@ from typing import Any
 from tclearn.analysis.replay.comparison import Comparison, ComparisonRow, Value
 from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, bold, dim, good
+from tclearn.ledger.storage.folder_names import unescape
 
 VALUE_WIDTH_MAX = 40
 """The most characters of a value that the table shows; ``--json`` has all."""
@@ -41,7 +42,7 @@ def _as_json(comparison: Comparison) -> dict[str, Any]:
         "parting": None
         if parting is None
         else {
-            "replica": parting.replica,
+            "replica": unescape(parting.replica),
             "common_height": parting.common_height,
             "height": parting.height,
             "sentence": parting.sentence,

@@ -27,6 +27,7 @@ from tclearn.ledger.format.notice import (
     summary,
 )
 from tclearn.ledger.storage.blobs import BlobStore
+from tclearn.ledger.storage.folder_names import unescape
 from tclearn.simulation.runs.reading.history import (
     Entry,
     ModelAt,
@@ -71,7 +72,7 @@ def log_output(replica: Path) -> Output:
         parts.append(
             "verified by each hospital with a verdict in the block: see tclearn ledger show"
         )
-    return Output(parts, {"replica": replica.name, "blocks": blocks})
+    return Output(parts, {"replica": unescape(replica.name), "blocks": blocks})
 
 
 def _describe_content(row: dict[str, Any]) -> str:
@@ -85,7 +86,7 @@ def block_output(replica: Path, height: int, run: Path) -> Output:
     """Show one block with its verdicts; only the JSON has the raw statements."""
     entry = entry_at(replica, height)
     absent = find_absent(replica, entry.block)
-    data = _whole(entry) | {"replica": replica.name, "absent": absent}
+    data = _whole(entry) | {"replica": unescape(replica.name), "absent": absent}
     return Output(_block(entry, absent, run), data)
 
 

@@ -11,6 +11,7 @@ from tclearn.analysis.replay.timeline import Timeline, TimelineEvent
 from tclearn.analysis.replay.traces import TraceComparison
 from tclearn.formatting.humanize import percent, short_digest
 from tclearn.formatting.parts import Output, Part, Span, Table, Text, bad, bold, dim, good, unsure
+from tclearn.ledger.storage.folder_names import unescape
 from tclearn.simulation.engine.directory import TRACE_FILE
 from tclearn.simulation.engine.findings import WHOLE
 from tclearn.simulation.engine.trace import TraceField
@@ -68,7 +69,7 @@ def _as_json(run: Path, replay: Replay, timeline: Timeline | None) -> dict[str, 
             "recorded_digest": trace.recorded,
             "replayed_digest": replay.replayed_digest,
         },
-        "replicas": {name: asdict(pair) for name, pair in replay.replicas.items()},
+        "replicas": {unescape(name): asdict(pair) for name, pair in replay.replicas.items()},
         "differences": list(replay.differences),
         "findings": [each.as_json() for each in replay.findings],
         "unchecked": list(replay.unchecked),

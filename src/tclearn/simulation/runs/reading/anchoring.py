@@ -17,6 +17,7 @@ from tclearn.ledger.errors import LedgerError, StoreError, Violation
 from tclearn.ledger.format.checkpoint import NOTE_SIZE_MAX, Note, parse_note
 from tclearn.ledger.keyring import follow
 from tclearn.ledger.storage.durability import create_file, read_regular
+from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.storage.segments import CHECKPOINT_FILE, read_records
 from tclearn.ledger.transparency.anchor import Anchor, AnchoredReplica, format_anchor
 
@@ -39,7 +40,7 @@ def write_run_anchor(run: Path, facts: Summary) -> Path | None:
     ends = facts.replicas or {}
 
     def head_of(directory: Path, height: int) -> Digest:
-        end = ends.get(directory.name)
+        end = ends.get(unescape(directory.name))
         if end is None or end.height != height:
             return _head_at(directory, height)
         return Digest(bytes.fromhex(end.chain_head))

@@ -9,7 +9,7 @@ from math import isfinite
 from typing import Any
 
 from tclearn.config.scenario import Scenario
-from tclearn.ledger.storage.folder_names import replica_name
+from tclearn.ledger.storage.folder_names import replica_name, unescape
 
 from ...coalition.bootstrap import Coalition
 from ...coalition.evaluation import with_baseline_models
@@ -97,7 +97,7 @@ def summarise_outcome(beginning: Summary, outcome: Outcome) -> Summary:
         trace_digest=outcome.trace_digest.hex(),
         chain_head=outcome.chain_head.hex(),
         replicas={
-            replica_name(row.instance): ReplicaEnd(row.height, row.chain_head.hex())
+            unescape(replica_name(row.instance)): ReplicaEnd(row.height, row.chain_head.hex())
             for row in outcome.instances
         },
     )
