@@ -73,7 +73,9 @@ class Slot:
         self.timeout_us = shared.scenario.protocol.proposal_timeout_us
         """The wait for the candidate."""
 
-        core = absent_core(state, self.timeout_us)
+        # Either timeout can end the slot, and a block dated later than that would make the
+        # proposals after it seem to come from the future.
+        core = absent_core(state, min(self.timeout_us, shared.scenario.protocol.vote_timeout_us))
         self.absent = core_hash(core)
         """The value that is decided if no candidate arrives."""
         self.outcomes: dict[Digest, tuple[Core, Draft | None]] = {self.absent: (core, None)}
