@@ -122,7 +122,7 @@ def add_governance(
     agenda.follow(longest)
     last_made = filter(None, (each.last_request for _, each in hosts))
     requests = tuple(dict.fromkeys(list_open_requests(agenda, state, last_made)))
-    outages = Outages(scenario.faults, scenario.network.gst_us)
+    outages = Outages.of(scenario)
     findings = dict(outcome.findings)
     if scenario.notices or scenario.recall is not None:
         wait_us = request_wait_us(scenario)

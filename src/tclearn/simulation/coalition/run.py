@@ -151,7 +151,7 @@ class _Simulation:
 
     def _new_monitor(self, progress: Progress) -> RunMonitor:
         scenario, coalition, plan = self._scenario, self._coalition, self._plan
-        outages = Outages(scenario.faults, scenario.network.gst_us)
+        outages = Outages.of(scenario)
         loss_of = partial(_loss_on_g, coalition.plan, self._directory.models)
         without_quorum = plan.correct - plan.awaited
         accountant = Accountant(

@@ -8,8 +8,11 @@ from typing import Any, Final
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
+from tclearn.fl.errors import FlError
 from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.simulation.coalition.timeouts import find_untimely_setting
 
 from .. import source
 from ..family import Cell
@@ -23,7 +26,15 @@ MEMBERS_AXIS: Final = "members"
 
 _NOT_INHERITED: Final = ("scenario", "description", "seed", "faults", "expect")
 _AFTER_ONE_ROUND: Final = ("notices", "withdraw", "screening")
-_OF_FULL_RUNS: Final = ("network", "protection", "recall", "review", "notices", "screening")
+_OF_FULL_RUNS: Final = (
+    "network",
+    "protection",
+    "recall",
+    "review",
+    "notices",
+    "screening",
+    "time_limit",
+)
 
 
 def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
@@ -102,7 +113,10 @@ def design_model_study(
     scenario: Scenario, attacks: Sequence[Attack], margin: str, seeds: int
 ) -> dict[str, Any]:
     """The score on T without attackers, and under one attack for each of their numbers."""
-    tree = _strip_scenario(scenario) | {"signature": "Ed25519"}  # quicker; no model depends on it
+    tree, honest = _strip_scenario(scenario), design_honest(scenario)
+    is_timely = _is_timely(honest)
+    if is_timely:
+        tree["signature"] = "Ed25519"  # quicker; no model depends on it
     cells = {
         f"{each.name} by {len(each.hospitals)}": {
             "faulty": {
@@ -117,7 +131,7 @@ def design_model_study(
     return {
         "study": "model",
         "description": f"Poisoning hospitals that spoil the model of {scenario.name}.",
-        "fidelity": "full" if unsupported_reason(_parse(tree, scenario)) else "learning",
+        "fidelity": "learning" if is_timely and not unsupported_reason(honest) else "full",
         "seed": scenario.seed,
         "scenario": tree,
         "sweep": {"attack": cells or {"none": nobody}},
@@ -131,6 +145,15 @@ def design_model_study(
         "replications": seeds,
         "batch": 1,
     }
+
+
+def _is_timely(scenario: Scenario) -> bool:
+    """Whether no timeout and no time limit can change the models of a scenario."""
+    try:
+        coalition = bootstrap(scenario)
+    except (ScenarioError, FlError):
+        return True  # the study reports this error, with its place in the file
+    return find_untimely_setting(scenario, coalition) is None
 
 
 def design_fork(scenario: Scenario, members: Members) -> Scenario:

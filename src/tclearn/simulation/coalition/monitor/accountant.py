@@ -48,7 +48,7 @@ class Accountant:
         self.byzantine = set(byzantine)
         """The Byzantine hospitals; an adversary may add to them."""
         self._scenario = scenario
-        self._outages = Outages(scenario.faults)
+        self._outages = Outages.of(scenario)
         self._silent_from = self._outages.list_silences()
         self._round_of = round_of
         self._without_quorum = without_quorum

@@ -4,10 +4,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from tclearn.config.faults import Crash, Delay, Fault, Firewall, Partition, Silence
+from tclearn.config.scenario import Scenario
 from tclearn.config.units import format_duration
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
+from ...engine.network import list_separations
 from ...engine.network.partitions import Rounds
 
 
@@ -16,9 +18,14 @@ class Outages:
     """The times at which a scenario has hospitals down or cut off."""
 
     faults: Sequence[Fault] = ()
-    """Those of the scenario."""
+    """Those of the scenario, and the partitions that follow from its crashes."""
     gst_us: int | None = None
     """Before this time the network promises nothing."""
+
+    @classmethod
+    def of(cls, scenario: Scenario) -> "Outages":
+        """The outages of a scenario whose faults are expanded."""
+        return cls((*scenario.faults, *list_separations(scenario)), scenario.network.gst_us)
 
     def find_islands(
         self, sets: QuorumSets, number: int, start_us: int, end_us: int

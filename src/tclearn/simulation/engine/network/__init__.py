@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from tclearn.config.faults import Fault, Partition
 from tclearn.config.network import NetworkSection
 from tclearn.config.network_files import files_in
+from tclearn.config.scenario import Scenario
 
 from ..clock import Clock
 from .channel import Traffic
@@ -20,7 +21,7 @@ from .uniform import UniformNetwork, supports_uniform
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Links", "Network", "Traffic", "open_network", "resolve_links"]
+__all__ = ["Links", "Network", "Traffic", "list_separations", "open_network", "resolve_links"]
 
 _GRAPH_CACHE_SIZE = 4
 """Graphs that are kept for the next replication of a study."""
@@ -70,12 +71,6 @@ class Links:
     seed: int
     """The seed of the run."""
 
-    def separations(self) -> tuple[Partition, ...]:
-        """The partitions that arise because crashed hospitals relay nothing."""
-        if self.graph is None or self.section.relays_when_crashed:
-            return ()
-        return Detours(self.graph, self.disturbances.crashes).partitions()
-
 
 def resolve_links(
     section: NetworkSection,
@@ -97,6 +92,16 @@ def resolve_links(
     is_uniform = uniform and supports_uniform(section, disturbances)
     graph = None if is_uniform else _resolve_graph(section, hospitals, seed)
     return Links(section, disturbances, graph, seed)
+
+
+def list_separations(scenario: Scenario) -> tuple[Partition, ...]:
+    """The partitions that arise in a run because crashed hospitals relay nothing."""
+    if scenario.network.relays_when_crashed:
+        return ()
+    graph = _resolve_graph(scenario.network, scenario.hospitals, scenario.seed)
+    return Detours(graph, collect_disturbances(scenario.faults).crashes).partitions(
+        scenario.instances
+    )
 
 
 def open_network(clock: Clock, links: Links) -> Network:

@@ -59,7 +59,6 @@ class RoutedNetwork(Generic[Message]):
         self._disturbances = disturbances or Disturbances()
         crashes = self._disturbances.crashes
         self._detours = None if section.relays_when_crashed else Detours(graph, crashes)
-        self._separations = () if self._detours is None else self._detours.partitions()
         self._uplinks = {
             hospital: Uplink(rate, [each.at_us for each in crashes if each.hospital == hospital])
             for hospital in graph
@@ -202,6 +201,8 @@ class RoutedNetwork(Generic[Message]):
             return draw_uniform(self._stream(purpose, *labels))
 
         holding = [each for each in faults.partitions if not each.drop]
+        if self._detours is not None:
+            holding += self._detours.partitions((sender, receiver))
         return Conditions(
             delays=over("network"),
             loads=tuple(
@@ -209,7 +210,7 @@ class RoutedNetwork(Generic[Message]):
             ),
             uplink=self._uplinks.get(hospital_of(sender)),
             firewalls=firewalls_between(faults.firewalls, sender, receiver),
-            holds=cuts_between([*holding, *self._separations], sender, receiver),
+            holds=cuts_between(holding, sender, receiver),
             drops=cuts_between([p for p in faults.partitions if p.drop], sender, receiver),
             extras=collect_extra_delays(faults.delays, sender),
             loss=_route_loss(losses),

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from itertools import permutations
 from typing import TYPE_CHECKING, NamedTuple
 
-from tclearn.config.faults import Crash, Partition, twin_of
+from tclearn.config.faults import Crash, Partition, hospital_of
 
 from .topology import Route, Routes
 
@@ -54,12 +54,15 @@ class Detours:
             since_us = period.end_us or 0
         return changes
 
-    def partitions(self) -> tuple[Partition, ...]:
-        """Return the times in which the crashes separate running hospitals."""
+    def partitions(self, instances: Sequence[str]) -> tuple[Partition, ...]:
+        """Return the times in which the crashes separate running hospitals, for some instances."""
         return tuple(
             Partition.model_construct(
                 kind="partition",
-                groups=tuple(map(_list_instances, period.islands)),
+                groups=tuple(
+                    tuple(each for each in instances if hospital_of(each) in island)
+                    for island in period.islands
+                ),
                 start_us=period.start_us,
                 heal_us=period.end_us,
                 drop=False,
@@ -77,8 +80,3 @@ def find_relays(graph: "nx.Graph[str]") -> set[str]:
 
 def _is_down(crash: Crash, time_us: int) -> bool:
     return crash.at_us <= time_us and (crash.recover_us is None or time_us < crash.recover_us)
-
-
-def _list_instances(hospitals: set[str]) -> tuple[str, ...]:
-    """The hospitals and their possible twins, which stand at the same places."""
-    return tuple(each for name in sorted(hospitals) for each in (name, twin_of(name)))

@@ -8,13 +8,19 @@ from tclearn.config.units import format_duration
 from tclearn.formatting.humanize import join_names
 
 from ...coalition.bootstrap import Coalition
+from ...coalition.outcome import Outcome
 from ...coalition.timeouts import find_short_timeouts
 from ...engine.network import resolve_links
 from ...engine.network.relays import find_relays
 
 
-def warn_of_short_timeouts(scenario: Scenario, coalition: Coalition) -> Iterator[str]:
+def warn_of_short_timeouts(
+    scenario: Scenario, coalition: Coalition, outcome: Outcome
+) -> Iterator[str]:
     """Yield a sentence for each timeout that an honest round may exceed."""
+    # The estimate is cautious, so it is worth a warning only if a wait has indeed run out.
+    if not any(row.late or not row.proposer for row in outcome.rounds):
+        return
     for key, needed_us in find_short_timeouts(scenario, coalition).items():
         yield (
             f"{key} may be too short for the largest hospital and the slowest route; "
