@@ -139,6 +139,8 @@ def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
     if model.tolerated_here is not None and model.tolerated_here[0] != model.tolerated:
         fewest = model.tolerated_here[0] + 1
         return f", but the model may already go bad with {fewest}{_share(hospital_count, fewest)}"
+    if model.untested is not None:
+        return f", but the model was not tested with {model.untested}"
     return ", but other patients may give the model another result"
 
 

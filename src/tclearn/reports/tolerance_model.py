@@ -99,6 +99,8 @@ def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
     if drop.runs_over_margin is not None:
         attack += f"; over the margin in {drop.runs_over_margin} of {runs}"
     yield attack
+    if drop.untested:
+        yield "this does not count as tolerated, because an attacker never acted"
     if (site := drop.worst_site) is not None:
         patients = plural(site.patients or 0, "patient")
         yield f"worst site: {site.name} {_describe_loss(site)}, with {patients} in T"

@@ -8,10 +8,13 @@ share the control and take turns at each number, until one of them breaks the ma
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from statistics import fmean
+from typing import Any
 
 from .estimates import Rows, difference, estimate_rate_interval, with_interval
 from .family import Cell, Family, Question
+from .idle_faults import describe_idle, is_untested
 from .job import Job
+from .measures import IDLE
 from .results_schema import ProbeResult, ThresholdResult
 from .statistics import Decision
 
@@ -26,11 +29,13 @@ def group_rivals(families: Sequence[Family]) -> list[tuple[Family, ...]]:
 
 
 def judge_margin(question: Question, rows: Rows, control: Rows) -> Decision | None:
-    """Whether the mean score stays within the margin; None if no run has a score."""
-    drops = _list_drops(question, rows, control)
-    if not drops:
+    """Whether the mean score stays within the margin; None if the runs do not test that."""
+    scored = _pair_drops(question, rows, control)
+    drops = [drop for drop, _ in scored]
+    margin = question.margin_ppm or 0
+    if not drops or is_untested(drops, [row for _, row in scored], margin):
         return None
-    return "broken" if fmean(drops) > (question.margin_ppm or 0) else "held"
+    return "broken" if fmean(drops) > margin else "held"
 
 
 @dataclass(slots=True)
@@ -63,11 +68,13 @@ class MarginSearch:
         return self._cells[self._done_count]
 
     def learn(self, job: Job) -> None:
-        """Record a finished cell, and end the search unless it stayed within the margin."""
+        """Record a finished cell, and end the search if it broke the margin or has no score."""
         rows = job.rows()
         self._control = self._control or rows
         self._done_count += 1
-        self._is_over = judge_margin(job.cell.question, rows, self._control) != "held"
+        decision = judge_margin(job.cell.question, rows, self._control)
+        # If faults were idle, more faulty hospitals may include one that acts.
+        self._is_over = decision == "broken" or (decision is None and not describe_idle(rows))
 
 
 def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> ThresholdResult:
@@ -78,7 +85,10 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
     held = max((each for each, outcome in decisions.items() if outcome == "held"), default=None)
     broken = next((each for each, outcome in decisions.items() if outcome == "broken"), None)
     decided = None not in decisions.values()
-    if not decided:
+    untested = [each for each, outcome in decisions.items() if outcome is None]
+    if untested and (idle := describe_idle(probes[untested[0]])):
+        note = f"not tested with {untested[0]} faulty: {idle}"
+    elif not decided:
         note = f"no run has a value of {question.of}"
     elif broken is not None:
         note = f"by the mean of {len(control)} paired runs"
@@ -86,7 +96,7 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
         note = f"never broken, with up to {held} faulty"
     else:
         note = f"not tried with more: another {question.worst_over} breaks it first"
-    located = None if broken is None else held
+    located = held if broken is not None and decided else None
     return ThresholdResult(
         axes=dict(family.axes),
         of=question.of,
@@ -109,7 +119,8 @@ def margin_result(family: Family, probes: Mapping[int, Rows], control: Rows) -> 
 
 def _summarise_probe(cell: Cell, rows: Rows, control: Rows) -> ProbeResult:
     question = cell.question
-    held = sum(drop <= (question.margin_ppm or 0) for drop in _list_drops(question, rows, control))
+    scored = _pair_drops(question, rows, control)
+    held = sum(drop <= (question.margin_ppm or 0) and IDLE not in row for drop, row in scored)
     interval = estimate_rate_interval(question.of, question, held, len(rows), sequential=False)
     return {
         "faulty": cell.task.faulty,
@@ -121,7 +132,13 @@ def _summarise_probe(cell: Cell, rows: Rows, control: Rows) -> ProbeResult:
     }
 
 
-def _list_drops(question: Question, rows: Rows, control: Rows) -> list[int]:
-    pairs = zip(control, rows, strict=False)
-    scores = [(without[question.of], attacked[question.of]) for without, attacked in pairs]
-    return [without - attacked for without, attacked in scores if None not in (without, attacked)]
+def _pair_drops(
+    question: Question, rows: Rows, control: Rows
+) -> list[tuple[int, Mapping[str, Any]]]:
+    """The drop of each attacked run that has a score, with the run's row."""
+    of = question.of
+    return [
+        (without[of] - attacked[of], attacked)
+        for without, attacked in zip(control, rows, strict=False)
+        if None not in (without[of], attacked[of])
+    ]

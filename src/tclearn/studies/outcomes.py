@@ -9,6 +9,7 @@ from tclearn.simulation.coalition.learning.scorable import reported_score
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.simulation.runs.measurements.performance_files import group_by_site
 
+from .idle_faults import count_idle_faults
 from .measures import (
     CURVE,
     JACKKNIFE,
@@ -36,7 +37,8 @@ def measure_run(
         if fidelity in measure.fidelities and (compute := measure.learning or measure.full)
     }
     curve = [outcome.first_score, *(score for _, score in readings.scores)]
-    return {**row, CURVE: curve, **_measure_details(scenario, outcome, coalition)}
+    idle = count_idle_faults(outcome.accounts.faults)
+    return {**row, CURVE: curve, **idle, **_measure_details(scenario, outcome, coalition)}
 
 
 def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition) -> Row:

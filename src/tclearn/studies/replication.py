@@ -12,6 +12,7 @@ from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.protocols import protocol_kind
 
+from .idle_faults import account_for_timed, count_idle_faults
 from .measures import MEASURES, UNTIMELY, Row
 from .trial_readings import TrialReadings
 
@@ -29,7 +30,8 @@ def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
     """The measures of a trial, in the order of `measures.MEASURES`."""
     readings = TrialReadings(trial, outcome)
     row = {name: each.protocol(readings) for name, each in MEASURES.items() if each.protocol}
-    return {**row, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
+    idle = count_idle_faults([*account_for_timed(trial.faults, outcome.end_us)])
+    return {**row, **idle, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
 
 
 def full_row(scenario: Scenario) -> Row:

@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from tclearn.formatting.humanize import plural
@@ -12,6 +12,7 @@ from .estimates import Rows, cell_result
 from .family import Cell
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
+from .idle_faults import describe_idle
 from .margins import group_rivals, margin_result
 from .measures import UNTIMELY
 from .own_properties import PropertyTallies
@@ -43,6 +44,7 @@ def summarise_rows(
     cells: list[CellResult] = []
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
+    idle: list[str] = []
     tallies = PropertyTallies()
     untimely: Counter[str] = Counter()
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
@@ -57,6 +59,8 @@ def summarise_rows(
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
             tallies.add(cell, rows)
+            if words := describe_idle(rows):
+                idle.append(f"{words} of cell {cell.id}")
             untimely.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
             if plan.searches:
                 probes[cell.task.faulty] = rows
@@ -85,7 +89,7 @@ def summarise_rows(
     )
     if (outranked := find_outranked(measured, compared.paired)) is not None:
         measured = measured.model_copy(update={"outranked": outranked})
-    if notes := [*tallies.notes(), *_describe_full_runs(untimely)]:
+    if notes := [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]:
         measured = measured.model_copy(update={"notes": notes})
     if runs_max is not None:
         measured = _mark_provisional(measured, runs_max)
@@ -107,6 +111,14 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
         f"because time may run out with this {setting}"
         for setting, count in sorted(counts.items())
     ]
+
+
+def _note_idle(cells: Sequence[str]) -> Iterator[str]:
+    """Yield one note for the cells with idle faults, each of which is given in words."""
+    if cells:
+        others = f", and in runs of {plural(len(cells) - 1, 'more cell')}" if cells[1:] else ""
+        remedy = "try more rounds, or another faulty.placement"
+        yield f"Not every fault was tested: {cells[0]}{others}; {remedy}"
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:

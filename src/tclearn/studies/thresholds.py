@@ -10,7 +10,8 @@ from tclearn.formatting.humanize import plural
 from .errors import StudyError
 from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
 from .family import Family
-from .measures import SAFETY
+from .idle_faults import describe_idle
+from .measures import IDLE, SAFETY
 from .results_schema import AttackCounts, ProbeResult, ThresholdResult
 from .statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
 from .stopping import count_successes, decision
@@ -33,7 +34,7 @@ class ProbeCounts:
     successes: int
     """The number of replications in which the property held, or at least did not fail."""
     count: int
-    """The number of all replications of the cell."""
+    """The number of replications of the cell, without those that held while a fault was idle."""
     first: int | None = None
     """The first replication in which safety was violated."""
     tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
@@ -46,6 +47,8 @@ class ProbeCounts:
     """The interval of the rate at which the property holds; None if the runs estimate no rate."""
     at_most: float | None = None
     """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
+    idle: str = ""
+    """In how many replications a fault never acted, in words; empty if in none."""
 
     @property
     def failures(self) -> int:
@@ -56,6 +59,11 @@ class ProbeCounts:
 def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     """Count the replications of a cell."""
     question, of = family.question, family.question.of
+    idle = describe_idle(rows)
+    # A failure counts even if only some faults acted, and a success only if all did.
+    rows = [row for row in rows if IDLE not in row or not count_successes([row], question)]
+    if not rows:
+        return ProbeCounts(successes=0, count=0, idle=idle)
     successes = count_successes(rows, question)
     violated = [row for row in rows if question.fails(row[of])]
     searches = [row["coverage"] for row in rows if "coverage" in row]
@@ -64,6 +72,7 @@ def count_probe(family: Family, rows: Rows) -> ProbeCounts:
     return ProbeCounts(
         successes=successes,
         count=len(rows),
+        idle=idle,
         first=violated[0]["replication"] if violated else None,
         tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
         distinct=distinct_runs(rows, of) if question.breaks_once else None,
@@ -81,7 +90,9 @@ def threshold_result(
     decisions: dict[int, Decision] = {}
     undecided = []
     for faulty, probe in sorted(probes.items()):
-        outcome = decision(family, probe.successes, probe.count, tentative=tentative)
+        outcome = None
+        if probe.count:
+            outcome = decision(family, probe.successes, probe.count, tentative=tentative)
         if outcome is None:
             undecided.append(faulty)
         else:
@@ -92,6 +103,9 @@ def threshold_result(
         note = f"not decided with {_join_numbers(undecided)} faulty within the replications"
     if family.question.breaks_once:
         note = _describe_failures(family, probes, bounds)
+    if untested := [each for each in undecided if probes[each].idle]:
+        remark = f"not tested with {untested[0]} faulty: {probes[untested[0]].idle}"
+        note = f"{remark}; {note}" if family.question.breaks_once and note else remark
     expected = family_theory(family)
     agrees = None
     if expected is not None and tentative:

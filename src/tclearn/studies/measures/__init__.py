@@ -3,6 +3,7 @@
 from .definition import NUMBER, RATE, SCORE, Fidelity, Measure, Quantity
 from .rows import (
     CURVE,
+    IDLE,
     JACKKNIFE,
     METRIC,
     NESTED,
@@ -19,6 +20,7 @@ from .table import BESIDE, MEASURES, SAFETY, find_measure, measures_of
 __all__ = [
     "BESIDE",
     "CURVE",
+    "IDLE",
     "JACKKNIFE",
     "MEASURES",
     "METRIC",

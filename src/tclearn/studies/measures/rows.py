@@ -24,7 +24,9 @@ SITE_PATIENTS: Final = "site_patients"
 """The key of a row's number of patients in T for each site."""
 UNTIMELY: Final = "untimely_setting"
 """The key of the setting for which a replication of the fidelity `learning` took a full run."""
-NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS})
+IDLE: Final = "idle_faults"
+"""The key of a row's faults that never acted, counted by kind; a row without any lacks it."""
+NESTED: Final = frozenset({CURVE, SAMPLING, JACKKNIFE, RECALLS, SITE_PATIENTS, IDLE})
 """The keys of a row whose values do not fit in a cell of a table."""
 
 Row = Mapping[str, Value]

@@ -56,6 +56,7 @@ def measure_drop(
         low_here=drop.low_here,
         high_here=drop.high_here,
         runs_over_margin=sum(each > scorer.margin for each in list_drops(honest, attacked)),
+        untested=scorer.is_untested(choice.attack, seeds),
         worst_class=_measure_worst_group(scorer, choice, seeds, _read_classes),
         worst_site=site,
         faults=choice.attack.faults,

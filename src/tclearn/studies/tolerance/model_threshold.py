@@ -185,14 +185,24 @@ def _read_tolerance(drops: Sequence[ScoreDrop], margin: float) -> Tolerance:
     ends = [_bound_drop(each) for each in drops]
     least = next((count for count, (_, high) in enumerate(ends) if high > margin), len(drops))
     most = next((count for count, (low, _) in enumerate(ends) if low > margin), len(drops))
+    tolerated = len(drops) if breaking is None else len(drops) - 1
+    untested = [count for count, each in enumerate(drops, 1) if each.untested]
+    if untested:
+        tolerated = untested[0] - 1
+        least, most = min(least, tolerated), min(most, tolerated)
+        remark = (
+            f"not tested with {untested[0]} malicious: an attacker never acted; try more rounds"
+        )
+        note = f"{remark}; {note}" if note else remark
     return Tolerance(
-        tolerated=len(drops) if breaking is None else len(drops) - 1,
+        tolerated=tolerated,
+        untested=min(untested, default=None),
         tolerated_here=(least, most),
         breaks=None if breaking is None else len(drops),
         hospitals=() if breaking is None else breaking.hospitals,
         attack=None if breaking is None else breaking.attack,
-        decided=not undecided,
-        provisional=bool(undecided),
+        decided=not undecided and not untested,
+        provisional=bool(undecided or untested),
         note=note,
     )
 

@@ -43,6 +43,8 @@ class Tolerance:
     """The membership with the least threshold; empty if all are members throughout."""
     case: str | None = None
     """For a violation by liars, the id of the run for ``tclearn explore --termination --case``."""
+    untested: int | None = None
+    """For the model, the fewest attackers of whom one never acted, and that did not break it."""
     tolerated_here: tuple[int, int] | None = None
     """For the model, the range of `tolerated` that the intervals on these patients allow, among
     the numbers up to `breaks`."""
@@ -102,6 +104,8 @@ class ScoreDrop:
     high_here: float | None = None
     runs_over_margin: int | None = None
     """The seeds whose own drop exceeds the margin; None in results up to release 0.4.0."""
+    untested: bool = False
+    """Whether it is within the margin only thanks to runs in which an attacker never acted."""
     worst_class: GroupDrop | None = None
     """The class that lost most on the seeds of the search; None without classes."""
     worst_site: GroupDrop | None = None

@@ -17,6 +17,7 @@ from tclearn.osutil.workers import POLL_S
 
 from ..cell import BatchResult, build_scenario, replications
 from ..family import Cell
+from ..idle_faults import is_untested
 from ..means import Rows, estimate_difference
 from ..running import StudyInterruptedError
 from ..statistics import Interval
@@ -156,6 +157,11 @@ class Scorer:
         ]
         rows = (json.loads(batch.lines[0]) for batch in self.engine.gather(calls))
         return [[next(rows) for _ in seeds] for _ in attacks]
+
+    def is_untested(self, attack: Attack, seeds: range) -> bool:
+        """Whether an attack stays within the margin only in runs in which attackers were idle."""
+        (rows,) = self.attacked([attack], seeds)
+        return is_untested(list_drops(self.honest(seeds), rows), rows, self.margin)
 
     def probe(
         self, attacks: Sequence[Attack], seed: int, *, is_screen: bool = False

@@ -145,7 +145,8 @@ class WorstAttackSearch:
     def _rank(self, plans: Sequence[Attack], seeds: range) -> list[Attack]:
         """Run plans, and return them with the lowest score first; ties keep their order."""
         scores = dict(zip(plans, map(mean_score, self._scorer.attacked(plans, seeds)), strict=True))
-        return sorted(plans, key=scores.__getitem__)
+        # A harmless plan with idle attackers shows nothing, so it comes after those that act.
+        return sorted(plans, key=lambda plan: (self._scorer.is_untested(plan, seeds), scores[plan]))
 
     def _make_space(self, count: int) -> PlanSpace:
         scenario = self._task.scenario
