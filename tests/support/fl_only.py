@@ -22,12 +22,12 @@ def played(scenario: Scenario, *, whole: bool) -> tuple[list[Any], Outcome]:
     decided: list[Any] = []
     appended = Recorder.appended
 
-    def noted(self: Recorder, block: Block, *rest: int) -> Any:
+    def noted(self: Recorder, instance: str, block: Block, *rest: Any) -> Any:
         body, core = block.core.body, block.core
         if core.height > len(decided):
             model = body.model.tensors if isinstance(body, ModelCandidate) else type(body).__name__
             decided.append((core.type, core.proposer, model))
-        return appended(self, block, *rest)
+        return appended(self, instance, block, *rest)
 
     coalition = bootstrap(scenario, MADE_BY)
     with pytest.MonkeyPatch.context() as patch:
