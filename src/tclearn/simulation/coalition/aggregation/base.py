@@ -135,7 +135,12 @@ class Aggregation(ABC):
         # only one. Training on a new random half of the records blurs that difference.
         drawn = self.hides and (repeats_round or tests_group)
         turn = Turn(slot.scenario, slot.state, number)
-        threshold = mine.validator.threshold
+        validator = mine.validator
+        if number != slot.number and mine.trainer.attacks(number):
+            # In a pipeline, an attacker aims at the threshold that its base is about to set.
+            score = slot.plan.on_g(file).global_ppm
+            validator = validator.with_candidate(file).with_accepted(file, score)
+        threshold = validator.threshold
         update = mine.trainer.begin(number, file, slot.rules, threshold, drawn=drawn, turn=turn)
         sample_count = slot.plan.training.sample_count(mine.data.train_count)
         return update, {Work.TRAIN: slot.costs.train_us(sample_count)}
