@@ -22,9 +22,8 @@ def repeat_step_trial(
 ) -> None:
     """Report a step limit in the genesis that the trial does not give here."""
     coalition = inputs.coalition
-    first = coalition.cohort if coalition.data is None else coalition.data.timeline.cohort_at(1)
     watch = partial(progress, "repeating the trial on G")
-    ours = find_step_limit(inputs.scenario, coalition.plan, first, watch)
+    ours = find_step_limit(inputs.scenario, coalition.plan, coalition.first_cohort, watch)
     recorded = coalition.plan.step_limit
     if ours == recorded:
         return

@@ -120,6 +120,11 @@ class Coalition:
     """By answer file, the experts' ratings by height."""
 
     @property
+    def first_cohort(self) -> Cohort:
+        """The data of round 1."""
+        return self.cohort if self.data is None else self.data.timeline.cohort_at(1)
+
+    @property
     def random_secret(self) -> bytes | None:
         """With `secrets: random`, the secret of the run; None if that is the seed."""
         return self.secret if isinstance(self.secret, bytes) else None

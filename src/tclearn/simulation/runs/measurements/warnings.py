@@ -11,6 +11,7 @@ from tclearn.formatting.humanize import abbreviate_names, plural
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome
 from ...engine.findings import Ending
+from .held_back import warn_of_held_back
 from .loose_bound import warn_of_loose_bound
 from .model_quality import warn_of_bad_model
 
@@ -27,6 +28,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield from warn_of_bad_model(coalition, outcome.on_test)
     yield from outcome.warnings
     yield from _warn_of_divergence(scenario, outcome)
+    yield from warn_of_held_back(scenario, coalition, outcome)
     yield from warn_of_loose_bound(scenario, coalition.plan, outcome.updates)
 
 
