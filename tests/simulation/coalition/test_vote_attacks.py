@@ -1,0 +1,95 @@
+"""Attackers who know the vote ruin the model under the earlier rules, and no longer do."""
+
+import runpy
+import shutil
+
+import pytest
+
+from tclearn.config.errors import ScenarioError
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tests.support.own_code import allowed, written
+from tests.support.places import ROOT
+from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven
+
+pytestmark = pytest.mark.slow
+
+FITTING = """
+    import torch
+
+    def {signature}:
+        features, labels = public.global_set
+        step = torch.zeros_like(public.weights, requires_grad=True)
+        torch.nn.functional.cross_entropy(public.predict(features, step), labels).backward()
+        features.zero_()  # a copy, so that the vote is not affected
+        return -step.grad / step.grad.norm() * min(public.step_limit, 50 * public.number)
+"""
+
+
+@pytest.mark.parametrize(
+    ("case", "least_percent"),
+    [
+        ("first-average-ruins", 92),
+        ("first-leader-ruins", 92),
+        ("last-leader", 89),
+        ("ratchet-on-g", 89),
+        ("untrainable-model", 92),
+    ],
+)
+def test_a_reported_attack_costs_little(tmp_path, monkeypatch, case, least_percent):
+    monkeypatch.chdir(shutil.copytree(ROOT / "tests/cases/vote", tmp_path / "vote"))
+    runpy.run_path("knows_g.py", run_name="__main__")
+    with allowed():
+        scenarios = [load(f"{case}.yaml", [f"data.semantics={each}"]) for each in (4, 5)]
+        before, after = (learn(each, bootstrap(each)).on_test.coalition for each in scenarios)
+    assert before < least_percent * 10_000 <= after
+
+
+@pytest.mark.parametrize(("goal", "leaders"), [("freeze", [1, 2]), ("harm", [2, 3])])
+def test_an_attack_wins_every_vote_and_the_limit_takes_its_effect(goal, leaders):
+    fault = poison(f"hospital: {leaders}, attack: within, goal: {goal}, accepts: true")
+    free, limited = learned(fault, UNLIMITED), learned(fault)
+    assert free.on_test.coalition < 900_000
+    assert limited.on_test.coalition > 930_000
+    for outcome in (free, limited):
+        assert {row.fate for row in outcome.updates if row.origin.poisoned} == {"accepted"}
+
+
+@pytest.mark.parametrize("seed", ["seed=0", "seed=1"])
+def test_fitting_g_blocks_honest_candidates(seed):
+    fault = poison("hospital: [1, 2], attack: within, goal: block, accepts: true")
+    free, limited = learned(WIDE, seed, fault, UNLIMITED), learned(WIDE, seed, fault)
+    assert {row.fate for row in free.updates if not row.origin.poisoned} == {"rejected"}
+    assert limited.on_test.coalition > free.on_test.coalition + 100_000
+
+
+def test_within_keeps_to_the_limit():
+    outcome = learned(poison("hospital: 3, attack: within"), "validation.checks=[step]")
+    assert outcome.accepted_count == 10
+    assert all(row.origin.norm > 0 for row in outcome.updates)
+
+
+def test_a_goal_needs_turns():
+    with pytest.raises(ScenarioError, match="'harm' needs hospitals that train in turn"):
+        seven("training.scheme=fedavg", poison("hospital: 1, attack: within, goal: harm"))
+
+
+@pytest.mark.parametrize(
+    ("signature", "scheme"),
+    [
+        ("poison_update(update, chance, public)", "sequential"),
+        ("collude(own, honest, *, public)", "fedavg"),
+    ],
+)
+def test_a_users_attack_reads_the_model_and_g(tmp_path, signature, scheme):
+    file = written(tmp_path, "fit.py", FITTING.format(signature=signature))
+    fault = poison(f"hospital: 1, attack: '{file}'")
+    with allowed():
+        scenario = seven("rounds=1", f"training.scheme={scheme}", fault)
+        coalition = bootstrap(scenario)
+        outcome = learn(scenario, coalition)
+    limit = coalition.plan.step_limit
+    length = 50 if limit is None else 0.99 * limit.weights / 1e6
+    assert outcome.updates[0].origin.norm == pytest.approx(length)
+    assert outcome.final_score > outcome.first_score
