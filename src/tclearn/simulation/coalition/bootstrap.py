@@ -328,6 +328,7 @@ def _make_genesis(
         selection=plan.selection,
         comparison=make_comparison_rule(scenario, plan),
         step_limit=plan.step_limit,
+        guide=None if plan.guide is None else plan.guide.rule,
     )
 
 

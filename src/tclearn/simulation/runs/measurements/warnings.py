@@ -14,6 +14,7 @@ from ...engine.findings import Ending
 from .held_back import warn_of_held_back
 from .loose_bound import warn_of_loose_bound
 from .model_quality import warn_of_bad_model
+from .weak_guide import warn_of_weak_guide
 
 _NAMES_MAX: Final = 12
 
@@ -29,6 +30,7 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
     yield from outcome.warnings
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_held_back(scenario, coalition, outcome)
+    yield from warn_of_weak_guide(coalition, outcome)
     yield from warn_of_loose_bound(scenario, coalition.plan, outcome.updates)
 
 
