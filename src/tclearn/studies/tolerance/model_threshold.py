@@ -36,6 +36,9 @@ _RUNS_PER_COUNT: Final = 220
 _COST_PER_COUNT: Final = {"sequential": 500, "fedavg": 1000}
 """About what their learning costs together with the search for plans, in plain runs."""
 _BRIEF_COST_PER_COUNT: Final = 400
+"""The same for the brief search on encrypted sums."""
+_BRIEF_SEEDS_MAX: Final = 2
+"""The seeds on which that search chooses an attack."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,11 +72,16 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
         return _without_score(scorer.margin)
     skips_encryption = _skips_encryption(scorer.control.task)
     # Most of the wide search looks for holes in rules on single updates, which a sum does not have.
-    search = WorstAttackSearch(scorer, seeds or SEEDS_MAX, is_brief=skips_encryption)
+    seeds_max = _BRIEF_SEEDS_MAX if skips_encryption else SEEDS_MAX
+    search = WorstAttackSearch(
+        scorer, min(seeds or seeds_max, seeds_max), is_brief=skips_encryption
+    )
     choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
     tolerance = _read_tolerance(drops, scorer.margin)
     attacks = tuple(each.attack for each in choices[: len(drops)])
     team_max = min(TEAM_MAX, count_tolerated(len(scorer.scenario.hospitals)))
+    if skips_encryption:
+        team_max = 0  # a brief search ends at the threshold
     while len(drops) < team_max and drops[-1].value <= scorer.margin + COLLAPSE:
         if len(choices) == len(drops):
             choices.append(_choose(scorer, search, len(drops) + 1))
