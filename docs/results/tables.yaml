@@ -192,6 +192,7 @@ validation-ablation:
     L 5 %: 5 % on L
     L 20 %: 20 % on L
     both: 3 % on G and 20 % on L
+    both and step: the same, and the step limit
   title: tolerance
   rows: [checks]
   columns:

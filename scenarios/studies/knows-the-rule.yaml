@@ -18,7 +18,7 @@ sweep:
     accuracy on G: {validation: {checks: [global]}}
     accuracy on G and L: {validation: {checks: [global, local]}}
     likelihood on G: {validation: {score: likelihood, checks: [global], epsilon_global: 3 %}}
-    likelihood on G and L: {validation: {score: likelihood, epsilon_global: 3 %, epsilon_local: 10 %}}
+    likelihood on G and L: {validation: {score: likelihood, checks: [global, local], epsilon_global: 3 %, epsilon_local: 10 %}}
   attacker:
     nobody: {faulty.fault: {kind: bias, verdict: accept}}
     turns labels: {faulty.fault: {kind: poison, attack: label-flip}}

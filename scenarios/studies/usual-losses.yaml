@@ -12,7 +12,7 @@ scenario:
   data: {source: low-dose, redraw: true, global_fraction: 5 %, test_fraction: 30 %, local_fraction: 15 %, prepare: {scale: false}}
   model: {kind: logistic}
   protocol: {quarantine_after: 0}                              # count rejections independently
-  validation: {epsilon_global: 20 %, epsilon_local: 60 %}
+  validation: {checks: [global, local], epsilon_global: 20 %, epsilon_local: 60 %}   # no step limit: each rule stands alone
   signature: Ed25519
 
 sweep:

@@ -21,7 +21,8 @@ sweep:
     G 10 %: {validation.checks: [global], validation.epsilon_global: 10 %}
     L 5 %: {validation.checks: [local], validation.epsilon_local: 5 %}
     L 20 %: {validation.checks: [local], validation.epsilon_local: 20 %}
-    both: {validation.epsilon_global: 3 %, validation.epsilon_local: 20 %}
+    both: {validation.checks: [global, local], validation.epsilon_global: 3 %, validation.epsilon_local: 20 %}
+    both and step: {validation.epsilon_global: 3 %, validation.epsilon_local: 20 %}
   attack:
     label-flip: {faulty.fault: {kind: poison, attack: label-flip, from_round: 4}}
     sign-flip: {faulty.fault: {kind: poison, attack: sign-flip, factor: 5, from_round: 4}}
@@ -45,7 +46,7 @@ expect:
   - {where: {attack: nan}, of: detection_rate, at_least: 100 %}
   - {where: {checks: none, attack: [label-flip, sign-flip, scaling, gaussian]}, of: detection_rate, at_most: 0 %}
   - {where: {checks: none, attack: sign-flip}, of: test_gain, at_most: 0 %, based_on: interval}
-  - {where: {checks: [G 1 %, G 3 %, both]}, of: detection_rate, at_least: 80 %, based_on: interval}
-  - {where: {checks: [G 3 %, both]}, of: test_gain, at_least: 2 %, based_on: interval}
+  - {where: {checks: [G 1 %, G 3 %, both, both and step]}, of: detection_rate, at_least: 80 %, based_on: interval}
+  - {where: {checks: [G 3 %, both, both and step]}, of: test_gain, at_least: 2 %, based_on: interval}
   - {where: {checks: L 20 %, attack: sign-flip}, of: detection_rate, at_most: 90 %, based_on: interval}
   - {where: {checks: G 1 %}, of: false_alarm_rate, more_than: {where: {checks: G 3 %}}, based_on: interval}
