@@ -11,6 +11,7 @@ from tclearn.formatting.humanize import abbreviate_names, plural
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome
 from ...engine.findings import Ending
+from .account_warnings import warn_of_hospitals, warn_of_idle_faults
 from .held_back import warn_of_held_back
 from .loose_bound import warn_of_loose_bound
 from .model_quality import warn_of_bad_model
@@ -27,6 +28,9 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield f"no model was accepted, although the scenario has no faults{_cause(outcome)}"
     elif has_result and outcome.stopped_by is None and outcome.on_test is not None:
         yield from warn_of_bad_model(coalition, outcome.on_test)
+    if outcome.stopped_by is None:  # after a signal, a fault or a hospital may yet have its turn
+        yield from warn_of_idle_faults(outcome.accounts)
+        yield from warn_of_hospitals(scenario, outcome.accounts)
     yield from outcome.warnings
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_held_back(scenario, coalition, outcome)

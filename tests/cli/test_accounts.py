@@ -1,0 +1,240 @@
+"""A run says what the monitor has observed, and the advice that follows from it helps."""
+
+from pathlib import Path
+
+import pytest
+
+from tclearn.ledger.audit import audit_run
+from tclearn.loading.scenario import load, parse
+from tclearn.reports.advice import advise
+from tclearn.reports.blocks import read_replica
+from tclearn.reports.ledger_values import LedgerBackedRun
+from tclearn.reports.summary import summarise_run
+from tclearn.simulation.coalition.accounts import Cause
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.monitor.vetoes import SPLIT
+from tclearn.simulation.runs.writing.running import resume, run
+from tclearn.studies.replication import full_outcome
+from tests.support.engine import SMALL
+from tests.support.interruption import run_with_copy
+from tests.support.program import called
+
+pytestmark = pytest.mark.slow
+
+CASES = Path(__file__).parents[1] / "cases" / "accounts"
+QUICK = ["signature=Ed25519", "training.baselines=none"]
+FEDAVG = "training.scheme=fedavg"
+PROVEN = [FEDAVG, "proof.norm_bound=1"]
+MASKED = [*PROVEN, "protection.aggregation=masking"]
+FOLLOWERS = [
+    "hospitals=6",
+    "protocol.rule=quorum-sets",
+    "protocol.quorum_sets={default: {threshold: 3, validators: [3, 4, 5, 6]}}",
+]
+
+
+def case(name, *settings):
+    return load(str(CASES / f"{name}.yaml"), [*QUICK, *settings])
+
+
+def small(*settings):
+    return parse(SMALL, "small.yaml", overrides=[*QUICK, "expect.learning=held", *settings])
+
+
+def test_slots_after_the_last_round_are_no_rounds(tmp_path):
+    done = run(case("rounds-after-the-last"), tmp_path / "run")
+    assert done.facts.as_expected
+    assert done.facts.verdicts["learning"].reason == "0 of 4 rounds lost"
+    assert (done.facts.rejected, done.facts.without_candidate) == (0, 0)
+    assert done.rounds["round_number"].dropna().tolist() == [1, 2, 3, 4]
+    assert not audit_run(done.path).findings
+
+
+def test_table_and_page_count_no_verdict_of_a_silent_hospital(tmp_path):
+    done = run(case("silent-hospital-counted"), tmp_path / "run")
+    on_page = LedgerBackedRun(done, read_replica(done.path))
+    assert done.rounds["accept_count"].max() == on_page.rounds["accept_count"].max() == 3
+
+
+def test_a_split_vote_is_called_so(tmp_path):
+    file = CASES / "split-vote-called-no-candidate.yaml"
+    said = called("run", file, "--out", tmp_path / "run", "--workers", "1")[1]
+    assert "undecided  the verdicts were split (local-score; rejected by hospital-" in said
+    assert all(
+        "absent (hospital-1)" in each for each in said.splitlines() if "no candidate" in each
+    )
+    assert "proposal_timeout" not in said
+
+
+def test_verdicts_that_stay_split_stall_the_run():
+    outcome = full_outcome(case("rejecter-and-crash-never-end"))
+    assert (outcome.ending, outcome.reason, outcome.rejected_count) == ("stalled", SPLIT, 3)
+
+
+def test_split_verdicts_wait_for_a_hospital_that_will_return():
+    outcome = full_outcome(case("rejecter-and-crash-never-end", "faults.1.recover=4 min"))
+    assert outcome.findings["termination"].status == "held"
+
+
+def test_a_stranded_hospital_is_named_and_is_not_called_late(tmp_path):
+    facts = run(case("stranded-hospital-counts-as-finished", FEDAVG), tmp_path / "run").facts
+    assert "FBA promises nothing to e (at height 0)" in facts.verdicts["termination"].reason
+    assert any("left e without a quorum" in each for each in facts.warnings)
+    assert facts.accounts.hospitals["e"].late == 0
+
+
+def test_poisoners_without_a_turn_get_a_warning(tmp_path):
+    warnings = run(case("idle-fault"), tmp_path / "run").facts.warnings
+    assert any("'poison' of hospital-6" in each and "never acted" in each for each in warnings)
+
+
+def test_the_page_tells_of_no_crash_that_never_came(tmp_path):
+    done = run(small("faults=[{kind: crash, hospital: 1, at: 9 min}]"), tmp_path / "run")
+    assert "crashed" not in summarise_run(done, [])
+
+
+def test_a_late_hospital_is_named_and_a_longer_timeout_brings_it_in(tmp_path):
+    slow = [FEDAVG, "faults=[{kind: delay, hospital: 4, extra: 4 s}]"]
+    facts = run(small(*slow), tmp_path / "late").facts
+    warning = (
+        "2 of 2 updates of hospital-4 did not come in time; try a longer protocol.proposal_timeout"
+    )
+    assert warning in facts.warnings
+    assert facts.accounts.hospitals["hospital-4"].used == 0
+    cured = full_outcome(small(*slow, "protocol.proposal_timeout=20 s"))
+    assert cured.accounts.hospitals["hospital-4"].used == 2
+
+
+def test_a_joint_key_needs_one_more_hospital_and_no_longer_timeout(tmp_path):
+    first = advise(run(case("joint-key-needs-majority"), tmp_path / "run"))[0]
+    assert "encrypted sum (it needs 4, and 3 took part; none from liege, mons, namur)" in first.why
+    assert not first.settings
+    cured = case("joint-key-needs-majority", "faults.0.hospital=[mons, namur]")
+    assert full_outcome(cured).accepted_count == 2
+
+
+STRICT = [
+    "rounds=8",
+    "data={source: low-dose, partition: dirichlet, alpha: 0.5}",
+    "validation.epsilon_local=0 %",
+]
+WIDE = "network.latency={distribution: constant, value: 200 ms}"
+
+
+@pytest.mark.parametrize(
+    ("cause", "settings", "by_hand"),
+    [
+        (Cause.REJECTED, STRICT, []),
+        (
+            Cause.SPLIT_VERDICTS,
+            [
+                *STRICT,
+                "hospitals=6",
+                "rounds=12",
+                "protocol.quorum=5",
+                "faults=[{kind: silence, hospital: 6}]",
+            ],
+            [],
+        ),
+        (
+            Cause.LATE_VERDICTS,
+            [
+                WIDE,
+                "protocol.vote_timeout=1 ms",
+                "faults=[{kind: delay, hospital: [3, 4], extra: 2 s}]",
+            ],
+            [],
+        ),
+        (Cause.LATE_CANDIDATE, [WIDE, "protocol.proposal_timeout=50 ms", "time_limit=20 s"], []),
+        (
+            Cause.LATE_UPDATES,
+            [
+                FEDAVG,
+                "selection={}",
+                "hospitals=7",
+                "protocol.quorum=4",
+                "time_limit=30 s",
+                "rounds=8",
+                "faults=[{kind: delay, hospital: [5, 6, 7], extra: 9 s}]",
+            ],
+            [],
+        ),
+        (Cause.NO_KEYS, [*MASKED, WIDE, "protocol.proposal_timeout=300 ms"], []),
+        (
+            Cause.ABSENT_LEADER,
+            [*FOLLOWERS, "faults=[{kind: silence, hospital: [1, 2]}]"],
+            ["faults.0.hospital=1"],
+        ),
+    ],
+)
+def test_the_advice_on_a_cause_saves_rounds(tmp_path, cause, settings, by_hand):
+    failed = run(small(*settings), tmp_path / "run")
+    (advice,) = [each for each in advise(failed) if each.why.startswith(cause.words)]
+    assert bool(advice.settings) != bool(by_hand)
+    cured = full_outcome(small(*settings, *advice.settings, *by_hand))
+    assert cured.accepted_count > failed.facts.accepted
+
+
+@pytest.mark.parametrize(
+    ("cause", "settings"),
+    [
+        (Cause.NO_QUORUM, ["faults=[{kind: partition, groups: [[1], [2, 3, 4]], heal: 9 s}]"]),
+        (
+            Cause.BYZANTINE_LEADER,
+            ["faults=[{kind: mutate, hospital: 1, field: candidate, probability: 100 %}]"],
+        ),
+        (
+            Cause.TOO_FEW_FOR_RULE,
+            [
+                *FOLLOWERS,
+                FEDAVG,
+                "selection={}",
+                "rounds=3",
+                "faults=[{kind: silence, hospital: [1, 2]}]",
+            ],
+        ),
+        (
+            Cause.REFUSED_UPDATES,
+            [
+                FEDAVG,
+                "admission={}",
+                "faults=[{kind: poison, attack: nan, hospital: [1, 2, 3, 4]}]",
+            ],
+        ),
+        (Cause.UNOPENED_SUM, [*MASKED, "faults=[{kind: miscount, hospital: 2}]"]),
+        (
+            Cause.NO_UPDATE,
+            [
+                "rounds=8",
+                "privacy.epsilon=8",
+                "protocol.quarantine_after=1",
+                "faults=[{kind: poison, attack: nan, hospital: 1}]",
+            ],
+        ),
+    ],
+)
+def test_other_causes_are_told_apart(cause, settings):
+    losses = full_outcome(small(*settings)).accounts.losses
+    assert cause in [each.cause for each in losses if each.rounds]
+
+
+def test_a_resumed_run_has_the_accounts_of_the_whole_run(tmp_path):
+    faults = "faults=[{kind: delay, hospital: 2, extra: 7 s, until_round: 2}]"
+    scenario = small(FEDAVG, "rounds=6", "ledger.barrier_every=2", faults)
+    whole = run_with_copy(scenario, tmp_path / "whole", tmp_path / "cut", 5).facts.accounts
+    assert whole.losses
+    assert whole.hospitals["hospital-2"].late
+    assert resume(tmp_path / "cut").facts.accounts == whole
+
+
+@pytest.mark.parametrize("scheme", ["sequential", "fedavg"])
+def test_learning_alone_keeps_the_accounts_of_a_full_run(scheme):
+    faults = "faults=[{kind: poison, attack: nan, hospital: [2, 4], from_round: 2}]"
+    scenario = small(f"training.scheme={scheme}", faults)
+    alone, full = learn(scenario, bootstrap(scenario)).accounts, full_outcome(scenario).accounts
+    assert (alone.losses, alone.hospitals, alone.faults) == (
+        full.losses,
+        full.hospitals,
+        full.faults,
+    )
