@@ -15,6 +15,7 @@ from .account_warnings import warn_of_hospitals, warn_of_idle_faults
 from .held_back import warn_of_held_back
 from .loose_bound import warn_of_loose_bound
 from .model_quality import warn_of_bad_model
+from .network_warnings import warn_of_network, warn_of_short_timeouts
 from .weak_guide import warn_of_weak_guide
 
 _NAMES_MAX: Final = 12
@@ -32,6 +33,8 @@ def list_warnings(scenario: Scenario, coalition: Coalition, outcome: Outcome) ->
         yield from warn_of_idle_faults(outcome.accounts)
         yield from warn_of_hospitals(scenario, outcome.accounts)
     yield from outcome.warnings
+    yield from warn_of_short_timeouts(scenario, coalition, outcome)
+    yield from warn_of_network(scenario, outcome.time_us)
     yield from _warn_of_divergence(scenario, outcome)
     yield from warn_of_held_back(scenario, coalition, outcome)
     yield from warn_of_weak_guide(coalition, outcome)
