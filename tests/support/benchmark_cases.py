@@ -52,6 +52,7 @@ CASES = (
     Case("image_memory --images 8", "8 test images: # MB, # CPU s"),
     Case("interval_coverage --studies 2", "| given | these | # | # | # | # |"),
     Case("inversion", "1 | 1.000 | # | # | # | # (# to #)"),
+    Case("uplink --hospitals 4", "uplink: # s"),
     Case("large_coalition --hospitals 5", "| run with 4 witnesses | # | # | # |"),
     Case("large_models --millions 0.1", "| 0.1 | masks, bound 1 | # | # | # | # | VALID |"),
     Case(f"learnable_marks {_XRAYS} --seeds 1", "32 hidden units # # # #"),
