@@ -31,6 +31,7 @@ training: {scheme: fedavg, epochs: 2}
 """
 _BOUND: Final = "proof.norm_bound=3"
 _MASKS: Final = (_BOUND, "protection.aggregation=masking")
+_ENCRYPTION: Final = "protection.aggregation=he-threshold"
 _DECLARED: Final = "combination.declared_faulty=ATTACKERS"
 _RULES: Final = (
     "median",
@@ -50,6 +51,9 @@ DEFENCES: Final = {
     "combination-undeclared": ("combination={}",),
     "trust-root": ("combination.rules=[trust-root]", "data.root_fraction=5 %"),
     **{rule: (f"combination.rules=[{rule}]", _DECLARED) for rule in _RULES},
+    "encryption+bound": (_ENCRYPTION, _BOUND),
+    "encryption+tight": (_ENCRYPTION, "proof.norm_bound=0.3"),
+    "encryption+guide": (_ENCRYPTION, "proof.guide=root"),
     "masks+adaptive": (*_MASKS, "proof.adaptive.floor=0.1"),
     "masks+search": (*_MASKS, "protection.search={}"),
 }

@@ -49,6 +49,7 @@ CASES = (
     Case("falsification --mutant majority-few-votes", "| **caught** | 1 of 1 | 1 | # |"),
     Case("fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),
     Case("growth --hospitals --rounds 2", "| 5 | 2 | # | # | # | # | # |"),
+    Case("guide honest --tasks tiny-hospitals --seeds 2", "|tiny-hospitals|#|…|no sites|"),
     Case("image_memory --images 8", "8 test images: # MB, # CPU s"),
     Case("interval_coverage --studies 2", "| given | these | # | # | # | # |"),
     Case("inversion", "1 | 1.000 | # | # | # | # (# to #)"),
