@@ -22,9 +22,10 @@ pytestmark = pytest.mark.slow
 def check_no_deadline_passed(outcome):
     assert outcome.ending is Ending.FINISHED
     assert not [row for row in outcome.verdicts if row.reason == REASON_DEADLINE]
+    assert not [row for row in outcome.rounds if row.late or not row.proposer]
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", [*range(12), 114])  # in the last, training ahead delays the votes
 def test_with_defaults_every_update_is_in_time(seed, tmp_path, monkeypatch):
     counts, aggregate = [], ClearAggregation.aggregate
 

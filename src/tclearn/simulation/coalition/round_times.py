@@ -106,8 +106,9 @@ def estimate_round(scenario: Scenario, coalition: Coalition) -> RoundTimes:
         opening_us = max(opening_us, lag_us + 2 * keys_us + network.latency_us(_LAG_MESSAGES))
     proposed_us = ready_us + opening_us + ranking_us + spreading_us
     candidate_us = proposed_us + collecting_us + network.latency_us(_LAG_MESSAGES + 2)
-    # Timeouts that double while a hospital lags may outlast its lag by as much again.
-    decision_us = 2 * lag_us + network.latency_us(_STATEMENT_COUNT)
+    # A training delays a hospital's votes if it began ahead, or if the leader proposes a notice.
+    # Timeouts that double in the meantime may outlast that delay by as much again.
+    decision_us = 2 * ready_us + network.latency_us(_STATEMENT_COUNT)
     return RoundTimes(
         update_us=update_us if averages else 0,
         opening_us=opening_us,
