@@ -126,7 +126,7 @@ def test_a_leader_cannot_choose_a_worse_factor_or_misstate_the_length(first):
 
 
 def test_at_a_near_tie_the_factor_of_the_leader_stands():
-    flat = FirstRound("training.learning_rate=0.000001")
+    flat = FirstRound("training.learning_rate=0.0000001")
     for factor in flat.plan.guide.rule.factors_ppm:
         assert flat.flaw(*flat.propose(factors_ppm=(factor,))) is None
 

@@ -1,0 +1,191 @@
+"""Whole runs with a guide: every kind of sum, real models, leaders who hide, and their audits."""
+
+import json
+
+import pytest
+import torch
+
+from tclearn.config.permission import code_allowed
+from tclearn.fl.baselines import count_baseline_rows
+from tclearn.fl.model import from_bytes
+from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.aggregation.base import Aggregation
+from tclearn.simulation.coalition.baselines import select_baseline_data
+from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.coalition.fl_only import learn
+from tclearn.simulation.coalition.learning import guide
+from tclearn.studies.replication import full_outcome
+from tclearn.studies.tolerance.defences import list_defences
+from tclearn.studies.tolerance.designs import change_scenario
+from tests.support.fl_only import check_equal
+from tests.support.program import summary, tclearn
+
+pytestmark = pytest.mark.slow
+
+SCENARIO = """
+scenario: guided
+seed: 1
+rounds: 2
+hospitals: 4
+model: logistic
+training: {scheme: fedavg, epochs: 1}
+signature: Ed25519
+proof: {guide: root}
+"""
+OWN_CODE = """
+import torch
+from torch import nn
+
+class Model(nn.Sequential):
+    def __init__(self):
+        super().__init__(nn.Linear(30, 4), nn.BatchNorm1d(4), nn.ReLU(), nn.Linear(4, 2))
+
+def train(model, round):
+    round.state["calls"] = round.state.get("calls", torch.zeros(1)) + 1
+    adam = torch.optim.Adam(model.parameters(), 0.05 / round.number)
+    for rows, targets in round.batches():
+        adam.zero_grad()
+        round.loss(model(rows + 0.1 * torch.randn_like(rows)), targets).backward()
+        adam.step()
+"""
+FLIP = "{kind: poison, hospital: 1, attack: sign-flip, factor: 20}"
+HIDE = "{kind: hide, hospital: [1, 2]}"
+SHORT = "rounds=2", "signature=Ed25519", "data={source: breast-cancer}", "training.baselines=none"
+
+
+@pytest.fixture(autouse=True)
+def inputs(tmp_path, monkeypatch):
+    (tmp_path / "guided.yaml").write_text(SCENARIO)
+    (tmp_path / "own.py").write_text(OWN_CODE)
+    monkeypatch.chdir(tmp_path)
+
+
+def run(*settings, status=0):
+    words = [word for each in settings for word in ("--set", each)]
+    done = tclearn("run", "guided.yaml", "--out", "run", "--workers", "1", "--allow-code", *words)
+    assert done.returncode == status, done.stdout + done.stderr
+    return " ".join(done.stdout.split())
+
+
+def audit(level):
+    return json.loads(tclearn("audit", "run", "--level", level, "--allow-code", "--json").stdout)
+
+
+def count_authors(outcome):
+    return [len(row.authors) for row in outcome.rounds if row.type == "accepted"]
+
+
+@pytest.mark.parametrize("sums", ["clear", "masking", "he-threshold", "he-single-key"])
+def test_a_poisoned_run_learns_says_what_remains_and_is_valid(tmp_path, sums):
+    text = run(f"protection.aggregation={sums}", f"faults=[{FLIP}]")
+    assert "bounded, not removed: the accepted models contain 2 poisoned updates" in text
+    assert "56 public rows, whose patients have no differential privacy" in text
+    assert "public rows alone" in text
+    assert "exceeded the bound" not in text
+    facts = summary(tmp_path / "run")
+    assert facts["test_score"]["coalition"] > 850_000
+    assert facts["proofs"]["honest_clipped"] == 0
+    assert [each > 0 for each in facts["guide"]["lengths"]] == [True, True]
+    assert "certified" not in facts
+    assert audit("L5")["verdict"] == "VALID"
+
+
+@pytest.mark.parametrize(("error", "verdict"), [(1e-5, "VALID"), (0.1, "INCOMPLETE")])
+def test_an_auditor_whose_guide_differs_convicts_nobody(monkeypatch, error, verdict):
+    run()
+    train = guide.train_guide
+    monkeypatch.setattr(guide, "train_guide", lambda *inputs: train(*inputs) * (1 + error))
+    result = audit("L4")
+    assert (result["verdict"], bool(result["culprits"])) == (verdict, False)
+
+
+def test_statistics_are_those_of_the_root_set_under_an_own_loop():
+    settings = "model={kind: 'own.py:Model'}", "training.loop=own.py", f"faults=[{FLIP}]"
+    run(*settings)
+    assert audit("L5")["verdict"] == "VALID"
+    with code_allowed(True):
+        scenario = load("guided.yaml", settings)
+        coalition = bootstrap(scenario)
+        weights = from_bytes(coalition.plan.model, learn(scenario, coalition).model)
+    rows = torch.tensor(coalition.cohort.root_set.features[:])
+    hidden = rows @ weights["0.weight"].T + weights["0.bias"]
+    assert torch.allclose(weights["1.running_mean"], hidden.mean(0), atol=1e-5)
+    assert torch.allclose(weights["1.running_log_var"].exp(), hidden.var(0), rtol=0.2)
+
+
+@pytest.mark.parametrize(("proof", "count"), [("{guide: root}", 5), ("{norm_bound: 1}", 4)])
+def test_with_nested_quorum_sets_a_hiding_leader_must_show_more_to_a_guide(proof, count):
+    scenario = load("whole-design", [*SHORT, f"proof={proof}", f"faults=[{HIDE}]"])
+    assert count_authors(full_outcome(scenario)) == [count, count]
+
+
+def test_a_guided_sum_of_four_is_not_decrypted(monkeypatch):
+    monkeypatch.setattr(Aggregation, "_shown_of", lambda _, parts: parts[:4])
+    assert full_outcome(load("whole-design", [*SHORT, "rounds=1"])).rounds[0].is_empty
+
+
+def test_a_leader_hides_masked_updates():
+    settings = "protection.aggregation=masking", "proof={norm_bound: 1}", f"faults=[{HIDE}]"
+    assert count_authors(full_outcome(load("guided.yaml", settings))) == [3, 4]
+
+
+def test_a_leader_who_frames_another_loses_only_its_round():
+    frame = "faults=[{kind: frame, hospital: 1, victim: 2}]"
+    outcome = full_outcome(load("guided.yaml", [frame, "protocol.quarantine_after=1"]))
+    assert (outcome.accepted_count, outcome.quarantined_honest) == (1, ())
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        f"{{kind: poison, hospital: [1, 2], attack: just-kept}}, {HIDE}",
+        f"{FLIP}, {{kind: hide, hospital: 1, prefers: longest}}",
+    ],
+)
+def test_learning_alone_gives_the_models_of_an_encrypted_run(faults):
+    check_equal(load("whole-design", [*SHORT, f"faults=[{faults}]"]))
+
+
+def test_so_it_does_after_a_lost_round_when_hospitals_draw_half_of_their_records():
+    flip = (
+        "faults=[{kind: poison, hospital: [1, 2], attack: sign-flip, factor: 20, until_round: 1}]"
+    )
+    scenario = load("whole-design", [*SHORT, "proof={norm_bound: 30}", flip])
+    assert learn(scenario, bootstrap(scenario)).accepted_count == 1
+    check_equal(scenario)
+
+
+def test_all_baselines_but_a_lone_hospital_get_the_root_set():
+    def count_rows(*settings):
+        return count_baseline_rows(select_baseline_data(bootstrap(load("guided.yaml", settings))))
+
+    pairs = zip(count_rows(), count_rows("proof=none", "data.root_fraction=10 %"), strict=True)
+    assert [guided - plain for guided, plain in pairs] == [56, 56, *[0] * 4, *[56] * 4]
+
+
+@pytest.mark.parametrize(
+    ("setting", "warning"),
+    [
+        ("data.root_fraction=2 %", "the root set has 4 rows of the class 'malignant'"),
+        ("training.learning_rate=1.0e-30", "in 2 rounds, training on the root set diverged"),
+        ("proof={norm_bound: 30}", "or set proof.guide to root"),
+    ],
+)
+def test_a_run_warns(setting, warning):
+    assert warning in run(setting)
+
+
+def test_whoever_expects_containment_learns_why_it_fails():
+    assert "containment cannot hold" in run(f"faults=[{FLIP}]", "expect.containment=held", status=1)
+
+
+def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
+    loose = load("guided.yaml", ["proof={norm_bound: 3}", "protection.aggregation=masking"])
+    changed = change_scenario(loose, list_defences(loose)["a guide"])
+    assert (changed.has_guide, changed.data.root_fraction_ppm) == (True, 100_000)
+
+
+def test_threshold_confirms_its_last_attack_with_encryption():
+    words = "--set", "protection.aggregation=he-threshold", "--set", "rounds=1", "--seeds", "1"
+    done = tclearn("threshold", "guided.yaml", *words, "--margin", "0", "--workers", "1")
+    assert "under the last attack gave the same score" in " ".join(done.stdout.split())
