@@ -28,10 +28,15 @@ def run(folder, scenario, settings, *words):
         ([CRASHES], "without hospital-4, hospital-5, the other 3 of 5 hospitals lack a quorum"),
         ([f"faults=[{{kind: partition, groups: {SIDES}, heal: never}}]"], "never heals"),
         ([*NO_FAULT, "time_limit=1 s"], "time ran out"),
-        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "no candidate came"),
+        ([*NO_FAULT, "protocol.proposal_timeout=50 ms", "time_limit=4 s"], "proposal was late"),
         (
-            [*NO_FAULT, "model.hidden=[512]", "network.bandwidth=50 kbit/s"],
-            "no candidate came in time",
+            [
+                *NO_FAULT,
+                "model.hidden=[512]",
+                "network.bandwidth=50 kbit/s",
+                "protocol.proposal_timeout=4 s",
+            ],
+            "proposal was late",
         ),
     ],
 )
@@ -43,6 +48,63 @@ def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause)
     cured = run(tmp_path, "quickstart", SMALL + edits + first["settings"], "--json")
     assert cured.returncode == 0
     assert "advice" not in one_object(cured.stdout)
+
+
+SPLIT = "faults=[{kind: split, hospitals: [3]}]"
+POISONED = [
+    "training.scheme=fedavg",
+    "faults=[{kind: poison, hospital: 3, attack: sign-flip, factor: 50}]",
+]
+SAMPLED = [*POISONED, "training.fraction=90 %"]
+MASKED = [*POISONED, "proof={norm_bound: 30}", "protection.aggregation=masking", "model=logistic"]
+
+
+@pytest.mark.parametrize(
+    ("scenario", "edits", "setting", "invariant"),
+    [
+        ("two-faced-leader", ["expect.termination=held"], "protocol.name=scp", "termination"),
+        ("quickstart", [SPLIT, "protocol.rule=majority"], "protocol.rule=two-thirds", "agreement"),
+        (
+            "quickstart",
+            [
+                *NO_FAULT,
+                "network.loss=40 %",
+                "training.scheme=fedavg",
+                "selection={}",
+                "network.retransmit=never",
+            ],
+            "network.retransmit=200 ms",
+            "learning",
+        ),
+        ("quickstart", SAMPLED, "admission={}", "learning"),
+        (
+            "quickstart",
+            [*SAMPLED, "data={source: table.csv, targets: [y]}", "task=regression"],
+            "combination={}",
+            "learning",
+        ),
+        ("quickstart", MASKED, "proof.guide=root", "learning"),
+        (
+            "quickstart",
+            [*MASKED, "proof.adaptive.floor=10"],
+            "protection.search={}",
+            None,
+        ),
+    ],
+)
+def test_an_advised_setting_restores_an_invariant_or_saves_rounds(
+    tmp_path, scenario, edits, setting, invariant
+):
+    rows = (f"{n % 17},{n % 23},{n % 17 + n % 23 + n % 5 / 3}" for n in range(900))
+    (tmp_path / "table.csv").write_text("\n".join(["a,b,y", *rows]), "utf-8")
+    failed = one_object(run(tmp_path, scenario, SMALL + edits, "--json").stdout)
+    assert [setting] in [each["settings"] for each in failed["advice"]]
+    cured = one_object(run(tmp_path, scenario, [*SMALL, *edits, setting], "--json").stdout)
+    if invariant is None:
+        assert cured["accepted"] > failed["accepted"]
+    else:
+        assert failed["verdicts"][invariant]["verdict"] != "held"
+        assert cured["verdicts"][invariant]["verdict"] == "held"
 
 
 def test_advice_after_resuming_names_the_file_that_its_settings_fit(tmp_path):
