@@ -121,7 +121,7 @@ def _prepare(task: str, flamby: Path, folder: Path) -> tuple[Path, list[str]]:
         file, settings = example_of(flamby, task)
         return file, [*settings, "selection=none"]
     if task == "digits":
-        from sklearn.datasets import load_digits
+        from sklearn.datasets import load_digits  # type: ignore[import-untyped]  # it has no stubs
 
         features, labels = load_digits(return_X_y=True)
         np.savez(folder / "digits.npz", features=features, labels=labels)
