@@ -61,6 +61,15 @@ def test_with_recalls_the_limit_stays_at_four_times_the_longest_step(tmp_path):
     assert limit_of_striding(tmp_path, "recall={}") == StepLimit(40_000_000, 1)
 
 
+@pytest.mark.parametrize(
+    ("kind", "falls_over"),
+    [("rotate", 10), ("opinion", 10), ("leave", 10), ("join", None), ("roll-back", None)],
+)
+def test_only_a_notice_that_needs_long_steps_keeps_the_limit_from_falling(kind, falls_over):
+    scenario = seven(f"notices=[{{kind: {kind}, hospital: 7, from_round: 3}}]")
+    assert bootstrap(scenario).founded.step_limit.falls_over == falls_over
+
+
 def test_the_trial_of_a_long_run_spans_all_its_rounds(tmp_path):
     assert limit_of_striding(tmp_path, "rounds=10000").weights == 20_000 * 10**6
     seen = []

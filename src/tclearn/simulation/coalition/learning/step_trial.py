@@ -11,6 +11,7 @@ from typing import Final, TypeAlias
 
 import numpy as np
 
+from tclearn.config.notices import Join, RollBack, Unlearn
 from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort, Samples
@@ -87,7 +88,8 @@ def adopt_step_limit(scenario: Scenario, recorded: StepLimit | None) -> StepLimi
 
 def _count_falling_rounds(scenario: Scenario) -> int | None:
     """None where the limit stays: new data and rollbacks need long steps in late rounds too."""
-    if scenario.keeps_blocks or scenario.notices or scenario.recall is not None:
+    joins_or_undoes = any(isinstance(each, Join | RollBack | Unlearn) for each in scenario.notices)
+    if scenario.keeps_blocks or joins_or_undoes or scenario.recall is not None:
         return None
     return scenario.rounds
 
