@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from benchmarks.step_limit import write_digits
 from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
@@ -15,6 +16,11 @@ from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven
 
 pytestmark = pytest.mark.slow
 
+SHORT_UNET = "model=unet", "rounds=2", "training.epochs=1", "data.global_fraction=5 %"
+ERASING = """
+    def poison_update(update, chance, public):
+        return -public.weights
+"""
 FITTING = """
     import torch
 
@@ -64,10 +70,38 @@ def test_fitting_g_blocks_honest_candidates(seed):
     assert limited.on_test.coalition > free.on_test.coalition + 100_000
 
 
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ["data.arrivals={rounds_per_year: 3, first: 30 %}"],
+        ["privacy={level: record, epsilon: 3}"],
+        ["task=survival", "data.source=relapse", "rounds=3"],
+        ["task=segmentation", "data.source=lesion-masks", *SHORT_UNET],
+    ],
+    ids=["arrivals", "DP-SGD", "survival", "segmentation with batch normalisation"],
+)
+def test_attackers_foresee_the_vote_in_other_settings(settings):
+    fault = poison("hospital: [2, 3], attack: within, goal: harm, accepts: true")
+    poisoned = [row for row in learned(*settings, fault).updates if row.origin.poisoned]
+    assert {row.fate for row in poisoned} == {"accepted"}
+    assert max(row.origin.norm for row in poisoned) > 0
+
+
 def test_within_keeps_to_the_limit():
     outcome = learned(poison("hospital: 3, attack: within"), "validation.checks=[step]")
     assert outcome.accepted_count == 10
     assert all(row.origin.norm > 0 for row in outcome.updates)
+
+
+@pytest.mark.parametrize(("leader", "is_ruined"), [(1, True), (4, False)])
+def test_only_an_untrained_network_can_still_be_erased_as_the_manual_says(
+    tmp_path, leader, is_ruined
+):
+    data = f"data={{source: '{write_digits(tmp_path / 'digits.csv')}', label: target}}"
+    fault = poison(f"hospital: {leader}, attack: '{written(tmp_path, 'erase.py', ERASING)}'")
+    with allowed():
+        score = learned("model=mlp", data, fault).on_test.coalition
+    assert score < 110_000 if is_ruined else score > 850_000
 
 
 def test_a_goal_needs_turns():

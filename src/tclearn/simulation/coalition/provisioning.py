@@ -107,6 +107,7 @@ def _list_voters(scenario: Scenario, coalition: Coalition) -> Voters:
     return Voters(
         trust=coalition.trust,
         local_sets={node: shares[node].local for node in scenario.founders},
+        records=None if coalition.data is None else coalition.data.hospitals,
         accomplices={each.hospital for each in poisons if each.accepts},
     )
 

@@ -211,7 +211,8 @@ class BatchTraining:
                 self._joint[key] = self._collude(with_public(joint_attack, public), observed, turn)
             else:
                 pooled = replace(observed, own_set=self._pool_records(joint_attack))
-                self._joint[key] = attack_vote(joint_attack.goal, pooled, self._voters, threshold)
+                voters = self._voters if turn is None else self._voters.after(turn.state)
+                self._joint[key] = attack_vote(joint_attack.goal, pooled, voters, threshold)
         joint_delta = self._joint[key]
         return own.then(lambda trained: replace(trained, delta=joint_delta))
 

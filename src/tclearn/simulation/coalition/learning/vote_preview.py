@@ -26,8 +26,10 @@ from tclearn.fl.validate import (
     validate_measured,
 )
 from tclearn.fl.vote_attacks import VOTE_ATTACKS, Goal, LeaderKnowledge
+from tclearn.ledger.state import ChainState
 
 from .colluders import ObservedRound
+from .own_records import OwnRecords
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -36,9 +38,18 @@ class Voters:
 
     trust: CompiledQuorumSets
     local_sets: Mapping[NodeId, Samples]
-    """The L of each; that of the last round if records arrive or are withdrawn."""
+    """The L of each."""
+    records: Mapping[NodeId, OwnRecords] | None
+    """The records of each, if they arrive or are withdrawn during the run."""
     accomplices: Set[NodeId]
     """Those that accept every candidate."""
+
+    def after(self, state: ChainState) -> "Voters":
+        """The voters with the sets L of the round after a chain."""
+        if self.records is None:
+            return self
+        local_sets = {node: self.records[node].share(state).local for node in self.local_sets}
+        return replace(self, local_sets=local_sets)
 
     def has_quorum(self, accepting: Set[NodeId]) -> bool:
         """Whether the verdicts of these hospitals, with the accomplices, adopt a candidate."""
