@@ -10,6 +10,7 @@ from tclearn.cli.run_progress import showing_run
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import load
 from tclearn.simulation.runs.writing.time_left import TimeLeft
+from tests.support.program import called
 
 
 def test_without_a_terminal_there_is_a_line_now_and_then(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -61,3 +62,10 @@ def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baseline
         shown.baselines(10, 10)
     assert [int(re.search(r"(\d+) %", line)[1]) for line in said] == expected
     assert said[-1].startswith("scoring on T")
+
+
+@pytest.mark.slow
+def test_a_run_shows_each_round_of_the_trial_for_its_step_limit(monkeypatch, tmp_path):
+    monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
+    _, _, said = called("run", "honest", "--set", "rounds=3", "--out", tmp_path / "run")
+    assert re.findall(r"trial on G, round (\d) of 3", said) == ["1", "2", "3"]
