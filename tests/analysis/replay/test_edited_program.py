@@ -101,6 +101,12 @@ def test_steps_that_took_place_get_no_such_remark(tmp_path):
         assert words not in " ".join(report.not_ruled_out)
 
 
+def test_an_attack_that_is_a_finding_is_not_also_called_absent(tmp_path):
+    report = audit(make_run(tmp_path, FLIP, WITHDRAW))
+    assert {each.code for each in report.findings} == {"UPDATE_DIFFERS"}
+    assert "declared attack of" not in " ".join(report.not_ruled_out)
+
+
 def edit_json(file, path, value):
     content = section = json.loads(file.read_bytes())
     *above, last = (int(each) if each.isdigit() else each for each in path.split("."))
@@ -121,7 +127,29 @@ def run(salted, tmp_path):
 
 
 def test_the_run_that_is_edited_below_is_valid(run):
-    assert audit(run).exit_status == 0
+    report = audit(run)
+    assert report.exit_status == 0
+    assert "leaves out" not in " ".join(report.not_ruled_out)
+
+
+def test_scores_that_are_left_out_are_named(run):
+    recalls = tclearn.load_run(run).summary["test_recalls"]
+    edit_json(run / "run.json", "test_recalls", {"benign": recalls["benign"]})
+    edit_json(run / "run.json", "performance.scores", [])
+    (run / "test-set" / "scores.csv").unlink()
+    remarks = " ".join(audit(run, "L4").not_ruled_out)
+    assert "these classes: malignant." in remarks
+    assert "these sites: all of T." in remarks
+
+
+def test_missing_secrets_are_not_compared_with_their_substitute(run):
+    (run / "hospitals/hospital-2/salts.json").unlink()
+    report = audit(run)
+    said = " ".join((*report.incomplete_because, *report.not_ruled_out))
+    assert report.exit_status == 3
+    assert "secrets were not compared" in said
+    assert "does not reach its round" not in said
+    assert "the secret of G" not in said
 
 
 @pytest.mark.parametrize(
@@ -176,4 +204,8 @@ def test_a_turned_class_is_a_remark_only_if_other_kernels_moved_a_score(run, mon
         assert audit(run, "L4").exit_status == 3
         edit_json(run / "run.json", "test_score.coalition", score - 1)
         assert any("near tie" in each for each in audit(run, "L4").limits)
+        turned = table.read_bytes()
+        table.write_bytes(turned.replace(b",0.9", b",0.1", 1))
+        assert audit(run, "L4").exit_status == 3  # no near tie moves a probability so far
+        table.write_bytes(turned)
     assert audit(run, "L4").exit_status == 1

@@ -34,6 +34,8 @@ class Showing(Enum):
     """It equals honest training."""
     UNKNOWN = auto()
     """It equals neither, or the attack was not repeated."""
+    REPORTED = auto()
+    """It is reported as a difference, because a run with blocks of data excuses no attack."""
 
 
 _REMARKS: Final[Mapping[Showing, str]] = {
@@ -106,7 +108,7 @@ class Declarations:
 
 def _classify(retrained: Retrained) -> Showing:
     if not retrained.is_equal:
-        return Showing.UNKNOWN
+        return Showing.UNKNOWN if retrained.is_attack else Showing.REPORTED
     return Showing.ATTACK if retrained.is_attack else Showing.HONEST
 
 

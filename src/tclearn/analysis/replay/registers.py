@@ -50,6 +50,12 @@ class Registers:
 
     def conclude(self) -> None:
         """Report the files that differ, after all blocks were followed."""
+        if self._hospitals and self._work.inputs.unopened:
+            # A missing file has a substitute, and a comparison with that would say nothing.
+            self._work.tally.limit(
+                "The hospitals' registers and secrets were not compared, because an input differs."
+            )
+            return
         for node in self._hospitals:
             for expected in self._compare_list(node):
                 _report(self._work, node, RECORDS_FILE, expected)
@@ -99,7 +105,7 @@ def _read_list(work: Recomputation, node: NodeId) -> RecordList | None:
 def _report(work: Recomputation, node: NodeId, name: str, expected: str) -> None:
     file = private_file(work.run, node, name)
     # Nothing here is rounded, so other libraries or kernels are no excuse.
-    if causes := [*work.inputs.unopened, *work.inputs.uncommitted]:
+    if causes := list(work.inputs.uncommitted):
         work.tally.not_reproduced(f"{expected}, in {file}", causes)
     else:
         found = "something else"

@@ -18,6 +18,7 @@ from tclearn.fl.errors import WeightsError
 from tclearn.fl.model import Weights, from_bytes
 from tclearn.fl.performance import Evaluation, Metric, list_metrics
 from tclearn.fl.text import csv_text
+from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.errors import BlobError
@@ -52,6 +53,7 @@ _STILL_STATED: Final = (
     "baselines, intervals, epsilon, invariants, the tables in metrics/, the trace, and all other "
     "results beside the ledger, except the final model's scores and predictions on T"
 )
+_NAMES_MAX: Final = 10
 _OUTPUT_ROUNDING: Final = 1e-4
 """How far other kernels may move a prediction or the cut-off; a share of it, if it exceeds 1."""
 
@@ -147,6 +149,8 @@ class _FinalModel:
             yield from self._beyond_rounding(
                 pair, Metric(name, class_score, labels.get(name)), rows
             )
+        if stated.test_recalls is not None:
+            self._note_omitted("classes", self.on_test.recalls.keys() - stated.test_recalls.keys())
         if stated.trigger_success is not None:
             success = trigger_success(coalition, self.weights)
             yield from compare_json("trigger_success", success, stated.trigger_success)
@@ -177,6 +181,8 @@ class _FinalModel:
                 yield from compare_json(f"{place}.row_count", row_count, each.row_count)
             pair = Mismatch(f"{place}.score", own.score(metric, rows), each.score)
             yield from self._beyond_rounding(pair, metric, rows)
+        stated_sites = {each.site for each in stated.scores}
+        self._note_omitted("sites", [each or "all of T" for each in sites.keys() - stated_sites])
         if stated.cut_off is not None:
             cut_off = None if own.cut_off is None else own.cut_off.probability
             mismatches = compare_json("performance.cut_off", cut_off, stated.cut_off)
@@ -198,12 +204,26 @@ class _FinalModel:
             cohort = self.inputs.coalition.cohort
             ours = csv_text(tabulate_predictions(self.on_test.rows, cohort, metric))
             mismatches = self._beyond_last_digits(compare_csv(ours.encode(), table))
-            # A near tie that other kernels turn changes a whole class, or the score of one mask.
-            may_have_turned = self.has_rounded_score and innocent_causes(self.inputs)
-            if not may_have_turned:
-                yield from mismatches
-            elif any(mismatches):
-                self.tally.limit(f"{name} differs, perhaps by a near tie, and is not confirmed.")
+            yield from self._beyond_near_ties(mismatches)
+
+    def _beyond_near_ties(self, mismatches: Iterable[Mismatch]) -> Iterator[Mismatch]:
+        """A near tie that other kernels turn changes a predicted class, or the score of a mask."""
+        may_have_turned = self.has_rounded_score and innocent_causes(self.inputs)
+        for each in mismatches:
+            column = each.place.partition(", ")[2]
+            if may_have_turned and column in ("predicted", self._reported):
+                self.tally.limit(
+                    f"The column {column} of {PREDICTIONS_FILE} differs, perhaps by a near tie, "
+                    "and is not confirmed."
+                )
+            else:
+                yield each
+
+    def _note_omitted(self, kind: str, names: Collection[str]) -> None:
+        """Leaving out a poor score states nothing false, but a reader must know."""
+        if names:
+            listed = abbreviate_names(sorted(map(printable, names)), _NAMES_MAX)
+            self.tally.limit(f"{SUMMARY_FILE} leaves out scores on T of these {kind}: {listed}.")
 
     def _beyond_rounding(
         self, pair: Mismatch, metric: Metric, rows: NDArray[np.intp]
