@@ -61,6 +61,7 @@ def _is_latency(schemas: list[Grammar]) -> bool:
 
 def _describe_missing(schemas: list[Grammar]) -> str:
     description = next((schema["description"] for schema in schemas if "description" in schema), "")
+    description = description.replace("\n", " ")  # each line of an error is one problem
     return (
         f"missing; {description[:1].lower()}{description[1:].rstrip('.')}"
         if description

@@ -14,9 +14,12 @@ from .errors import DroppedSettingWarning
 
 
 def has_optional_proofs(document: Document) -> bool:
-    """Whether a document that has not been loaded yet sets `proof.optional`."""
+    """Whether a document that has not been loaded yet sets `proof.optional`, and has no guide."""
     section = document.tree.get("proof")
-    return isinstance(section, dict) and section.get("optional") is True
+    if not isinstance(section, dict):
+        return False
+    # A guide has no bound that could be unsuitable, and it would be dropped with the proofs.
+    return section.get("optional") is True and section.get("guide", "none") == "none"
 
 
 def drop_proofs(document: Document) -> None:

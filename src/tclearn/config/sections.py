@@ -209,7 +209,7 @@ class ProofSection(Section):
 
     optional: bool = Field(default=False, exclude=True)
     """Whether to drop the proofs if their bound does not suit other settings, such as noised
-    updates. Studies do not inherit optional proofs."""
+    updates. Studies do not inherit optional proofs. With a `guide`, proofs are never dropped."""
 
     @model_validator(mode="before")
     @classmethod
