@@ -33,17 +33,16 @@ def find_outranked(
 def has_enough_authors(state: ChainState, authors: Set[NodeId]) -> bool:
     """Whether a leader shows so many updates that it cannot have chosen their majority."""
     contributor_count = len(state.contributors)
-    # So many hospitals may be down, which nobody can tell from being hidden by the leader.
-    absent_max = count_tolerated(contributor_count)
     if state.genesis.guide is not None:
-        # A quorum would not do: with nested sets, the attackers can be half of one.
-        return len(authors) >= contributor_count - absent_max
+        return len(authors) >= state.genesis.guide.authors_min(contributor_count)
     comparison = state.genesis.comparison
     selection = state.genesis.selection
     rule = comparison or selection
     if rule is None:
         return True  # no update is judged by the others
     drawn_count = -(-contributor_count * rule.fraction_ppm // MILLION)
+    # So many hospitals may be down, which nobody can tell from being hidden by the leader.
+    absent_max = count_tolerated(contributor_count)
     if comparison is not None:
         # As many may be malicious, and all of those may be drawn. If the draw is too small to
         # outnumber them, the leader may hide nothing.

@@ -26,6 +26,11 @@ class GuideRule:
     step_tolerance_ppm: Annotated[int, "step_tolerance"]
     """How far a candidate may be from a recomputed one, in millionths of the step."""
 
+    def authors_min(self, contributor_count: int) -> int:
+        """The fewest updates of a step, so that a leader cannot choose their majority."""
+        # A quorum would not do: with nested sets, the attackers can be half of one.
+        return contributor_count - count_tolerated(contributor_count)
+
     def share(self, author_count: int, contributor_count: int) -> float:
         """The share of the guide that is added to a step; it also replaces missing updates."""
         own_weight = self.weight * count_tolerated(contributor_count)

@@ -18,7 +18,10 @@ def count_encrypted_min(quorum_sets: Mapping[NodeId, QuorumSet]) -> int:
 def count_summed_min(scenario: Scenario, state: ChainState) -> int:
     """The fewest updates in the sum of the next round; 1 if they are in plaintext."""
     if scenario.encrypts_updates:
-        return count_encrypted_min(state.genesis.quorum_sets)
-    if state.genesis.masks and state.epoch is not None:
-        return state.search.authors_min(state.epoch.threshold)
-    return 1
+        count = count_encrypted_min(state.genesis.quorum_sets)
+    elif state.genesis.masks and state.epoch is not None:
+        count = state.search.authors_min(state.epoch.threshold)
+    else:
+        return 1
+    guide = state.genesis.guide
+    return count if guide is None else max(count, guide.authors_min(len(state.contributors)))
