@@ -9,6 +9,9 @@ from .scalars import Positive
 from .selection import count_tolerated
 
 FACTOR_COUNT_MAX: Final = 16
+STEP_SHARE_MIN: Final = 0.01
+"""For a tolerance, a step counts as at least this share of the model's norm. Rounding does not
+shrink with the step, and the statistics of a network's inputs do not move at all."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -138,6 +138,14 @@ def test_a_model_may_differ_only_by_rounding(first, error, flaw):
     assert first.flaw(record, other) is flaw
 
 
+def test_the_last_digit_of_the_weights_may_differ_even_after_a_tiny_step():
+    slow = FirstRound("training.learning_rate=0.000001")
+    record, file = slow.propose()
+    rounded = slow.flat(file).nextafter(torch.tensor(torch.inf))
+    assert slow.flaw(record, to_bytes(unflatten(slow.plan.model, rounded))) is None
+    assert slow.flaw(record, to_bytes(unflatten(slow.plan.model, rounded * 1.0001))) is Flaw.SUM
+
+
 def test_validators_and_the_ledger_demand_five_of_seven_even_if_four_are_a_quorum():
     first = FirstRound("protocol.rule=majority")
     record, file = first.propose()
@@ -175,6 +183,11 @@ def test_attackers_who_know_the_guide_do_the_same_harm_in_any_unit():
     assert learned(attack, "proof.norm_bound=0.001").final_loss == pytest.approx(final_loss, 1e-3)
 
 
+def test_a_guide_is_not_dropped_with_optional_proofs():
+    noise = "privacy={level: hospital, epsilon: 8}"
+    assert guided("proof={guide: root, optional: true}", noise).has_guide
+
+
 def test_the_guide_brings_its_defaults_and_no_step_limit(first):
     assert guided().data.root_fraction_ppm == 100_000
     assert guided("data=breast-cancer").data.root_fraction_ppm == 100_000
@@ -186,7 +199,7 @@ def test_the_guide_brings_its_defaults_and_no_step_limit(first):
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ("proof.guide=none", "norm_bound"),
+        ("proof.guide=none", "norm_bound: missing.*except with a `guide`"),
         ("proof.guide=global", "root"),
         ("data.root_fraction=0 %", "a root set of 2 rows or more, found 0"),
         ("proof.layers=[{name: layers, norm_bound: 1}]", "needs one fixed bound"),

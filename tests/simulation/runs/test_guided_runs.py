@@ -40,6 +40,10 @@ class Model(nn.Sequential):
     def __init__(self):
         super().__init__(nn.Linear(30, 4), nn.BatchNorm1d(4), nn.ReLU(), nn.Linear(4, 2))
 
+class NormalisedInputs(nn.Sequential):
+    def __init__(self):
+        super().__init__(nn.BatchNorm1d(30), nn.Linear(30, 2))
+
 def train(model, round):
     round.state["calls"] = round.state.get("calls", torch.zeros(1)) + 1
     adam = torch.optim.Adam(model.parameters(), 0.05 / round.number)
@@ -67,8 +71,9 @@ def run(*settings, status=0):
     return " ".join(done.stdout.split())
 
 
-def audit(level):
-    return json.loads(tclearn("audit", "run", "--level", level, "--allow-code", "--json").stdout)
+def audit(level, *flags):
+    done = tclearn("audit", "run", "--level", level, "--allow-code", "--json", *flags)
+    return json.loads(done.stdout)
 
 
 def count_authors(outcome):
@@ -97,6 +102,22 @@ def test_an_auditor_whose_guide_differs_convicts_nobody(monkeypatch, error, verd
     monkeypatch.setattr(guide, "train_guide", lambda *inputs: train(*inputs) * (1 + error))
     result = audit("L4")
     assert (result["verdict"], bool(result["culprits"])) == (verdict, False)
+
+
+def test_an_auditors_tolerance_covers_the_guides_length_and_statistics_that_stay(monkeypatch):
+    run("model={kind: 'own.py:NormalisedInputs'}", "training.baselines=none")
+    renew, train = guide.renew_statistics, guide.train_guide
+    monkeypatch.setattr(guide, "renew_statistics", lambda *inputs: renew(*inputs) * (1 + 2e-7))
+    assert audit("L4")["verdict"] == "VALID"
+    monkeypatch.setattr(guide, "train_guide", lambda *inputs: train(*inputs) * 1.003)
+    assert audit("L5", "--tolerance", "1%")["verdict"].startswith("VALID")
+    assert audit("L5", "--tolerance", "0.1%")["verdict"] == "INCOMPLETE"
+
+
+def test_a_lost_round_says_how_many_updates_a_guided_sum_needs():
+    silence = "faults=[{kind: silence, hospital: [4, 5]}]"
+    coalition = "hospitals=5", "protocol.rule=majority", "protection.aggregation=he-single-key"
+    assert "it needs 4, and 3 took part" in run(*coalition, silence, "rounds=1")
 
 
 def test_statistics_are_those_of_the_root_set_under_an_own_loop():

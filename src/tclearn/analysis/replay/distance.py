@@ -18,20 +18,25 @@ from tclearn.fl.model import (
     to_bytes,
     zero_moments,
 )
+from tclearn.ledger.format.guide import STEP_SHARE_MIN
 
 
-def measure_distance(spec: ModelSpec, base: bytes, retrained: bytes, stored: bytes) -> float:
+def measure_distance(
+    spec: ModelSpec, base: bytes, retrained: bytes, stored: bytes, *, is_guided: bool = False
+) -> float:
     """The L2 distance between two model files, as a share of the retrained step from `base`.
 
     The step is the retrained one, because a cheat could enlarge its own. Weights, running
     statistics and moments have unlike scales, so each is measured alone and the largest counts.
-    The result is infinite if there was no step or a value is not finite.
+    The result is infinite if there was no step or a value is not finite. A guided step has the
+    least length that its validators assume.
 
     Raises:
         WeightsError: A file holds no model of ours.
     """
     parts = zip(*(_split_model(spec, each) for each in (base, retrained, stored)), strict=True)
-    return max(_share_of_step(*each) for each in parts)
+    share_min = STEP_SHARE_MIN if is_guided else 0.0
+    return max(_share_of_step(*each, share_min=share_min) for each in parts)
 
 
 def measure_first_model(spec: ModelSpec, rebuilt: bytes, stored: bytes) -> float:
@@ -49,9 +54,12 @@ def _split_model(spec: ModelSpec, file: bytes) -> Iterator[torch.Tensor]:
     yield from moments.values()
 
 
-def _share_of_step(base: torch.Tensor, retrained: torch.Tensor, stored: torch.Tensor) -> float:
+def _share_of_step(
+    base: torch.Tensor, retrained: torch.Tensor, stored: torch.Tensor, *, share_min: float
+) -> float:
     distance = float((stored.double() - retrained.double()).norm())
     step = float((retrained.double() - base.double()).norm())
+    step = max(step, share_min * float(retrained.double().norm()))
     if distance == 0:
         return 0.0
     return distance / step if step > 0 and math.isfinite(distance) else math.inf

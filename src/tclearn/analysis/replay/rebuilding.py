@@ -10,6 +10,7 @@ from tclearn.fl.errors import UpdateError, WeightsError
 from tclearn.fl.model import from_bytes
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.simulation.coalition.learning.building import (
@@ -36,7 +37,7 @@ class Rebuilt:
     is_complete: bool = True
     """False if the single updates are needed and missing. A flaw may then be hidden."""
     distance: float = math.inf
-    """If other weights are the only flaw, their distance from ours as a share of the step."""
+    """If only the weights or the guide's length differ from ours, by what share of the step."""
 
 
 def rebuild(
@@ -85,10 +86,24 @@ def _compare(
     built: BuiltModel,
 ) -> Rebuilt:
     flaw = find_flaw(plan, before, candidate, base, file, built)
-    if flaw is not None and find_flaw(plan, before, candidate, base, built.file, built) is None:
+    with_our_step = replace(candidate, guide=built.guided_step)
+    if flaw is not None and find_flaw(plan, before, with_our_step, base, built.file, built) is None:
         with suppress(WeightsError):  # a file that holds no model is infinitely far
-            return Rebuilt(flaw, distance=measure_distance(plan.model, base, built.file, file))
+            is_guided = plan.guide is not None
+            distance = measure_distance(plan.model, base, built.file, file, is_guided=is_guided)
+            length_error = _measure_length_error(built.guided_step, candidate.guide)
+            return Rebuilt(flaw, distance=max(distance, length_error))
     return Rebuilt(flaw)
+
+
+def _measure_length_error(computed: GuidedStep | None, stated: GuidedStep | None) -> float:
+    """The relative error of a guide's stated length; infinite if the factor differs too."""
+    if computed is None:
+        return 0.0
+    if stated is None or stated.factor_ppm != computed.factor_ppm:
+        return math.inf
+    error_ppm = abs(stated.guide_length_ppm - computed.guide_length_ppm)
+    return error_ppm / max(1, computed.guide_length_ppm)
 
 
 def _read_submitted(

@@ -311,7 +311,9 @@ class _Retraining:
         if ours := self._build(candidate, retrained, state):
             base = self._blobs.get(state.model.file)
             stored = self._blobs.get(candidate.model.file)
-            distance = measure_distance(self._coalition.plan.model, base, ours, stored)
+            plan = self._coalition.plan
+            is_guided = plan.guide is not None
+            distance = measure_distance(plan.model, base, ours, stored, is_guided=is_guided)
         self._work.comparisons.distances[place] = distance
 
 

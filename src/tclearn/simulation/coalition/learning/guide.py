@@ -21,7 +21,7 @@ from tclearn.fl.step_length import measure_step
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import delta_to_bytes, l2_norm, subtract_base
-from tclearn.ledger.format.guide import GuidedStep, GuideRule
+from tclearn.ledger.format.guide import STEP_SHARE_MIN, GuidedStep, GuideRule
 
 _LENGTH_MAX: Final = 2**52
 """In millionths; a longer guide is recorded with this length."""
@@ -61,9 +61,13 @@ class Guide:
     def is_close(self, base: torch.Tensor, computed: torch.Tensor, stated: torch.Tensor) -> bool:
         """Whether a stated model is the computed one, but for another machine's rounding."""
         steps = measure_step(self.spec, subtract_base(self.spec, computed, base))
+        norms = measure_step(self.spec, computed)
         errors = measure_step(self.spec, stated - computed)
         tolerance = self.rule.step_tolerance_ppm / MILLION
-        return all(error <= tolerance * step for error, step in zip(errors, steps, strict=True))
+        return all(
+            error <= tolerance * max(step, STEP_SHARE_MIN * norm)
+            for error, step, norm in zip(errors, steps, norms, strict=True)
+        )
 
 
 class GuidedRound:
@@ -85,7 +89,7 @@ class GuidedRound:
         Args:
             mean: The mean of the proven updates.
             share: The share of the guide that is added.
-            stated: The leader's record. It is adopted if rounding explains its difference.
+            stated: The leader's record. Each value is adopted if rounding explains its difference.
         """
         guide = self._guide
         direction = without_statistics(guide.spec, mean) * (self._length / guide.unit)
@@ -106,13 +110,16 @@ class GuidedRound:
         rule = self._guide.rule
         best = min(losses, key=losses.__getitem__)  # of equal losses, the shortest step
         length_ppm = min(math.ceil(self._length * MILLION), _LENGTH_MAX)
-        if stated is not None and stated.factor_ppm in losses:
-            # Machines differ in the last digits, which must not split a vote at a near tie.
-            is_tied = losses[stated.factor_ppm] <= losses[best] + rule.loss_tolerance_ppm / MILLION
-            error_max = 1 + length_ppm * rule.step_tolerance_ppm // MILLION
-            if is_tied and abs(stated.guide_length_ppm - length_ppm) <= error_max:
-                return stated
-        return GuidedStep(length_ppm, best)
+        if stated is None or stated.factor_ppm not in losses:
+            return GuidedStep(length_ppm, best)
+        # Machines differ in the last digits, which must not split a vote at a near tie.
+        is_tied = losses[stated.factor_ppm] <= losses[best] + rule.loss_tolerance_ppm / MILLION
+        error_max = 1 + length_ppm * rule.step_tolerance_ppm // MILLION
+        is_as_long = abs(stated.guide_length_ppm - length_ppm) <= error_max
+        return GuidedStep(
+            guide_length_ppm=stated.guide_length_ppm if is_as_long else length_ppm,
+            factor_ppm=stated.factor_ppm if is_tied else best,
+        )
 
     def _loss_after(self, delta: torch.Tensor) -> float:
         guide = self._guide
