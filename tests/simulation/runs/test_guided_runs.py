@@ -64,9 +64,9 @@ def inputs(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(*settings, status=0):
+def run(*settings, status=0, scenario="guided.yaml"):
     words = [word for each in settings for word in ("--set", each)]
-    done = tclearn("run", "guided.yaml", "--out", "run", "--workers", "1", "--allow-code", *words)
+    done = tclearn("run", scenario, "--out", "run", "--workers", "1", "--allow-code", *words)
     assert done.returncode == status, done.stdout + done.stderr
     return " ".join(done.stdout.split())
 
@@ -138,6 +138,11 @@ def test_statistics_are_those_of_the_root_set_under_an_own_loop():
 def test_with_nested_quorum_sets_a_hiding_leader_must_show_more_to_a_guide(proof, count):
     scenario = load("whole-design", [*SHORT, f"proof={proof}", f"faults=[{HIDE}]"])
     assert count_authors(full_outcome(scenario)) == [count, count]
+
+
+def test_the_whole_design_is_valid_although_the_ledger_reorders_its_quorum_sets():
+    run(*SHORT, "rounds=1", scenario="whole-design")
+    assert audit("L5")["verdict"] == "VALID"
 
 
 def test_a_guided_sum_of_four_is_not_decrypted(monkeypatch):

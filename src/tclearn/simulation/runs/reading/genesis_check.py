@@ -12,7 +12,7 @@ from typing import Final, cast
 from tclearn.config.scenario import Scenario
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
-from tclearn.ledger.format.genesis import Genesis, run_digest
+from tclearn.ledger.format.genesis import QUORUM_SETS, Genesis, run_digest
 from tclearn.loading.scenario import committed_scenario_digest
 
 from .genesis_values import describe_value, split_value
@@ -79,7 +79,10 @@ def find_contradictions(scenario: Scenario, rebuilt: Genesis, block: Block) -> l
     run = run_digest(digest, scenario.data.semantics)
     if not recorded.format.has_launch:
         run = recorded.run  # it covered the writer's sources then
-    contradictions = list(_compare("", replace(rebuilt, scenario=digest, run=run), recorded))
+    # A ledger sorts the entries of a quorum set, and a scenario may give them in any order.
+    quorum_sets = QUORUM_SETS.read(QUORUM_SETS.write(rebuilt.quorum_sets))
+    expected = replace(rebuilt, scenario=digest, run=run, quorum_sets=quorum_sets)
+    contradictions = list(_compare("", expected, recorded))
     launch = block.seal.launch
     if launch is not None and recorded.format.has_restarts:
         planned = scenario.ledger.barrier_every
