@@ -181,6 +181,13 @@ def test_so_it_does_after_a_lost_round_when_hospitals_draw_half_of_their_records
     check_equal(scenario)
 
 
+def test_a_hiding_leader_shows_as_many_updates_as_the_key_needs_openers():
+    key = "protection={aggregation: he-threshold, openers: 4}"
+    scenario = load("guided.yaml", [key, "rounds=1", f"faults=[{HIDE}]"])
+    assert count_authors(learn(scenario, bootstrap(scenario))) == [4]
+    check_equal(scenario)
+
+
 def test_all_baselines_but_a_lone_hospital_get_the_root_set():
     def count_rows(*settings):
         return count_baseline_rows(select_baseline_data(bootstrap(load("guided.yaml", settings))))

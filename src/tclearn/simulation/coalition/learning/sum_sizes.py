@@ -17,8 +17,10 @@ def count_encrypted_min(quorum_sets: Mapping[NodeId, QuorumSet]) -> int:
 
 def count_summed_min(scenario: Scenario, state: ChainState) -> int:
     """The fewest updates in the sum of the next round; 1 if they are in plaintext."""
-    if scenario.encrypts_updates:
-        count = count_encrypted_min(state.genesis.quorum_sets)
+    section = scenario.protection
+    if section is not None and section.encrypts:
+        # Under a joint key, only the authors of a sum help to open it.
+        count = max(count_encrypted_min(state.genesis.quorum_sets), section.openers or 0)
     elif state.genesis.masks and state.epoch is not None:
         count = state.search.authors_min(state.epoch.threshold)
     else:

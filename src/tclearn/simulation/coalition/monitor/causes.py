@@ -91,11 +91,7 @@ class DecidedSlot:
 
     @property
     def _summed_min(self) -> int:
-        """The fewest updates of a sum; under a joint key, only its authors help to open it."""
-        section = self.scenario.protection
-        has_joint_key = section is not None and section.aggregation == "he-threshold"
-        opener_count = section.openers if section and has_joint_key else None
-        return max(count_summed_min(self.scenario, self.before), opener_count or 0)
+        return count_summed_min(self.scenario, self.before)
 
     def _explain_empty(self) -> SlotLoss:
         leader = self.before.leader
