@@ -1,5 +1,5 @@
 # The whole design in one run: quorum slices, post-quantum signatures, norm proofs, encrypted updates, and votes on G and L.
-# Both German hospitals poison their updates from the first round on. Nobody sees a single update, so the poison stays in
+# Both German hospitals poison their updates from the first round on. Nobody judges a single update, so the poison stays in
 # the sum, and the guide limits its harm. On average over seeds, the model still beats a lone hospital and the public rows
 # alone. Under the stronger attack `just-kept`, it does not beat a lone hospital, and if the attackers also hide updates
 # when they lead, it beats neither. docs/guide.md has the figures.
@@ -35,7 +35,7 @@ training: {scheme: fedavg}
 validation: {epsilon_global: auto, epsilon_local: auto}
 
 proof: {guide: root}        # each hospital proves that it sends only a direction; the guide sets the length
-protection: {aggregation: he-threshold}   # only the sum of at least five updates is decrypted
+protection: {aggregation: he-threshold}   # hospitals that follow the protocol decrypt only a sum of five or more
 
 faults:
   - {kind: poison, hospital: [aachen, bonn], attack: sign-flip, factor: 20}
