@@ -139,7 +139,7 @@ def test_a_model_may_differ_only_by_rounding(first, error, flaw):
 
 
 def test_the_last_digit_of_the_weights_may_differ_even_after_a_tiny_step():
-    slow = FirstRound("training.learning_rate=0.000001")
+    slow = FirstRound("training.learning_rate=0.0000001")
     record, file = slow.propose()
     rounded = slow.flat(file).nextafter(torch.tensor(torch.inf))
     assert slow.flaw(record, to_bytes(unflatten(slow.plan.model, rounded))) is None
