@@ -26,12 +26,25 @@ def written(folder, text, name="times.csv"):
         "from,to,time\nghent,liege,1.5 ms\nghent,mons,2\nmons,liege,3000 us",
         "hops,ping_us,Source,Destination\n7,3000,ghent,liege\n7,4000,ghent,mons\n7,6000,mons,liege",
         "from,to,delay\n,,s\nghent,liege,0.0015\nghent,mons,0.002\nmons,liege,0.003",
+        "from,to,time,unit\nghent,liege,1.5,ms\nghent,mons,0.002,s\nmons,liege,3000,us",
+        "delay \uff08s\uff09,ghent,liege\nliege,0.0015\nmons,0.002,0.003",
+        "Measured in seconds by us\n,ghent,liege\nliege,0.0015\nmons,0.002,0.003",
+        "Hospitals in the US\n# measured over 24 h\n,ghent,liege\nliege,1.5\nmons,2,3",
+        "Round trips\nlatency (min),ghent,liege\nliege,3\nmons,4,6",
+        ",ghent,liege,mons\nghent,#N/A,1.5,2\nliege,,#DIV/0!,3",
+        ",ghent,liege,mons\nparis,9,9,9\nghent,,1.5,2\nliege,,,3",
+        ",ghent,liege,mons,paris\nghent,,1.5,2,9\nliege,1.5,,3,9\nmons,2,,,9\nparis,9,9,9",
     ],
 )
 def test_a_matrix_and_a_table_give_the_same_pairs(tmp_path, text):
     there = {("ghent", "liege"): (1500,), ("ghent", "mons"): (2000,), ("liege", "mons"): (3000,)}
     back = {pair[::-1]: delays for pair, delays in there.items()}
     assert read_latencies(written(tmp_path, text), HOSPITALS) == there | back
+
+
+def test_the_corner_may_say_that_the_rows_are_the_receivers(tmp_path):
+    file = written(tmp_path, "to/from,ghent,liege\nghent,0,1\nliege,2,0")
+    assert read_latencies(file, HOSPITALS[:2])["ghent", "liege"] == (2000,)
 
 
 def test_repeated_measurements_of_a_pair_are_all_kept(tmp_path):
@@ -48,6 +61,14 @@ def test_repeated_measurements_of_a_pair_are_all_kept(tmp_path):
         ("from,to,rtt\nghent,liege,1,5", ":2: found 4 cells, expected 3"),
         ("from,to,min,max\nghent,liege,1,2", "one column named latency or rtt"),
         ("from;to;rtt\nghent;liege;1,5\nghent;mons;1.200", ":3: '1.200' may be"),
+        (",ghent,liege,mons\nGent,1,2,3\nliege,4,1,5\nmons,6,7,1", ":2: 'Gent' .* 'ghent' lacks"),
+        (",ghent,Luik,mons\nghent,0,2,3\nliege,4,0,5\nmons,6,7,0", "'Luik' .* 'liege' lacks"),
+        (
+            "from,to,ms\nghent,mons,1\nmons,ghent,1\nghent,liege,1\nliege,mons,1\nmons,x,2",
+            ":6: 'x'",
+        ),
+        (",ghent,liege,mons\nghent,0,2,3\nliege,0,0,5\nmons,0,0,0", "'liege' to 'ghent' is 0"),
+        ("from,to,distance (km)\nghent,liege,1", "in the heading: .*km"),
     ],
 )
 def test_an_unclear_table_is_refused_with_its_cause(tmp_path, text, cause):

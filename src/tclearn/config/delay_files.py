@@ -67,10 +67,14 @@ def read_delays(path: Path) -> tuple[int, ...]:
 
 
 def is_round_trip(headings: Sequence[str]) -> bool:
-    """Whether times are round trips, by the first of their headings that names a kind of delay."""
-    heading = next(filter(DELAY_NAME.search, headings), "")
-    words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", heading)  # as in medianRtt
-    return bool(_ROUND_TRIP.search(words)) and not _ONE_WAY.search(words)
+    """Whether times are round trips, by the first of their headings that tells."""
+    for heading in filter(DELAY_NAME.search, headings):
+        words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", heading)  # as in medianRtt
+        if _ONE_WAY.search(words):
+            return False
+        if _ROUND_TRIP.search(words):
+            return True
+    return False
 
 
 def refuse_ambiguous_points(path: Path, cells: Sequence[tuple[int, str]]) -> None:
@@ -153,7 +157,9 @@ def split_lines(content: str) -> Iterator[_Line]:
     """Yield the numbered lines of a file, each with its comment apart."""
     for number, line in enumerate(content.splitlines(), 1):
         text, mark, comment = line.partition("#")
-        if comment.strip("# ") and is_missing_marker(mark + comment.rstrip(",;")):
+        cell = re.split(r"[,;\t]", comment)[0].rstrip('"')
+        is_ruler = not comment.strip("# ")
+        if not is_ruler and is_missing_marker(mark + cell):
             text, comment = line, ""  # a spreadsheet's #N/A is a missing value
         if not text.startswith(("sep=", "```")):
             yield _Line(

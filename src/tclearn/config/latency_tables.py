@@ -34,6 +34,11 @@ Pair: TypeAlias = tuple[str, str]
 
 _SENDER: Final = frozenset({"from", "source", "src", "sender", "origin"})
 _RECEIVER: Final = frozenset({"to", "target", "destination", "dest", "dst", "receiver"})
+_UNIT: Final = frozenset({"unit", "units"})
+_REMARKS: Final = frozenset(
+    {"min", "max", "avg", "average", "mean", "median", "rtt", "round trip", "one way", "one-way"}
+)
+"""Words that stand where a heading has its unit: `rtt_min` is the least of several pings."""
 _TITLE_LINES_MAX: Final = 100
 
 
@@ -49,6 +54,7 @@ class _Entry(NamedTuple):
     sender: str
     receiver: str
     time: str
+    unit: str = ""
 
 
 def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[int, ...]]:
@@ -58,7 +64,7 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     among the hospitals are skipped.
 
     Raises:
-        ScenarioError: The file is no such table, or lacks a pair.
+        ScenarioError: The file is no such table, lacks a pair, or is ambiguous.
     """
     try:
         titles, names, rows = _split_table(path, hospitals)
@@ -70,9 +76,13 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
     else:
         column = _find_time(path, names, ends)
         heading = names[column]
-        entries = [_Entry(row.number, *(row.cells[at] for at in (*ends, column))) for row in rows]
+        entries = list(_list_table(names, rows, (*ends, column)))
+    refuse_ambiguous_points(path, [(each.number, each.time) for each in entries])
+    measured = _group_entries(entries, hospitals)
+    _refuse_misspelt_sites(path, measured, hospitals)
     unit_row = [each.time for each in entries[:1] if not each.sender]
-    measured = _parse_entries(path, entries, [*unit_row, heading, *titles], hospitals)
+    unit = _choose_unit(heading, [*unit_row, *titles])
+    trip_count = 2 if is_round_trip([heading, *titles]) else 1
     delays = {}
     for sender, receiver in permutations(hospitals, 2):
         either_way = measured.get((sender, receiver)) or measured.get((receiver, sender))
@@ -81,8 +91,20 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
                 f"{path}: expected a time for each pair of hospitals, "
                 f"found none between '{sender}' and '{receiver}'"
             )
-        delays[sender, receiver] = tuple(sorted(either_way))
+        times_us = sorted(_parse_time(path, each, unit) for each in either_way)
+        delays[sender, receiver] = tuple(each // trip_count for each in times_us)
+    _refuse_zero_fill(path, delays)
     return delays
+
+
+def _refuse_zero_fill(path: Path, delays: Mapping[Pair, Sequence[int]]) -> None:
+    """Refuse the zeros with which a triangular matrix may be filled."""
+    for (sender, receiver), there in delays.items():
+        if not any(there) and all(delays[receiver, sender]):
+            raise ScenarioError(
+                f"{path}: the time from '{sender}' to '{receiver}' is 0, but not the time back; "
+                "leave it empty if it was not measured"
+            )
 
 
 def _split_table(path: Path, hospitals: Sequence[str]) -> tuple[list[str], list[str], list[_Row]]:
@@ -120,6 +142,7 @@ def _find_ends(names: Sequence[str]) -> tuple[int, int] | None:
 def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
     """Return the column of the times: the only other one, or the one that is named so."""
     others = [at for at, name in enumerate(names) if name and at not in ends]
+    others = [at for at in others if fold_text(names[at]) not in _UNIT]
     candidates = [at for at in others if len(others) == 1 or DELAY_NAME.search(names[at])]
     if len(candidates) != 1:
         raise ScenarioError(
@@ -130,36 +153,84 @@ def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
 
 
 def _list_matrix(names: Sequence[str], rows: Sequence[_Row]) -> Iterator[_Entry]:
-    for number, (sender, *times) in rows:
-        for receiver, time in zip(names[1:], times, strict=False):
+    is_transposed = re.match(r"to\W+from\b", names[0], re.IGNORECASE)
+    for number, (row, *times) in rows:
+        for column, time in zip(names[1:], times, strict=False):
+            sender, receiver = (column, row) if is_transposed else (row, column)
             yield _Entry(number, sender, receiver, time)
 
 
-def _parse_entries(
-    path: Path, entries: Sequence[_Entry], headings: Sequence[str], hospitals: Sequence[str]
-) -> Mapping[Pair, list[int]]:
-    """Return the one-way delays of the pairs that have any; earlier headings take precedence."""
-    unit = next(filter(None, map(_find_unit, headings)), "ms")
-    trip_count = 2 if is_round_trip(headings) else 1
-    known = frozenset(hospitals)
-    name_of = cache(lambda site: site if site in known else hospital_name(site))
-    refuse_ambiguous_points(path, [(each.number, each.time) for each in entries])
-    measured: dict[Pair, list[int]] = {}
+def _list_table(
+    names: Sequence[str], rows: Sequence[_Row], columns: Sequence[int]
+) -> Iterator[_Entry]:
+    unit_at = next((at for at, name in enumerate(names) if fold_text(name) in _UNIT), None)
+    for number, cells in rows:
+        sender, receiver, time = (cells[at] for at in columns)
+        yield _Entry(number, sender, receiver, time, "" if unit_at is None else cells[unit_at])
+
+
+def _group_entries(
+    entries: Sequence[_Entry], hospitals: Sequence[str]
+) -> Mapping[Pair, Sequence[_Entry]]:
+    """Return the entries that have a time, by their pair of different sites."""
+    name_of = cache(lambda site: site if site in hospitals else hospital_name(site) or site)
+    measured: dict[Pair, list[_Entry]] = {}
     for entry in entries:
         sender, receiver = name_of(entry.sender), name_of(entry.receiver)
         is_empty = not entry.time.strip("-") or is_missing_marker(entry.time)
-        if is_empty or sender == receiver or not known.issuperset((sender, receiver)):
-            continue
-        try:
-            delay_us = units.parse_delay(entry.time, unit)
-        except ScenarioError as error:
-            raise ScenarioError(f"{path}:{entry.number}: {error}") from None
-        measured.setdefault((sender, receiver), []).append(delay_us // trip_count)
+        if not is_empty and sender != receiver:
+            measured.setdefault((sender, receiver), []).append(entry)
     return measured
 
 
-def _find_unit(heading: str) -> str | None:
-    """Return the unit of time that a heading states, as in `rtt (s)`, `time_us` or `ms`."""
-    if re.search(r"[_ ]min$", heading, re.IGNORECASE):
-        return None  # `rtt_min` is the least of several pings
-    return units.time_unit(units.split_unit(heading)[1] or heading)
+def _refuse_misspelt_sites(
+    path: Path, measured: Mapping[Pair, Sequence[_Entry]], hospitals: Sequence[str]
+) -> None:
+    """Refuse an unknown site that has a time which a hospital lacks."""
+    pairs = list(permutations(hospitals, 2))
+    two_way = {pair for pair in measured if pair[::-1] in measured}
+    if two_way.isdisjoint(pairs):
+        return  # each pair stands once, so a misspelt name leaves one without any time
+    known = frozenset(hospitals)
+    gaps = [pair for pair in pairs if pair not in measured]
+    lacking_senders = {receiver: sender for sender, receiver in gaps}
+    lacking_receivers = dict(gaps)
+    for (sender, receiver), (entry, *_) in measured.items():
+        for site, spelling, hospital in (
+            (sender, entry.sender, lacking_senders.get(receiver)),
+            (receiver, entry.receiver, lacking_receivers.get(sender)),
+        ):
+            # A site with times to and from the hospital is another place.
+            if hospital and site not in known and (site, hospital) not in two_way:
+                raise ScenarioError(
+                    f"{path}:{entry.number}: '{sanitise_input(spelling)}' is no hospital, but has "
+                    f"a time that '{hospital}' lacks; correct the name, or remove the site"
+                )
+
+
+def _parse_time(path: Path, entry: _Entry, unit: str) -> int:
+    try:
+        return units.parse_delay(entry.time, entry.unit or unit)
+    except ScenarioError as error:
+        raise ScenarioError(f"{path}:{entry.number}: {error}") from None
+
+
+def _choose_unit(heading: str, others: Sequence[str]) -> str:
+    """Return the unit of bare numbers. An unknown one in the heading fails where it is needed."""
+    for text in (heading, *others):
+        if unit := _find_unit(text):
+            return unit
+    stated = units.split_unit(heading)[1]
+    return stated if stated and fold_text(stated) not in _REMARKS else "ms"
+
+
+def _find_unit(text: str) -> str | None:
+    """Return the unit that a heading or title states, as in `rtt (s)`, `time_us` or `ms`."""
+    if phrase := re.search(r"\bin (\w*seconds)\b", text, re.IGNORECASE):
+        return units.time_unit(phrase[1])
+    name, word = units.split_unit(text)
+    is_duration = re.search(r" \d+ \w+$", text)  # as in "pinged every 10 s"
+    is_country = word == "US" and not name.isupper()
+    if is_duration or is_country or fold_text(word or name) in _REMARKS:
+        return None
+    return units.time_unit(word or name)

@@ -6,6 +6,7 @@ smallest unit is refused, not rounded. Nothing here is negative.
 """
 
 import re
+import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Context, Decimal
@@ -185,7 +186,7 @@ def time_unit(word: str) -> str | None:
 
 def split_unit(heading: str) -> tuple[str, str]:
     """Split a heading such as ``delay (s)`` or ``rtt_us`` into its name and its unit, if any."""
-    text = normalise_text(heading)[:_HEADING_MAX]
+    text = unicodedata.normalize("NFKC", normalise_text(heading))[:_HEADING_MAX]
     if bracketed := re.fullmatch(r"(.*?)[ _]*[(\[](?:[^()]*(?:in|,) )?([^()]*)[)\]][^()]*", text):
         return bracketed[1], bracketed[2].strip()
     last = re.fullmatch(r"(.*?)(?:[ _]in)?(?:[ _/,.-]+|(?<=[a-z])(?=[A-Z]))([^\W_]+|%)", text)
