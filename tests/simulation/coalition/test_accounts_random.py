@@ -107,7 +107,9 @@ def check_faults(done):
             has_ended = any(each["type"] == "end" for each in done.lines("append", name))
             assert fault.acted == (bool(done.lines("crash", name)) and not has_ended)
         elif fault.kind == "poison":
-            assert fault.acted == any(each.origin.poisoned for each in done.outcome.updates)
+            fates = {each.fate for each in done.outcome.updates if each.origin.poisoned}
+            if fates != {"left-out"}:  # such an update may have been late, or its round lost
+                assert fault.acted == bool(fates)
         elif fault.kind == "bias":
             assert fault.acted == any(
                 e["reason"] != "deadline" for e in done.lines("verdict", name)

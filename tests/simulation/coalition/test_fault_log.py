@@ -85,3 +85,18 @@ def test_a_partition_by_rounds_has_one_account(tmp_path):
 def test_the_update_of_a_silent_poisoner_reaches_nobody(tmp_path):
     text = "faults: [{kind: poison, attack: nan, hospital: 1}, {kind: silence, hospital: 1}]"
     assert [each.acted for each in run(tmp_path, text).outcome.accounts.faults] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("obstacle", "acts"),
+    [
+        ("{kind: partition, groups: [[1, 2, 3], [4]], heal: 1 min}", False),
+        ("{kind: delay, hospital: 4, extra: 4 s}", False),
+        ("{kind: delay, hospital: 4, extra: 1 s}", True),
+    ],
+)
+def test_a_poisoner_acts_only_if_its_update_comes_in_time(tmp_path, obstacle, acts):
+    text = f"{FEDAVG}faults: [{{kind: poison, attack: nan, hospital: 4}}, {obstacle}]"
+    outcome = run(tmp_path, text).outcome
+    assert outcome.accounts.faults[0].acted is acts
+    assert outcome.accepted_count == (0 if acts else 2)

@@ -187,9 +187,9 @@ class _Run:
         if self._plan.privacy is not None:
             authors = [each for each in authors if self.sent[each] < self._plan.privacy.updates_max]
         self.sent.update(authors)
-        self._report_authors(slot, awaited, frozenset(authors))
         turn = Turn(self._scenario, state, slot)
         trained = [self._train(author, turn) for author in authors]
+        self._report_authors(slot, awaited, frozenset(authors))
         shown = self._trainers[leader].choose_shown(turn, {each.node: each for each, _ in trained})
         submitted = [(update, entry) for update, entry in trained if entry.author in shown]
         plan = self._trainers[leader].data.plan

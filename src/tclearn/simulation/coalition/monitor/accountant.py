@@ -57,6 +57,8 @@ class Accountant:
         self._saved_height = 0
         self._settled_us = 0
         """The time at which the last slot was settled, and the next one began."""
+        self._poisoners: dict[int, set[str]] = defaultdict(set)
+        """The authors of poisoned updates, by slot. They act if the leader gets the update."""
         self._due_counts: Counter[str] = Counter()
         self._heights: Counter[str] = Counter()
         self._ended_us: dict[str, int] = {}
@@ -102,7 +104,7 @@ class Accountant:
             return
         self.faults.note(Occasion.UPDATE, instance, slot)
         if origin.poisoned:
-            self.faults.note(Occasion.POISONED_UPDATE, instance, slot)
+            self._poisoners[slot].add(hospital_of(instance))
         if origin.lacks_consent:
             self.faults.note(Occasion.UPDATE_WITHOUT_CONSENT, instance, slot)
 
@@ -113,8 +115,11 @@ class Accountant:
     def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
         """A leader stopped waiting for updates. If they are too few, it reports each later one."""
         self._events(slot).received.append(updates)
-        if not self._is_silent(leader, slot):
-            self.faults.aggregated(leader, slot, updates)
+        if self._is_silent(leader, slot):
+            return
+        self.faults.aggregated(leader, slot, updates)
+        for author in updates.arrived.intersection(self._poisoners.get(slot, ())):
+            self.faults.note(Occasion.POISONED_UPDATE, author, slot)
 
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""

@@ -28,7 +28,7 @@ from ..accounts import FaultAccount, ReceivedUpdates
 class Occasion(Enum):
     """An event in which a fault acts. The value says that it never came."""
 
-    POISONED_UPDATE = "no poisoned update was sent"
+    POISONED_UPDATE = "no poisoned update reached a leader in time"
     UPDATE = "no update was sent in the rounds of the fault"
     UPDATE_WITHOUT_CONSENT = "no update was trained on withdrawn records"
     VERDICT = "no verdict on a candidate was sent"
