@@ -238,3 +238,16 @@ def test_learning_alone_keeps_the_accounts_of_a_full_run(scheme):
         full.hospitals,
         full.faults,
     )
+
+
+def test_no_timeout_is_blamed_for_a_crashed_leader(tmp_path):
+    settings = "protocol.vote_timeout=500 ms", "faults=[{kind: crash, hospital: 2, at: 0 s}]"
+    facts = run(small(*settings), tmp_path / "run").facts
+    assert [each.cause for each in facts.accounts.losses] == [Cause.ABSENT_LEADER]
+    assert "timeout" not in " ".join(facts.warnings or ())
+
+
+def test_a_run_without_a_model_names_the_observed_cause(tmp_path):
+    warnings = run(small("protocol.vote_timeout=5 ms"), tmp_path / "run").facts.warnings
+    assert warnings[0].endswith("no faults; too few verdicts came in time")
+    assert warnings[1].startswith("protocol.vote_timeout may be too short")

@@ -40,6 +40,12 @@ class Cause(StrEnum):
         """Whether the hospitals got a candidate in time, and judged it."""
         return self in (Cause.REJECTED, Cause.SPLIT_VERDICTS, Cause.LATE_VERDICTS)
 
+    @property
+    def may_be_timeout(self) -> bool:
+        """Whether a longer wait might have saved the slot."""
+        late = Cause.LATE_VERDICTS, Cause.LATE_CANDIDATE, Cause.LATE_UPDATES
+        return self in (*late, Cause.NO_KEYS, Cause.UNOPENED_SUM)
+
 
 _WORDS: Final = {
     Cause.REJECTED: "the candidate was rejected",

@@ -8,7 +8,7 @@ from tclearn.config.units import format_duration
 from tclearn.formatting.humanize import join_names
 
 from ...coalition.bootstrap import Coalition
-from ...coalition.outcome import Outcome
+from ...coalition.outcome import Outcome, RoundRow
 from ...coalition.timeouts import find_short_timeouts
 from ...engine.network import resolve_links
 from ...engine.network.relays import find_relays
@@ -18,14 +18,18 @@ def warn_of_short_timeouts(
     scenario: Scenario, coalition: Coalition, outcome: Outcome
 ) -> Iterator[str]:
     """Yield a sentence for each timeout that an honest round may exceed."""
-    # The estimate is cautious, so it is worth a warning only if a wait has indeed run out.
-    if not any(row.late or not row.proposer for row in outcome.rounds):
+    # The estimate is cautious, so it is worth a warning only if something was indeed late.
+    if not any(map(_shows_lateness, outcome.rounds)):
         return
     for key, needed_us in find_short_timeouts(scenario, coalition).items():
         yield (
             f"{key} may be too short for the largest hospital and the slowest route; "
             f"{format_duration(needed_us)} would leave them enough time"
         )
+
+
+def _shows_lateness(row: RoundRow) -> bool:
+    return bool(row.late) or (row.loss is not None and row.loss.cause.may_be_timeout)
 
 
 def warn_of_network(scenario: Scenario, end_us: int) -> Iterator[str]:

@@ -8,6 +8,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names, plural
 
+from ...coalition.accounts import Cause
 from ...coalition.bootstrap import Coalition
 from ...coalition.outcome import Outcome
 from ...engine.findings import Ending
@@ -58,8 +59,11 @@ def _warn_of_divergence(scenario: Scenario, outcome: Outcome) -> Iterator[str]:
 
 
 def _cause(outcome: Outcome) -> str:
+    losses = outcome.accounts.losses
+    if losses and losses[0].cause is not Cause.REJECTED:
+        return f"; {losses[0].cause.words}"
     reasons = Counter(each.reason for each in outcome.verdicts if not each.accept)
     if not reasons:
-        return "; no candidate came to a vote"
+        return ""
     reason, count = reasons.most_common(1)[0]
     return f"; {count} of {reasons.total()} rejecting verdicts have the reason '{reason}'"
