@@ -251,3 +251,12 @@ def test_a_run_without_a_model_names_the_observed_cause(tmp_path):
     warnings = run(small("protocol.vote_timeout=5 ms"), tmp_path / "run").facts.warnings
     assert warnings[0].endswith("no faults; too few verdicts came in time")
     assert warnings[1].startswith("protocol.vote_timeout may be too short")
+
+
+def test_the_advice_on_a_failed_hub_lets_the_run_end(tmp_path):
+    star = "network={graph: star, relays_when_crashed: false}"
+    crash = "faults=[{kind: crash, hospital: 1, at: 0 s}]"
+    first = advise(run(small(star, crash), tmp_path / "run"))[0]
+    assert "through hospital-1" in first.why
+    cured = full_outcome(small(star, crash, *first.settings))
+    assert cured.findings["termination"].status == "held"

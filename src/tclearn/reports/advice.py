@@ -89,6 +89,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
     scenario = run.scenario
     if outages := [
         *_missing_quorum(run, origins),
+        *_failed_relays(run),
         *_lasting_network_faults(run, origins),
     ]:
         return outages
@@ -126,6 +127,16 @@ def _missing_quorum(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
         if isinstance(each, Crash)
     )
     yield Advice(why, tuple(dict.fromkeys(recoveries)))
+
+
+def _failed_relays(run: RunResult) -> Iterator[Advice]:
+    network = run.scenario.network
+    if network.relays_when_crashed or network.graph == "complete":
+        return
+    faults = find_acted_faults(run).values()
+    if down := {each.hospital for each in faults if isinstance(each, Crash) and each.stops}:
+        why = f"no message passes through {_list_names(down)} any more, which may divide the others"
+        yield Advice(why, ("network.relays_when_crashed=true",))
 
 
 def _lasting_network_faults(run: RunResult, origins: Sequence[int]) -> Iterator[Advice]:
