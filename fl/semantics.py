@@ -81,6 +81,8 @@ class Semantics:
     """Whether a larger model takes more simulated time."""
     fits_timeouts: bool = True
     """Whether default timeouts grow to fit the largest hospital and the slowest route."""
+    dates_by_shorter_timeout: bool = True
+    """Whether an empty block is dated by `vote_timeout` if that is below `proposal_timeout`."""
     hashes_sibling_modules: bool = True
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
@@ -93,6 +95,7 @@ _RELEASE_0_5: Final = replace(
     floors_first_vote=False,
     limits_steps=False,
     fits_timeouts=False,
+    dates_by_shorter_timeout=False,
 )
 _RELEASE_0_4: Final = replace(
     _RELEASE_0_5,

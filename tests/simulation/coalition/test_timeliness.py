@@ -97,3 +97,15 @@ def test_timeouts_that_suffice_stay(name):
 def test_the_setting_by_which_time_matters_is_named(settings):
     scenario = load("fedavg", [*settings, "model=logistic", "rounds=3"])
     assert find_untimely_setting(scenario, bootstrap(scenario)) == settings[0].partition("=")[0]
+
+
+@pytest.mark.parametrize(("semantics", "seconds"), [(4, 20), (5, 5)])
+def test_an_earlier_release_keeps_the_date_of_an_empty_block(tmp_path, semantics, seconds):
+    done = run(
+        tmp_path,
+        data={"source": "breast-cancer", "semantics": semantics},
+        protocol={"proposal_timeout": "20 s"},
+        faults=[{"kind": "silence", "hospital": 1}],
+    )
+    _, empty, *_ = done.blocks("hospital-2")
+    assert empty.core.time_us == seconds * 1_000_000

@@ -75,7 +75,10 @@ class Slot:
 
         # Either timeout can end the slot, and a block dated later than that would make the
         # proposals after it seem to come from the future.
-        core = absent_core(state, min(self.timeout_us, shared.scenario.protocol.vote_timeout_us))
+        waited_us = self.timeout_us
+        if shared.scenario.data.behaviour.dates_by_shorter_timeout:
+            waited_us = min(waited_us, shared.scenario.protocol.vote_timeout_us)
+        core = absent_core(state, waited_us)
         self.absent = core_hash(core)
         """The value that is decided if no candidate arrives."""
         self.outcomes: dict[Digest, tuple[Core, Draft | None]] = {self.absent: (core, None)}
