@@ -69,6 +69,8 @@ def test_repeated_measurements_of_a_pair_are_all_kept(tmp_path):
         ),
         (",ghent,liege,mons\nghent,0,2,3\nliege,0,0,5\nmons,0,0,0", "'liege' to 'ghent' is 0"),
         ("from,to,distance (km)\nghent,liege,1", "in the heading: .*km"),
+        (",ghent,liege,mons\nghent,0,2,3\nghent,4,0,5\nmons,6,7,0", "one row for 'ghent', found 2"),
+        (",ghent,mons,mons\nghent,0,2,3\nliege,4,0,5\nmons,6,7,0", "one column for 'mons'"),
     ],
 )
 def test_an_unclear_table_is_refused_with_its_cause(tmp_path, text, cause):

@@ -7,6 +7,7 @@ says whether they are round trips.
 
 import csv
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from itertools import permutations
@@ -72,6 +73,8 @@ def read_latencies(path: Path, hospitals: Sequence[str]) -> Mapping[Pair, tuple[
         raise ScenarioError(f"{path}: not CSV: {error}") from None
     ends = _find_ends(names)
     if ends is None:
+        _refuse_repeats(path, "column", names[1:], hospitals)
+        _refuse_repeats(path, "row", [row.cells[0] for row in rows], hospitals)
         heading, entries = names[0], list(_list_matrix(names, rows))
     else:
         column = _find_time(path, names, ends)
@@ -150,6 +153,13 @@ def _find_time(path: Path, names: Sequence[str], ends: tuple[int, int]) -> int:
             f"found {sanitise_input(', '.join(names))}"
         )
     return candidates[0]
+
+
+def _refuse_repeats(path: Path, kind: str, sites: Sequence[str], hospitals: Sequence[str]) -> None:
+    """Refuse a matrix in which one hospital's name may have been typed for another's."""
+    for name, count in Counter(map(hospital_name, sites)).items():
+        if count > 1 and name in hospitals:
+            raise ScenarioError(f"{path}: expected one {kind} for '{name}', found {count}")
 
 
 def _list_matrix(names: Sequence[str], rows: Sequence[_Row]) -> Iterator[_Entry]:
