@@ -25,7 +25,8 @@ DELAYS_SIZE_MAX: Final = 4 * 2**20
 DELAY_NAME: Final = re.compile(r"delay|latenc|rtt|ping|round.?trip|one.?way", re.IGNORECASE)
 """Finds the heading of a column of delays."""
 
-_ROUND_TRIP: Final = re.compile(r"(?<![a-z])((s|avg|min|max)?rtt|ping)|round.?trip", re.IGNORECASE)
+_ROUND_TRIP: Final = re.compile(r"(?<![a-z])(s|avg|min|max)?rtt|round.?trip", re.IGNORECASE)
+_PING: Final = re.compile(r"(?<![a-z])ping", re.IGNORECASE)
 _ONE_WAY: Final = re.compile(r"one.?way|\bhalf\b|rtt ?/ ?2", re.IGNORECASE)
 _HAS_VALUE: Final = re.compile(r'(^|[,;\t])[" ]*[-+<>.]?\d')
 
@@ -68,11 +69,12 @@ def read_delays(path: Path) -> tuple[int, ...]:
 
 def is_round_trip(headings: Sequence[str]) -> bool:
     """Whether times are round trips, by the first of their headings that tells."""
-    for heading in filter(DELAY_NAME.search, headings):
+    for index, heading in enumerate(filter(DELAY_NAME.search, headings)):
         words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", heading)  # as in medianRtt
         if _ONE_WAY.search(words):
             return False
-        if _ROUND_TRIP.search(words):
+        # Above a column of delays, "pings" says only how they were measured.
+        if _ROUND_TRIP.search(words) or (index == 0 and _PING.search(words)):
             return True
     return False
 
