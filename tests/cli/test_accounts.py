@@ -10,10 +10,9 @@ from tclearn.reports.advice import advise
 from tclearn.reports.blocks import read_replica
 from tclearn.reports.ledger_values import LedgerBackedRun
 from tclearn.reports.summary import summarise_run
-from tclearn.simulation.coalition.accounts import Cause
+from tclearn.simulation.coalition.accounts import SPLIT, Cause
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.monitor.vetoes import SPLIT
 from tclearn.simulation.runs.writing.running import resume, run
 from tclearn.studies.replication import full_outcome
 from tests.support.engine import SMALL

@@ -18,8 +18,7 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
-from tclearn.simulation.coalition.accounts import Accounts, Cause, LossAccount
-from tclearn.simulation.coalition.monitor.vetoes import BLOCKED, SPLIT
+from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult

@@ -4,9 +4,9 @@ import pytest
 
 from tclearn.ledger.audit import audit_run
 from tclearn.loading.scenario import load
+from tclearn.simulation.coalition.accounts import BLOCKED
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.simulation.coalition.monitor.vetoes import BLOCKED
 from tclearn.studies.replication import full_outcome
 from tests.support.program import tclearn
 

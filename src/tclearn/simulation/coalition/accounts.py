@@ -10,6 +10,11 @@ from typing import Final
 
 from tclearn.crypto.keys.identity import NodeId
 
+BLOCKED: Final = "stalled: Byzantine hospitals reject every proposal"
+"""The reason that a run gives for stopping if its last proposal was rejected."""
+SPLIT: Final = "stalled: the verdicts on every proposal are split"
+"""The reason that a run gives for stopping if its last proposal was not decided."""
+
 
 @unique
 class Cause(StrEnum):

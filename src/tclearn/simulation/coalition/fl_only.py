@@ -31,7 +31,7 @@ from tclearn.ledger.state import ChainState
 
 from ..adversaries.interposer import Interposer, build_interposer
 from ..engine.findings import Ending, Invariant, Status
-from .accounts import ReceivedUpdates
+from .accounts import BLOCKED, ReceivedUpdates
 from .bootstrap import Coalition
 from .evaluation import evaluate_on_test
 from .hospital.validation import refusal_scores, validate_end
@@ -49,7 +49,7 @@ from .learning.validator import Validator, stated_scores
 from .monitor.accountant import Accountant
 from .monitor.checker import InvariantChecker
 from .monitor.recorder import Recorder
-from .monitor.vetoes import BLOCKED, VetoCounter
+from .monitor.vetoes import VetoCounter
 from .outcome import Outcome
 from .provisioning import make_batch_training, make_trainer
 from .state.evidence_pool import EvidencePool

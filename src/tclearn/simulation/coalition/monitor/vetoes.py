@@ -10,15 +10,11 @@ from typing import Final
 
 from tclearn.ledger.format.recall import POSTPONING_REASONS
 
-from ..accounts import Cause
+from ..accounts import BLOCKED, SPLIT, Cause
 from ..outcome import RoundRow
 
 VETOES_PER_FOUNDER: Final = 3
 """The run stops after so many vetoes in a row per founder, so that every leader has tried."""
-BLOCKED: Final = "stalled: Byzantine hospitals reject every proposal"
-"""The reason that a run gives for stopping if its last proposal was rejected."""
-SPLIT: Final = "stalled: the verdicts on every proposal are split"
-"""The reason that a run gives for stopping if its last proposal was not decided."""
 
 
 class VetoCounter:
