@@ -29,7 +29,7 @@ def test_only_the_name_is_required() -> None:
     assert plain.protocol.proposal_timeout_us == 5_000_000
     assert plain.data.global_fraction_ppm == 200_000
     assert plain.validation.epsilon_global_ppm == 30_000
-    assert plain.validation.checks == ("global", "local")
+    assert plain.validation.checks == ("global", "local", "step")
     assert plain.network.bandwidth_bits_per_s is None
     assert plain.time_limit_us == 3_600_000_000
     assert plain.expect.containment == "held"

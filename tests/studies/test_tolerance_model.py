@@ -34,7 +34,7 @@ from tclearn.studies.tolerance.result import (
 from tclearn.studies.tolerance.scoring import Scorer, compare_scores, mean_score
 from tests.support.campaign import tries
 from tests.support.studies import Here
-from tests.support.thresholds import TURNS, scorer_of
+from tests.support.thresholds import TURNS, UNPROTECTED, scorer_of
 
 
 class Recording(Here):
@@ -56,7 +56,7 @@ class Recording(Here):
 @pytest.mark.slow
 def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
     engine = Recording()
-    model = find_model_threshold(scorer_of(engine=engine), None)
+    model = find_model_threshold(scorer_of(UNPROTECTED, engine=engine), None)
     tolerance = model.tolerance
     assert (tolerance.tolerated, tolerance.hospitals) == (0, ("hospital-1",))
     (drop,) = model.scores.drops
@@ -71,7 +71,8 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
 
 @pytest.mark.slow
 def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided():
-    model = find_model_threshold(scorer_of("hospitals=2", "rounds=2", margin="55 %"), None)
+    scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="55 %")
+    model = find_model_threshold(scorer, None)
     (drop,) = model.scores.drops
     assert drop.low < 0.55 < drop.high
     assert model.scores.seeds == SEED_STEPS[-1]

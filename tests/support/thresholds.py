@@ -12,6 +12,8 @@ hospitals: 5
 rounds: 5
 model: {kind: logistic}
 """
+UNPROTECTED = "data.semantics=4"
+"""A setting with a known hole for the search to find: the vote has no floor and no step limit."""
 
 
 def scorer_of(*settings, margin="3 %", engine=None, progress=None):

@@ -751,9 +751,9 @@ def test_progress_goes_to_the_end_of_each_task(small: Path) -> None:
     said: list[tuple[str, int, int]] = []
     audit_by_replay(small, "L5", lambda *words: said.append(words))
     last = {task: (done, total) for task, done, total in said}
-    assert list(last) == ["revalidating", "retraining", "replaying"]
+    assert list(last) == ["revalidating", "repeating the trial on G", "retraining", "replaying"]
     size = sum(path.stat().st_size for path in small.glob("ledger/*/*.seg"))
-    assert list(last.values()) == [(size, size), (size, size), (END, END)]
+    assert list(last.values()) == [(size, size), (END - 1, END - 1), (size, size), (END, END)]
 
 
 def test_importing_the_package_loads_neither_torch_nor_simpy() -> None:
