@@ -165,7 +165,12 @@ def _describe_test_set(honest: Rows) -> HeldOutSet | None:
 
 
 def _list_untried(task: Task) -> tuple[str, ...]:
-    untried = ("backdoors", "attacks on one class or site", "false row counts")
+    untried = (
+        "backdoors",
+        "attacks on one class or site",
+        "false row counts",
+        "'within' with a goal",
+    )
     if _skips_encryption(task):
         return (*untried, "false ciphertexts", "a wide search")
     if task.fidelity == "learning":
