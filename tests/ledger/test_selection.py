@@ -19,7 +19,7 @@ def chain_of(names, *, excluded="", quorum_sets=None, selection=RULE, comparison
     """What `has_enough_authors` reads of a chain."""
     same = QuorumSet(2 * len(names) // 3 + 1, tuple(names), ())
     return SimpleNamespace(
-        genesis=SimpleNamespace(selection=selection, comparison=comparison),
+        genesis=SimpleNamespace(selection=selection, comparison=comparison, guide=None),
         contributors=frozenset(names) - frozenset(excluded),
         excluded=frozenset(excluded),
         members=SimpleNamespace(quorum_sets=quorum_sets or dict.fromkeys(names, same)),

@@ -370,7 +370,8 @@ def test_crashes_that_took_place_are_named_without_a_warning(tmp_path):
     facts = running.run(parse(json.dumps(tree), "case.yaml"), tmp_path / "run").facts
     said = dict(measurement_rows(facts))["outages"]
     assert said == f"{H4} crashed, and was down from 100 ms until 200 ms"
-    assert facts.warnings is None
+    (warning,) = facts.warnings
+    assert f"{H3} never acted" in warning
 
 
 def test_a_tolerance_that_the_search_has_not_settled_is_given_as_bounds(monkeypatch):
