@@ -202,10 +202,8 @@ def test_a_scenario_without_the_later_keys_has_the_digest_that_it_had() -> None:
 
     # As a3abdcc has them.
     described = "description=Five hospitals learn in turn; one poisons from round 4 and is refused."
-    assert (
-        scenario_digest(load("quickstart", ["proof=none", described])).hex()[:16]
-        == "b5994344f7a2b857"
-    )
+    settings = ["proof=none", "validation.checks=[global, local]", described]
+    assert scenario_digest(load("quickstart", settings)).hex()[:16] == "b5994344f7a2b857"
 
 
 def test_a_later_key_that_is_used_changes_the_digest() -> None:

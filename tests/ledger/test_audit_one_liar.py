@@ -360,7 +360,7 @@ def no_file(replica: Path) -> None:
 def another_version(replica: Path) -> None:
     payload = encode_block(Forge().genesis())
     place = payload.index(b"version") + len(b"version")
-    write_segment(replica, [payload[:place] + b"\x09" + payload[place + 1 :]])
+    write_segment(replica, [payload[:place] + b"\x17" + payload[place + 1 :]])
 
 
 def guard_that_is_a_folder(replica: Path) -> None:
