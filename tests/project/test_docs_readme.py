@@ -55,7 +55,7 @@ FORMS = (
     ),
     (r"\b\d+\.\d [kM]B\b", "<size>"),
     (r"\b\d+ (lines|plans)", r"# \1"),
-    (r"interval is -?\d+\.\d to -?\d+\.\d", "<interval>"),
+    (r"(interval is|intervals are)(,?( and)? -?\d+\.\d to -?\d+\.\d)+", "<interval>"),
     (r"factor: \d+\.\d+", "<factor>"),
     (r" +", " "),
 )
