@@ -28,7 +28,6 @@ FIRST_SCENARIOS: Final = (
     "majority-twin",
     "partition-heals",
     "backdoor",
-    "masked-round",
     "private",
     "zkfl-pq",
     "members-change",
