@@ -4,7 +4,7 @@ import pytest
 from pydantic import TypeAdapter
 
 from tclearn.config.faults import Fault
-from tclearn.config.permission import allow_code
+from tclearn.config.permission import code_allowed
 from tclearn.simulation.coalition.monitor.fault_log import OCCASIONS
 from tclearn.simulation.runs.measurements.account_warnings import warn_of_idle_faults
 from tests.support.engine import run
@@ -59,9 +59,8 @@ def test_every_kind_of_fault_has_an_occasion_and_an_example():
 def lie_file(tmp_path):
     file = tmp_path / "lie.py"
     file.write_text(LIE, "utf-8")
-    allow_code(True)
-    yield file.as_posix()
-    allow_code(False)
+    with code_allowed(True):
+        yield file.as_posix()
 
 
 @pytest.mark.slow
