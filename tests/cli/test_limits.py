@@ -53,7 +53,7 @@ def test_a_failed_allocation_in_own_code_is_neither_a_bug_nor_a_finding(place, l
     [("runs.writing.measuring.write_tables", "--out full"), ("coalition.bootstrap.bootstrap", "")],
 )
 def test_a_failed_allocation_in_torch_is_a_sentence(place, monkeypatch, failing, line):
-    monkeypatch.setattr(f"tclearn.simulation.{failing}", lambda *_: torch.empty(2**58))
+    monkeypatch.setattr(f"tclearn.simulation.{failing}", lambda *_, **__: torch.empty(2**58))
     done = tclearn("run", "small.yaml", *line.split(), cwd=place)
     assert (done.returncode, done.stderr.splitlines()[0]) == (2, f"tclearn: {OUT_OF_MEMORY}")
     if line:

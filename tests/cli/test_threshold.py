@@ -10,6 +10,7 @@ import tclearn as api
 from tclearn.studies.tolerance import measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
+from tests.support.thresholds import UNPROTECTED
 
 pytestmark = pytest.mark.slow
 
@@ -110,6 +111,7 @@ def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(tmp_pa
 
 def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
+    words += "--set", UNPROTECTED
     done = tclearn(
         "threshold", "small.yaml", *words, "--seeds", "2", "--margin", "40", "--out", "out"
     )
