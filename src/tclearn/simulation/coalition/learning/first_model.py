@@ -43,8 +43,11 @@ def find_floor(plan: TrainingPlan, file: bytes) -> int:
     is_exempt = _lowers_score_on_purpose(plan) or plan.model.task.is_policy
     if is_exempt or not plan.semantics.floors_first_vote:
         return 0
-    constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
-    return min(plan.on_g(file).global_ppm, constant_ppm or 0)
+    if file not in plan.last_floor:
+        constant_ppm = score_constant(plan, plan.global_set, plan.thresholds.score)
+        plan.last_floor.clear()
+        plan.last_floor[file] = min(plan.on_g(file).global_ppm, constant_ppm or 0)
+    return plan.last_floor[file]
 
 
 def score_constant(plan: TrainingPlan, samples: Samples, score: Score) -> int | None:

@@ -104,6 +104,10 @@ class TrainingPlan:
         default_factory=LastUpdates, kw_only=True, repr=False, compare=False
     )
     """The updates of the last draft. Copies of the plan share them too."""
+    last_floor: dict[bytes, int] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The last floor of the first vote, by the model's file: all hospitals find the same."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
