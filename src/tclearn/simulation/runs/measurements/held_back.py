@@ -97,10 +97,17 @@ def _warn_of_harmful_updates(updates: Sequence[UpdateRow]) -> Iterator[str]:
     """Name the hospitals whose whole updates often fail on G; shortened ones may have passed."""
     made = Counter(row.instance for row in updates)
     harmful = Counter(row.instance for row in updates if row.origin.is_whole_harmful)
+    # Two mild losses also happen to honest hospitals, unlike one that keeps an update whole.
+    grave = {
+        row.instance
+        for row in updates
+        if row.origin.is_whole_harmful and row.origin.kept_share == 1
+    }
     named = [
         f"{name} ({harmful[name]} of {made[name]})"
         for name in sorted(harmful, key=natural_sort_key)
         if harmful[name] >= max(_REPEATED, _HARMFUL_SHARE * made[name])
+        and (name in grave or harmful[name] > _REPEATED)
     ]
     if named:
         yield (
