@@ -23,15 +23,17 @@ if TYPE_CHECKING:
 
 def protocol_row(trial: Trial) -> Row:
     """Run agreement alone, and measure it."""
-    return measure_trial(trial, run_trial(trial))
+    outcome = run_trial(trial)
+    # Only declared faults can be idle. An adversary may plan more partitions than a run reaches.
+    idle = count_idle_faults([*account_for_timed(trial.faults, outcome.end_us)])
+    return {**measure_trial(trial, outcome), **idle}
 
 
 def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
     """The measures of a trial, in the order of `measures.MEASURES`."""
     readings = TrialReadings(trial, outcome)
     row = {name: each.protocol(readings) for name, each in MEASURES.items() if each.protocol}
-    idle = count_idle_faults([*account_for_timed(trial.faults, outcome.end_us)])
-    return {**row, **idle, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
+    return {**row, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
 
 
 def full_row(scenario: Scenario) -> Row:
