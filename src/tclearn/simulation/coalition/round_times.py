@@ -153,7 +153,7 @@ def _contributing_us(scenario: Scenario, coalition: Coalition, row_count: int) -
     if norm is None:
         return needed_us
     needed_us += costs.prove_us(norm.rule.length)
-    if coalition.sum_keys:
+    if scenario.encrypts_updates:
         needed_us += costs.encrypt_us(count_ciphertexts(norm.rule))
     elif coalition.founded.masks:
         needed_us += costs.mask_us(norm.rule.length, len(scenario.hospitals))
@@ -165,7 +165,7 @@ def _decrypting_us(
 ) -> int:
     """The time until all shares of an encrypted sum have arrived."""
     costs, norm, count = coalition.costs, coalition.plan.norm, len(scenario.hospitals)
-    if norm is None or not coalition.sum_keys:
+    if norm is None or not scenario.encrypts_updates:
         return 0
     ciphertext_count, author_count = count_ciphertexts(norm.rule), count_authors(scenario)
     encrypted_bytes = ciphertext_count * CIPHERTEXT_BYTES + sizes.statement
@@ -183,7 +183,7 @@ def _estimate_sizes(scenario: Scenario, coalition: Coalition) -> _Sizes:
         params = derive_proof_params(plan.norm.rule)
         content = total = 8 * payload_count(params)
         proof = size_estimate(params)
-        if coalition.sum_keys:
+        if scenario.encrypts_updates:
             content = count_ciphertexts(plan.norm.rule) * CIPHERTEXT_BYTES
         elif coalition.founded.masks:
             proof += len(scenario.hospitals) * _PLEDGE_BYTES
