@@ -19,15 +19,21 @@ from dataclasses import dataclass
 
 import torch
 
-from tclearn.fl.attack import Attack, poison_delta, poison_samples
-from tclearn.fl.candidate import make_claim
+from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Cohort, Dataset, Iid, breast_cancer, split
-from tclearn.fl.model import ModelSpec, Weights, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply, difference
-from tclearn.fl.validate import AcceptanceThreshold, Reason, Thresholds, evaluate, validate
+from tclearn.fl.validation.candidate import make_claim
+from tclearn.fl.validation.validate import (
+    AcceptanceThreshold,
+    Reason,
+    Thresholds,
+    evaluate,
+    validate,
+)
 
 HOSPITAL_COUNT = 5
 ACCEPT_MIN = 4

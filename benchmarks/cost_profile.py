@@ -33,15 +33,15 @@ from tclearn.crypto.keys.signature import Algorithm, private_key, sign, verify
 from tclearn.crypto.masking.masks import own_mask
 from tclearn.crypto.norm_proof import Context, commit, parameters, prove
 from tclearn.crypto.norm_proof import verify as check
-from tclearn.fl.candidate import make_claim
 from tclearn.fl.data import Iid, breast_cancer, split
-from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
-from tclearn.fl.net import build_net, convolutions
-from tclearn.fl.operations import count_any
+from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.net import build_net, convolutions
+from tclearn.fl.models.operations import count_any
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validate import AcceptanceThreshold, Thresholds, evaluate, validate
+from tclearn.fl.validation.candidate import make_claim
+from tclearn.fl.validation.validate import AcceptanceThreshold, Thresholds, evaluate, validate
 
 HOSPITAL_COUNT = 5
 SEED = 42

@@ -13,14 +13,14 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
-from tclearn.reports.tolerance_model import describe_attack, describe_points
-from tclearn.studies.engine import open_engine
-from tclearn.studies.tolerance.designs import plan_control
-from tclearn.studies.tolerance.drops import measure_drop
-from tclearn.studies.tolerance.progress import ToleranceProgress, WorkMeter
-from tclearn.studies.tolerance.result import ScoreDrop
-from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer, mean_score
-from tclearn.studies.tolerance.worst_attack import WorstAttackSearch
+from tclearn.reports.threshold.model import describe_attack, describe_points
+from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.threshold.designs import plan_control
+from tclearn.studies.threshold.drops import measure_drop
+from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.threshold.result import ScoreDrop
+from tclearn.studies.threshold.scoring import RememberingEngine, Scorer, mean_score
+from tclearn.studies.threshold.worst_attack import WorstAttackSearch
 
 SCENARIO: Final = """
 scenario: defences

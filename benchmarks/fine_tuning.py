@@ -35,9 +35,9 @@ KEYS = {
     "training": FEDAVG | {"baselines": "none"},
 }
 WITHOUT_REUSE = """
-import tclearn, tclearn.fl.template
+import tclearn, tclearn.fl.models.template
 from unittest.mock import patch
-with patch("tclearn.fl.template.is_copyable", return_value=False):
+with patch("tclearn.fl.models.template.is_copyable", return_value=False):
     tclearn.main()
 """
 

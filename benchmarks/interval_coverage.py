@@ -19,9 +19,9 @@ from numpy.typing import NDArray
 from scipy.special import ndtr
 
 from tclearn.config.units import PPM
-from tclearn.studies.means import estimate_difference, estimate_mean
+from tclearn.studies.estimation.means import estimate_difference, estimate_mean
 from tclearn.studies.measures import JACKKNIFE, SAMPLING
-from tclearn.studies.patient_sets import leave_out_groups
+from tclearn.studies.measures.patient_sets import leave_out_groups
 from tclearn.studies.results_schema import Origin
 
 Array: TypeAlias = NDArray[np.float64]

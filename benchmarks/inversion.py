@@ -3,7 +3,7 @@
     python -m benchmarks.inversion
 
 The data and the model are those of ZKFL-PQ. Numbers are correlations of a patient's 784 values with
-the nearest row that an update reveals (`fl.inversion`), averaged over all patients.
+the nearest row that an update reveals (`fl.privacy.inversion`), averaged over all patients.
 """
 
 from collections.abc import Sequence
@@ -12,13 +12,13 @@ import numpy as np
 import torch
 
 from tclearn.fl.data import Samples, zkfl_pq
-from tclearn.fl.inversion import (
+from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.privacy.inversion import (
     class_mean_correlation,
     mean_interval,
     reconstruct_inputs,
     reconstruction_correlation,
 )
-from tclearn.fl.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import stack_samples, train_slices
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec

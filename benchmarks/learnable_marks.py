@@ -18,7 +18,7 @@ from tclearn.crypto.digest import digest
 from tclearn.fl.data import Samples
 from tclearn.fl.data.arrays import read_arrays
 from tclearn.fl.data.dataset import Labels
-from tclearn.fl.model import ModelSpec, Weights, initial_weights
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec

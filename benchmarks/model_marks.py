@@ -19,18 +19,18 @@ import torch
 from tclearn.crypto.digest import digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Iid, Samples, breast_cancer, split
-from tclearn.fl.model import ModelSpec, Weights, initial_weights, parameter_count
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights, parameter_count
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validate import evaluate
+from tclearn.fl.validation.validate import evaluate
 from tclearn.fl.watermarking.alignment import align_units
 from tclearn.fl.watermarking.fingerprint import add_fingerprint, trace
 from tclearn.fl.watermarking.ownership import BIT_COUNT, embed, extract, marked_layer
 from tclearn.fl.watermarking.signs import ALPHA, significant_matches
-from tclearn.reports.chart import ChartAxis, Line, LineChart
+from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
+from tclearn.reports.charts.palette import SERIES
 from tclearn.reports.drawing import write_figures
-from tclearn.reports.palette import SERIES
 
 from .mixtures import MIXTURES
 

@@ -16,10 +16,10 @@ from scipy.optimize import brentq
 from scipy.special import expit
 from scipy.stats import binom
 
-from tclearn.fl.accountant import calibrate_noise
 from tclearn.fl.data import Samples
-from tclearn.fl.dp import Level, Privacy, train_privately
-from tclearn.fl.model import ModelSpec, parameter_count
+from tclearn.fl.models.model import ModelSpec, parameter_count
+from tclearn.fl.privacy.accountant import calibrate_noise
+from tclearn.fl.privacy.dp import Level, Privacy, train_privately
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
 

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
+from tclearn.fl.models.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.scorer import build_scorer, scores
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

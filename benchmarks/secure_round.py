@@ -29,7 +29,14 @@ from tclearn.crypto.norm_proof import Context, Opening, check_sum, commit, param
 from tclearn.fl.aggregation.mean import fedavg
 from tclearn.fl.data import Samples
 from tclearn.fl.data.zkfl_pq import zkfl_pq
-from tclearn.fl.model import ModelSpec, Weights, flatten, initial_weights, logits, parameter_count
+from tclearn.fl.models.model import (
+    ModelSpec,
+    Weights,
+    flatten,
+    initial_weights,
+    logits,
+    parameter_count,
+)
 from tclearn.fl.quantize import Quantizer, Rounding, quantize
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin

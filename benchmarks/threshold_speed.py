@@ -16,7 +16,7 @@ UNTIL_FIRST_TABLE: Final = """
 import sys
 from tclearn.loading.scenario import load
 from tclearn.studies.running import StudyInterruptedError
-from tclearn.studies.tolerance.measuring import ToleranceProgress, measure_tolerance
+from tclearn.studies.threshold.measuring import ToleranceProgress, measure_tolerance
 
 tables, progress = [], ToleranceProgress()
 progress.measured = tables.append

@@ -10,10 +10,10 @@ import sys
 from pathlib import Path
 
 from tclearn.loading.scenario import parse
-from tclearn.reports.chart import ChartAxis, Line, LineChart
+from tclearn.reports.charts.chart import ChartAxis, Line, LineChart
+from tclearn.reports.charts.palette import series
 from tclearn.reports.drawing import PAPER_PX, svg
-from tclearn.reports.palette import series
-from tclearn.studies.replication import full_outcome
+from tclearn.studies.execution.replication import full_outcome
 
 SCENARIO = """
 scenario: uplink

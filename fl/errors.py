@@ -1,7 +1,7 @@
 """The exceptions of this package, by cause.
 
 They report unusable input from the caller. A candidate from another hospital that fails validation
-is an output (`fl.validate.Reason`), not an exception.
+is an output (`fl.validation.validate.Reason`), not an exception.
 """
 
 from tclearn.errors import Error

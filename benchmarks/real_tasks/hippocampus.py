@@ -23,8 +23,8 @@ from torch import nn
 from tclearn.config.models import UnetModel
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Samples
+from tclearn.fl.models.unet import UNet
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.unet import UNet
 from tclearn.loading.data import cohort_seed, divide_dataset, read_data, split_cohort
 from tclearn.loading.scenario import load
 from tclearn.simulation.runs.reading.results import load_run

@@ -16,17 +16,17 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import load
 from tclearn.osutil.engines.engine import Engine
-from tclearn.studies.engine import open_engine
+from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.running import run_study
-from tclearn.studies.tolerance.designs import (
+from tclearn.studies.threshold.designs import (
     design_honest,
     design_ledger_study,
     plan_study,
 )
-from tclearn.studies.tolerance.ledger_thresholds import read_ledger_thresholds
-from tclearn.studies.tolerance.memberships import list_memberships
-from tclearn.studies.tolerance.model_threshold import ModelThreshold, find_model_threshold
-from tclearn.studies.tolerance.result import Tolerance
+from tclearn.studies.threshold.ledger_thresholds import read_ledger_thresholds
+from tclearn.studies.threshold.memberships import list_memberships
+from tclearn.studies.threshold.model_threshold import ModelThreshold, find_model_threshold
+from tclearn.studies.threshold.result import Tolerance
 
 from ..checkout import existing_folder
 from ..defence_table import format_drop, make_scorer

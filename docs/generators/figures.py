@@ -12,13 +12,13 @@ from itertools import chain
 from pathlib import Path
 
 from tclearn.loading.scenario import load
-from tclearn.reports.chart import Chart
-from tclearn.reports.document import render
+from tclearn.reports.charts.chart import Chart
 from tclearn.reports.drawing import PAPER_PX, svg
-from tclearn.reports.page_parts import Choice
-from tclearn.reports.run_report import run_page
-from tclearn.reports.study_thresholds import threshold_parts
-from tclearn.reports.trust_chart import trust_chart
+from tclearn.reports.page.document import render
+from tclearn.reports.page.parts import Choice
+from tclearn.reports.run.report import run_page
+from tclearn.reports.run.trust_chart import trust_chart
+from tclearn.reports.study.thresholds import threshold_parts
 from tclearn.simulation.runs.reading.results import load_run
 
 from . import ROOT

@@ -2,9 +2,9 @@
 
 from math import inf
 
-from tclearn.studies.captions import capitalise
 from tclearn.studies.measures import Measure
 from tclearn.studies.measures.table import TOPICS
+from tclearn.studies.presentation.captions import capitalise
 
 INTRODUCTION = """# Measures
 

@@ -12,16 +12,16 @@ from typing import Any
 
 RESULTS = {
     "RunResult": "tclearn.simulation.runs.reading.results",
-    "PreprocessingModel": "tclearn.fl.pipeline",
+    "PreprocessingModel": "tclearn.fl.models.pipeline",
     "StudyResults": "tclearn.studies.results",
-    "FaultTolerance": "tclearn.studies.tolerance.result",
+    "FaultTolerance": "tclearn.studies.threshold.result",
     "AuditReport": "tclearn.ledger.audit",
     "Replay": "tclearn.analysis.replay",
     "SharedCopy": "tclearn.simulation.runs.reading.sharing",
     "PackedRun": "tclearn.simulation.runs.reading.packing",
     "Comparison": "tclearn.analysis.replay.comparison",
     "QuorumAnalysis": "tclearn.analysis.quorums.report",
-    "DataDictionary": "tclearn.reports.data_dictionary",
+    "DataDictionary": "tclearn.reports.data.dictionary",
 }
 """The types that the functions of `tclearn` return, with their modules."""
 DESCRIBED = ("RunResult", "PreprocessingModel", "StudyResults")

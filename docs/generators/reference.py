@@ -15,7 +15,7 @@ from typing import Any
 
 from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
-from tclearn.studies.schema import json_schema as study_schema
+from tclearn.studies.definition.schema import json_schema as study_schema
 
 from . import ROOT, combinations, measures, python_api
 

@@ -21,10 +21,10 @@ from ruamel.yaml import YAML
 
 from tclearn.config.provenance import MODULES, PACKAGES, digest_of_modules
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.studies.identity import differences
+from tclearn.studies.definition.source import parse, resolved
 from tclearn.studies.measures import BESIDE, MEASURES
-from tclearn.studies.source import parse, resolved
 from tclearn.studies.statistics import clustered_interval
+from tclearn.studies.storage.identity import differences
 
 from . import ROOT
 

@@ -21,7 +21,7 @@ import numpy.typing as npt
 from ..errors import DataError
 from ..readers.missing_values import AMBIGUOUS_MARKERS, is_missing_marker
 from ..readers.names import Names, rename_names, sort_names
-from ..text import fold_text, format_names, normalise_text
+from ..readers.text import fold_text, format_names, normalise_text
 from .dataset import FOR_G, FOR_T, FREE, Dataset, Labels, PixelNames
 from .mapped import BLOCK_BYTES, gather, row_blocks
 

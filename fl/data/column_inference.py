@@ -23,8 +23,8 @@ from ..readers.missing_values import is_missing_marker, may_be_name
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Column, Table, is_text, to_mask
+from ..readers.text import fold_text, format_names
 from ..tasks import TASKS
-from ..text import fold_text, format_names
 from .column_meanings import (
     NO,
     YES,

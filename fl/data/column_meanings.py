@@ -5,7 +5,7 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from ..readers.missing_values import as_number
-from ..text import fold_text, split_words
+from ..readers.text import fold_text, split_words
 
 YES: Final = frozenset({"1", "1.0", "yes", "y", "true", "ja", "oui", "positive", "pos"})
 NO: Final = frozenset({"0", "0.0", "no", "n", "false", "nein", "non", "negative", "neg"})

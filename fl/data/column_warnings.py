@@ -11,7 +11,7 @@ import numpy as np
 
 from ..readers.codes import group_equal_numbers
 from ..readers.missing_values import as_number, is_missing_marker, may_be_name
-from ..text import group_spellings
+from ..readers.text import group_spellings
 from .column_meanings import likely_positive
 from .dataset import Dataset, Labels, Measurements
 

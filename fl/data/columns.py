@@ -20,7 +20,7 @@ from ..readers.names import concatenate_names, sort_names
 from ..readers.numbers import infer_decimal_separator
 from ..readers.rules import DecimalSeparator
 from ..readers.table import Table
-from ..text import quote_cell
+from ..readers.text import quote_cell
 from .arrivals import find_placeholder_days
 from .dataset import Dataset, Labels, Measurements
 from .roles import locate_row, read_classes, read_patients, read_sites

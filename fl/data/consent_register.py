@@ -10,7 +10,7 @@ from typing import Final
 from ..errors import DataError
 from ..readers.codes import plain_code
 from ..readers.dates import looks_like_date
-from ..text import fold_text, format_names, split_words
+from ..readers.text import fold_text, format_names, split_words
 from .column_meanings import NO, YES
 
 _GIVEN: Final = frozenset(

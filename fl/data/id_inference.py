@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..text import format_names
+from ..readers.text import format_names
 from .dataset import Labels, Measurements, Rows
 
 ROWS_MAX: Final = 100_000

@@ -12,7 +12,7 @@ from ..errors import DataError
 from ..readers.codes import code_as_number, plain_code
 from ..readers.encodings import as_utf8
 from ..readers.files import read_bytes
-from ..text import fold_text, normalise_text
+from ..readers.text import fold_text, normalise_text
 from .consent_register import find_withdrawn_lines
 from .spec import TableSpec
 from .timeline import PatientIds

@@ -28,7 +28,7 @@ from ..readers.missing_values import MissingValues, as_number, may_be_name
 from ..readers.names import Names, concatenate_names, rename_names, sort_names
 from ..readers.redcap import explain_row
 from ..readers.table import Table, is_text
-from ..text import group_spellings, quote_cell
+from ..readers.text import group_spellings, quote_cell
 from .dataset import Labels, Measurements
 from .id_inference import COLUMNS_MAX, restart_at_each_site
 from .spec import TableSpec

@@ -8,7 +8,7 @@ from typing import Final
 
 import numpy as np
 
-from ..text import format_names
+from ..readers.text import format_names
 from .dataset import Labels, Measurements, Rows
 from .id_inference import TRAITS_MIN, find_constant_columns
 from .role_names import is_name_of_site

@@ -18,8 +18,8 @@ from ..readers.measurements import read_measurements
 from ..readers.missing_values import MissingValues, as_number
 from ..readers.numbers import infer_decimal_separator
 from ..readers.table import BoolArray, Table
+from ..readers.text import format_names, split_words
 from ..tasks import CLASSIFICATION
-from ..text import format_names, split_words
 from .column_meanings import names_outcome, suggests_outcome
 from .columns import drop_if_incomplete, state_reason
 from .dataset import Measurements

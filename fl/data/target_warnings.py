@@ -8,8 +8,8 @@ import numpy as np
 from ..readers.missing_values import as_number
 from ..readers.names import Names
 from ..readers.table import Table
+from ..readers.text import format_names
 from ..tasks import Targets, guess_task
-from ..text import format_names
 from .column_warnings import SENTINELS
 from .dataset import Labels
 from .endpoint_names import describes_event, meaning_of_one

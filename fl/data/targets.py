@@ -13,7 +13,7 @@ from ..readers.missing_values import MissingValues, as_number, is_missing_marker
 from ..readers.names import Names, concatenate_names
 from ..readers.rules import DecimalSeparator
 from ..readers.table import BoolArray, Table
-from ..text import fold_text, format_names, quote_cell
+from ..readers.text import fold_text, format_names, quote_cell
 from .dataset import FOR_T, Labels, Measurements
 from .spec import TableSpec
 

@@ -19,7 +19,7 @@ import torch
 from numpy.typing import NDArray
 
 from ..data import Samples
-from ..model import ModelSpec, Weights, logits, unflatten
+from ..models.model import ModelSpec, Weights, logits, unflatten
 from ..training.kernel import StackedSamples, train_slices
 from ..training.spec import TrainingSpec
 from .dosing import WEEKS, DosePlanning

@@ -11,9 +11,9 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..text import fold_text, format_names, quote_cell
 from .missing_values import MissingValues, as_number
 from .names import Names, rename_names
+from .text import fold_text, format_names, quote_cell
 
 _WHOLE: Final = re.compile(r"[+-]?\d+(\.0)?", re.ASCII)
 _DIGITS: Final = re.compile(r"\d+(\.\d+)?", re.ASCII)

@@ -10,12 +10,12 @@ import numpy as np
 import pyarrow as arrow
 
 from ..errors import DataError
-from ..text import format_names, normalise_text, unescape_cell
 from .codes import match_categories
 from .measurements import read_measurements
 from .missing_values import MissingValues
 from .parquet import typed_table
 from .rules import ColumnRule
+from .text import format_names, normalise_text, unescape_cell
 
 _NULLS: Final = ("None", "<NA>", "nan", "NaT")
 """The missing values of a data frame, as text."""

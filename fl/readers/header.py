@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from ..errors import DataError
-from ..text import normalise_text, unescape_cell
 from .missing_values import as_number
 from .table import COLUMN_COUNT_MAX
+from .text import normalise_text, unescape_cell
 
 ROWS_ABOVE_MAX: Final = 50
 """Among how many rows the names are looked for."""

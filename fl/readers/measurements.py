@@ -10,7 +10,6 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import quote_cell
 from .buffers import mask_array, text_array, to_numpy
 from .dates import is_time, looks_like_date, parse_dates, possible_date_orders
 from .missing_values import MissingValues, is_missing_marker
@@ -18,6 +17,7 @@ from .numbers import Floats, Numbers, parse_numbers
 from .redcap import explain_row
 from .rules import ColumnRule, DecimalSeparator
 from .table import BoolArray, Column, Table, is_text, to_mask
+from .text import quote_cell
 
 _INFINITE: Final = frozenset({"inf", "infinity"})
 _LIMIT: Final = r"^[<>≤≥]=?\s*"

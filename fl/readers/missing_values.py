@@ -4,7 +4,7 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from ..text import fold_text
+from .text import fold_text
 
 MISSING_MARKERS: Final = frozenset(
     {"", "?", "??", "???", "-", "--", "---", "\u2013", "\u2014", "*", "/", "none", "null", "\\n"}
@@ -15,7 +15,7 @@ MISSING_MARKERS: Final = frozenset(
     | {"unbekannt", "inconnu", "inconnue", "desconocido", "sconosciuto", "onbekend", "#n/a n/a"}
     | {"#n/a", "#na", "#null!", "#num!", "#ref!", "#value!", "#name?", "#div/0!", "#####"}
 )
-"""The usual texts for a missing value, as `fl.text.folded` gives them."""
+"""The usual texts for a missing value, as `fl.readers.text.folded` gives them."""
 
 AMBIGUOUS_MARKERS: Final = frozenset({"none", "pending"})
 """Those that may be a class or a category: no disease, for one."""

@@ -7,8 +7,8 @@ import numpy as np
 import numpy.typing as npt
 
 from ..errors import DataError
-from ..text import quote_cell
 from .missing_values import as_number
+from .text import quote_cell
 
 Codes = npt.NDArray[np.int64]
 

@@ -12,12 +12,12 @@ from typing import Final
 import numpy as np
 
 from ..errors import DataError
-from ..text import fold_text, quote_cell
 from .cells import as_text, text_at, whole_numbers
 from .header import looks_like_number
 from .missing_values import is_missing_marker
 from .redcap import remark_on_repeats
 from .table import BoolArray, Column, Table, equals, is_text, to_mask
+from .text import fold_text, quote_cell
 
 _TOTALS: Final = re.compile(
     r"(grand |sub|column )?(totals?|sums?|means?|average|avg|median|std|sd|count|min|max|all"
@@ -25,7 +25,7 @@ _TOTALS: Final = re.compile(
     r"|gemiddelde|итого|всего|σύνολο|合計|合计|总计)"
     r"( général| patients| sites| rows)?\s*(:.*|\(.*)?"
 )
-"""The first cell of a summary row, as `fl.text.folded` gives it."""
+"""The first cell of a summary row, as `fl.readers.text.folded` gives it."""
 _FOOTER_ROWS_MAX: Final = 10
 _SAMPLE: Final = 100
 """Rows that decide whether a column is numeric."""

@@ -14,10 +14,10 @@ import numpy.typing as npt
 import pyarrow as arrow
 import pyarrow.compute as compute
 
-from ..text import ascii_digits
 from .buffers import mask_array, to_numpy
 from .rules import DecimalSeparator
 from .table import BoolArray, Column, Table, is_text, map_texts, to_mask
+from .text import ascii_digits
 
 Floats = npt.NDArray[np.float64]
 

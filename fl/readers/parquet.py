@@ -12,10 +12,10 @@ from pyarrow import parquet
 from tclearn.errors import raise_if_out_of_memory
 
 from ..errors import DataError
-from ..text import normalise_text
 from .files import FILE_BYTES_MAX
 from .non_data_rows import mark_index_columns
 from .table import COLUMN_COUNT_MAX, ROW_COUNT_MAX, Column, Table, is_text, normalise_column
+from .text import normalise_text
 
 CELL_COUNT_MAX: Final = FILE_BYTES_MAX // 8
 """As many as fill the largest file with float64; repeated values take no room in Parquet."""

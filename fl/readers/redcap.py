@@ -2,10 +2,10 @@
 
 from typing import Final
 
-from ..text import fold_text, quote_cell
 from .cells import read_names, text_at
 from .missing_values import MissingValues
 from .table import Table
+from .text import fold_text, quote_cell
 
 _INSTRUMENT: Final = ("redcap repeat instrument", "repeat instrument")
 """The column of the form, in a raw export and in one with labels."""

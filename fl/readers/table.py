@@ -1,7 +1,7 @@
 """An uninterpreted table: column names, and cells as Arrow arrays.
 
-Cells of text files and workbooks are normalised text (`fl.text`). Cells of a Parquet file keep
-their types.
+Cells of text files and workbooks are normalised text (`fl.readers.text`). Cells of a Parquet file
+keep their types.
 """
 
 import difflib
@@ -16,9 +16,9 @@ import pyarrow as arrow
 import pyarrow.compute as compute
 
 from ..errors import DataError
-from ..text import fold_text, format_names, normalise_text, unescape_cell
 from .buffers import mask_array, scalar_for, text_array, to_numpy
 from .rules import DecimalSeparator
+from .text import fold_text, format_names, normalise_text, unescape_cell
 
 COLUMN_COUNT_MAX: Final = 10_000
 ROW_COUNT_MAX: Final = 10_000_000
@@ -109,7 +109,7 @@ def is_text(column: Column) -> bool:
 
 
 def normalise_column(column: Column) -> Column:
-    """Return a column of text normalised by `fl.text`; a null becomes an empty cell."""
+    """Return a column of text normalised by `fl.readers.text`; a null becomes an empty cell."""
     column = fill_nulls(column)
     is_ascii = to_mask(compute.string_is_ascii(column)).all()
     if is_ascii and not to_mask(compute.starts_with(column, "'")).any():

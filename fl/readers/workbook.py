@@ -17,12 +17,12 @@ import pyarrow as arrow
 from openpyxl.utils.exceptions import InvalidFileException
 
 from ..errors import DataError
-from ..text import format_names, normalise_text
 from .files import FILE_BYTES_MAX
 from .header import ROWS_ABOVE_MAX, Row, clean_column_name, read_header
 from .non_data_rows import drop_non_data
 from .rules import DecimalSeparator
 from .table import Column, Table, normalise_column
+from .text import format_names, normalise_text
 
 _ROWS_MIN: Final = 10
 """Rows of a sheet that holds a table, where nothing else tells it from notes."""

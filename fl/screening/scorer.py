@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from ..data.dataset import Features
 from ..errors import SpecError
-from ..model import ModelSpec, Weights
+from ..models.model import ModelSpec, Weights
 
 LIMIT: Final = 10.0
 """Features are cut to this many deviations on either side, so that no result overflows."""

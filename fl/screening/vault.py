@@ -75,7 +75,7 @@ class ModelColumn:
 
 
 def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
-    """Return the columns of a preprocessing as in `fl.pipeline`."""
+    """Return the columns of a preprocessing as in `fl.models.pipeline`."""
     return tuple(
         ModelColumn(
             name=each["name"],
@@ -107,7 +107,7 @@ def respell_categories(visit: Ciphertexts, columns: Sequence[ModelColumn]) -> Ci
 def fold_weights(
     weights: Sequence[float], bias: float, preprocessing: Mapping[str, Any]
 ) -> dict[Term, float]:
-    """Return the weight of each term, for a linear score of features as in `fl.pipeline`.
+    """Return the weight of each term, for a linear score of features as in `fl.models.pipeline`.
 
     The clipping of extreme features is not linear, and is left out.
     """

@@ -10,7 +10,7 @@ import torch
 
 from tclearn.crypto.digest import sha256
 
-from ..model import ModelSpec, initial_weights, logits
+from ..models.model import ModelSpec, initial_weights, logits
 from .numerics import pin
 
 _MODEL = ModelSpec("mlp", 256, 64, (256,))

@@ -10,8 +10,8 @@ from torch.nn.functional import cross_entropy
 from torch.utils.data import Dataset
 
 from ..data import Samples
-from ..model import ModelSpec
-from ..net import Net
+from ..models.model import ModelSpec
+from ..models.net import Net
 from .kernel import row_orders
 from .loop_memory import LoopMemory, copy_state
 from .spec import TrainingSpec

@@ -10,7 +10,7 @@ import itertools
 import torch
 from scipy.optimize import linear_sum_assignment
 
-from ..model import Weights
+from ..models.model import Weights
 
 
 def align_units(original: Weights, suspect: Weights) -> Weights:

@@ -16,7 +16,7 @@ import torch
 
 from tclearn.crypto.keys.identity import NodeId
 
-from ..model import Weights, flatten
+from ..models.model import Weights, flatten
 from .signs import Match, match, signs
 
 STRENGTH: Final = 0.1

@@ -16,7 +16,7 @@ import torch
 
 from ..data.dataset import Labels
 from ..errors import DataError
-from ..model import ModelSpec, Weights, logits
+from ..models.model import ModelSpec, Weights, logits
 from .images import Images
 from .signs import Match, match, signs
 

@@ -15,7 +15,7 @@ from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
 
 from ..data import Samples
 from ..errors import SpecError
-from ..model import ModelSpec, Weights, as_tensors, logits
+from ..models.model import ModelSpec, Weights, as_tensors, logits
 from ..training.kernel import row_orders
 from ..training.spec import TrainingSpec
 from .signs import fair_signs

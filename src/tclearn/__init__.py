@@ -32,14 +32,14 @@ if TYPE_CHECKING:
     from tclearn.ledger.audit import AuditReport
     from tclearn.ledger.errors import StoreError
     from tclearn.osutil.engines.engine import EngineError
-    from tclearn.reports.data_dictionary import DataDictionary
+    from tclearn.reports.data.dictionary import DataDictionary
     from tclearn.simulation.runs.errors import ReportError
     from tclearn.simulation.runs.reading.packing import PackedRun
     from tclearn.simulation.runs.reading.results import RunResult
     from tclearn.simulation.runs.reading.sharing import SharedCopy
     from tclearn.studies.errors import StudyError
     from tclearn.studies.results import StudyResults
-    from tclearn.studies.tolerance.result import FaultTolerance
+    from tclearn.studies.threshold.result import FaultTolerance
 
 __all__ = [
     "DataError",
@@ -165,7 +165,7 @@ def check(
         >>> print(columns.loc["age", "missing"])
         1
     """
-    from tclearn.reports.data_dictionary import DataDictionary, check_data_source
+    from tclearn.reports.data.dictionary import DataDictionary, check_data_source
 
     return DataDictionary(
         check_data_source(data, {"label": label, "site": site, "patient": patient})

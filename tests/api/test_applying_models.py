@@ -8,7 +8,7 @@ import pytest
 import torch
 
 import tclearn
-from tclearn.fl.pipeline import PreprocessingModel
+from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
 from tests.support.places import ROOT

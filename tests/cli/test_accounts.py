@@ -6,15 +6,15 @@ import pytest
 
 from tclearn.ledger.audit import audit_run
 from tclearn.loading.scenario import load, parse
-from tclearn.reports.advice import advise
-from tclearn.reports.blocks import read_replica
-from tclearn.reports.ledger_values import LedgerBackedRun
-from tclearn.reports.summary import summarise_run
+from tclearn.reports.chain.blocks import read_replica
+from tclearn.reports.run.advice import advise
+from tclearn.reports.run.ledger_values import LedgerBackedRun
+from tclearn.reports.run.summary import summarise_run
 from tclearn.simulation.coalition.accounts import SPLIT, Cause
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.runs.writing.running import resume, run
-from tclearn.studies.replication import full_outcome
+from tclearn.studies.execution.replication import full_outcome
 from tests.support.engine import SMALL
 from tests.support.interruption import run_with_copy
 from tests.support.program import called

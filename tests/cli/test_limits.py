@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from tclearn.errors import OUT_OF_MEMORY
-from tclearn.fl import model
+from tclearn.fl.models import model
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.writing import estimate, time_left

@@ -8,7 +8,7 @@ import pytest
 from tclearn.crypto.digest import sha256
 from tclearn.ledger.format.notice import EvidenceNotice, Misconduct
 from tclearn.loading.scenario import load
-from tclearn.reports.blocks import find_excluded, read_replica
+from tclearn.reports.chain.blocks import find_excluded, read_replica
 from tests.corpus.attacks import put_blob
 from tests.support.campaign import CAMPAIGN
 from tests.support.forge import Forge, model_bytes

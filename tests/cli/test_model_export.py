@@ -16,7 +16,7 @@ import tclearn
 from tclearn.fl.data.arrays import read_npz
 from tclearn.fl.data.preprocessing import DEFAULT_PREPARATION, fit_preprocessing
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import (
+from tclearn.fl.models.model import (
     ModelSpec,
     flatten,
     from_bytes,
@@ -24,8 +24,8 @@ from tclearn.fl.model import (
     read_model_spec,
     scores,
 )
-from tclearn.fl.pipeline import PreprocessingModel
-from tclearn.fl.weight_import import import_weights
+from tclearn.fl.models.pipeline import PreprocessingModel
+from tclearn.fl.watermarking.weight_import import import_weights
 from tclearn.loading.data import fit_scenario_preprocessing
 from tclearn.loading.scenario import load
 from tests.support.program import called, one_object

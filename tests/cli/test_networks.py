@@ -6,7 +6,7 @@ import re
 import pytest
 
 from tclearn.loading.scenario import parse
-from tclearn.studies.tolerance.designs import design_model_study
+from tclearn.studies.threshold.designs import design_model_study
 from tests.support.program import summary, tclearn
 
 pytestmark = pytest.mark.slow

@@ -16,7 +16,7 @@ from tclearn.config.plugins import read_siblings
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
 from tclearn.simulation.runs.writing import running
-from tclearn.studies.store import find_study_directories, new_directory
+from tclearn.studies.storage.store import find_study_directories, new_directory
 from tests.support.program import environment, summary, tclearn
 from tests.support.systems import needs_ulimit, windows_lacks
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from tclearn.fl.data.ageing import ageing
-from tclearn.reports.screening_part import screening_section
+from tclearn.reports.run.screening_part import screening_section
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.simulation.screening.trial import auc
 from tests.support.program import called, summary, tclearn

@@ -11,7 +11,7 @@ from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data, scenario_warnings
 from tclearn.loading.data_check import inspect_data_file
 from tclearn.loading.scenario import parse
-from tclearn.reports.data_dictionary import collect_remarks
+from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.outcomes import ROWS, by_cause, earlier_endpoint, patients
 from tests.support.program import called
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tclearn.loading import scenario as scenarios
-from tclearn.studies import source
+from tclearn.studies.definition import source
 from tests.support.program import environment, one_object, tclearn
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from contextlib import nullcontext
 import pytest
 
 import tclearn as api
-from tclearn.studies.tolerance import measuring
+from tclearn.studies.threshold import measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
 from tests.support.thresholds import UNPROTECTED

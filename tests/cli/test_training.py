@@ -11,7 +11,7 @@ import yaml
 from safetensors.torch import load, load_file
 
 import tclearn
-from tclearn.fl.model import MOMENTS, flatten
+from tclearn.fl.models.model import MOMENTS, flatten
 from tclearn.ledger.audit.reference import undisputed_replica
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.format.candidate import ModelCandidate

@@ -9,8 +9,8 @@ import pytest
 from tclearn.config.errors import DroppedSettingWarning, ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import library, load, parse, resolved_yaml
-from tclearn.studies.plan import plan
-from tclearn.studies.source import parse as parse_study
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import parse as parse_study
 
 NEEDS_ITS_HOSPITALS = {
     "federated-trust": "unknown hospital 'brussels'",

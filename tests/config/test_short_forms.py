@@ -7,8 +7,8 @@ from tclearn.config.errors import DroppedSettingWarning
 from tclearn.config.source import read_python_source
 from tclearn.config.yaml_loader import read_yaml
 from tclearn.loading.scenario import grammar, load, parse, scenario_digest, scenario_from
-from tclearn.studies import source as studies
-from tclearn.studies.plan import plan
+from tclearn.studies.definition import source as studies
+from tclearn.studies.definition.plan import plan
 from tests.support.program import one_object, tclearn
 
 SEVEN = "scenario: x\nhospitals: 7\ntraining: {scheme: fedavg}\n"

@@ -4,14 +4,14 @@ import numpy as np
 import pytest
 import torch
 
-from tclearn.fl.admission import Admission, UpdateStatus, admit, are_too_long, find_harmful
-from tclearn.fl.baselines import train_baselines
 from tclearn.fl.data import Samples
+from tclearn.fl.defences.admission import Admission, UpdateStatus, admit, are_too_long, find_harmful
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.evaluation.scoring import evaluate
+from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.round import Combination
-from tclearn.fl.scoring import evaluate
 from tclearn.fl.tasks import TASKS
+from tclearn.fl.training.baselines import train_baselines
 from tclearn.fl.training.numerics import pin
 from tests.support.learning import ADMISSION, COHORT, SPEC, TRAINING, honest
 

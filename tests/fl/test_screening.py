@@ -6,7 +6,7 @@ import pytest
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, as_tensors, initial_weights, logits
+from tclearn.fl.models.model import ModelSpec, as_tensors, initial_weights, logits
 from tclearn.fl.screening.encrypted import (
     LINEAR,
     SQUARES,

@@ -9,10 +9,10 @@ from lifelines.utils import concordance_index
 from sklearn import metrics
 
 from tclearn.config.learning_sections import TASK_SCORES
-from tclearn.fl.attack import Attack, poison_delta, poison_samples
+from tclearn.fl.attacks.attack import Attack, poison_delta, poison_samples
 from tclearn.fl.data import Samples, concatenate_samples, samples_digest
 from tclearn.fl.errors import DataError
-from tclearn.fl.model import ModelSpec
+from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.tasks import TASKS, guess_task
 
 SEEDS = range(12)

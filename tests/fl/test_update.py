@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from tclearn.fl.aggregation.mean import fedavg
 from tclearn.fl.errors import UpdateError, WeightsError
-from tclearn.fl.model import ModelSpec, flatten, initial_weights, unflatten
+from tclearn.fl.models.model import ModelSpec, flatten, initial_weights, unflatten
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.update import (
     Update,

@@ -11,7 +11,7 @@ from tclearn.fl.data.role_names import find_patient_columns, find_site_columns
 from tclearn.fl.errors import DataError
 from tclearn.loading.data import read_data
 from tclearn.loading.data_check import inspect_data_file
-from tclearn.reports.data_dictionary import collect_remarks
+from tclearn.reports.data.dictionary import collect_remarks
 from tests.support.program import called
 
 WHO = np.repeat(np.arange(120), 5)

@@ -111,7 +111,7 @@ CHECKS = (
     Check(
         "ledger/format/norm:half_spaces: constraints.append(half_space(params, normal, "
         "max(offset, 0)))",
-        "tests/fl/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
+        "tests/fl/defences/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
     ),
     Check(
         "ledger/seal_verification:_check_verdicts: yield Violation('BAD_SCHEMA', f'at most "

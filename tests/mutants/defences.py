@@ -818,7 +818,7 @@ _SEARCH_AND_BUDGET = (
         "ledger/format/norm.py",
         " - rule.bound * _direction_error(rule)",
         "",
-        "tests/fl/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
+        "tests/fl/defences/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
     ),
     Defence(
         "a report of -1 to the adaptive bound",

@@ -8,8 +8,8 @@ import pytest
 from tclearn.config.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.running import StudyInterruptedError
-from tclearn.studies.tolerance.designs import design_stand_in, plan_control
-from tclearn.studies.tolerance.measuring import measure_tolerance
+from tclearn.studies.threshold.designs import design_stand_in, plan_control
+from tclearn.studies.threshold.measuring import measure_tolerance
 from tests.support.campaign import CAMPAIGN
 from tests.support.covering import covering_set
 from tests.support.program import summary, tclearn

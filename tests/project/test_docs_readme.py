@@ -260,8 +260,8 @@ def test_the_page_on_scenarios_names_every_key_of_a_cost_profile() -> None:
 
 def test_the_examples_on_the_page_on_studies_are_read() -> None:
     from tclearn.config.yaml_loader import Tree, read_yaml
-    from tclearn.studies.plan import plan
-    from tclearn.studies.source import load, parse
+    from tclearn.studies.definition.plan import plan
+    from tclearn.studies.definition.source import load, parse
 
     text = (ROOT / "docs" / "studies.md").read_text("utf-8")
     for example in re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):

@@ -11,8 +11,8 @@ import pytest
 from docs.generators import results
 from tclearn.config.provenance import digest_of_modules
 from tclearn.crypto.digest import sha256
-from tclearn.studies.plan import plan
-from tclearn.studies.source import library, load
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import library, load
 from tests.support.places import ROOT
 from tests.support.studies import RATES
 

@@ -28,8 +28,8 @@ from tclearn.ledger.format import versions
 from tclearn.ledger.format.block import CORE_LABEL, decode_block, encode_block
 from tclearn.ledger.storage.segments import read_records
 from tclearn.loading.scenario import load
-from tclearn.studies import source
-from tclearn.studies.plan import plan
+from tclearn.studies.definition import source
+from tclearn.studies.definition.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, write_inputs
 from tests.support.campaign import CAMPAIGN, stride

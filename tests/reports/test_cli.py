@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.reports.run_report import run_page
+from tclearn.reports.run.report import run_page
 from tclearn.simulation.runs.reading.results import load_run
 from tests.support.program import one_object, tclearn
 from tests.support.reporting import make_run, make_study, quantile_results, threshold_results

@@ -8,7 +8,7 @@ from typing import get_args
 import pytest
 
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.reports.chart import (
+from tclearn.reports.charts.chart import (
     Band,
     BarChart,
     Bars,
@@ -22,9 +22,9 @@ from tclearn.reports.chart import (
     QuorumChart,
     RadarChart,
 )
+from tclearn.reports.charts.palette import PALETTE, Role
+from tclearn.reports.charts.vega.lines import line_chart
 from tclearn.reports.drawing import Format, svg, write_figures
-from tclearn.reports.palette import PALETTE, Role
-from tclearn.reports.vega.lines import line_chart
 from tests.support.places import ROOT
 from tests.support.reporting import HOSTILE
 

@@ -14,10 +14,10 @@ from tclearn.config.rng import stream
 from tclearn.consensus.quorums.analysis import never
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.loading.scenario import parse
-from tclearn.reports.document import render
+from tclearn.reports.page.document import render
 from tclearn.reports.quorum_graph import render_quorum_page
-from tclearn.reports.run_report import run_page
-from tclearn.reports.study_report import study_page
+from tclearn.reports.run.report import run_page
+from tclearn.reports.study.report import study_page
 from tclearn.simulation.adversaries.splitting import find_splitting_by
 from tests.support.browser import Opened, chromium, opened
 from tests.support.program import called

@@ -12,8 +12,8 @@ from tclearn.analysis.history.recorder import Recorder
 from tclearn.analysis.history.steps import StepKind
 from tclearn.analysis.history.trial import record_trial
 from tclearn.consensus.statements import Message
-from tclearn.reports.document import render
-from tclearn.reports.page_parts import Absent, Page, PageSection, Verdict
+from tclearn.reports.page.document import render
+from tclearn.reports.page.parts import Absent, Page, PageSection, Verdict
 from tclearn.reports.sequence.diagram import LANES_CHOSEN, STEPS_MAX, Diagrams, make_diagram
 from tclearn.reports.sequence.layout import place_steps
 from tclearn.reports.sequence.picture import draw_figure

@@ -21,7 +21,7 @@ from tclearn.studies.calibration.result import (
     to_yaml,
 )
 from tclearn.studies.errors import StudyError
-from tclearn.studies.replication import full_outcome
+from tclearn.studies.execution.replication import full_outcome
 from tclearn.studies.statistics import clustered_interval, rate_interval
 from tests.support.program import one_object, tclearn
 

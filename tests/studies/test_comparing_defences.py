@@ -11,12 +11,12 @@ from tclearn.config.errors import MisfitError
 from tclearn.formatting.latex import latex_table
 from tclearn.formatting.markdown import markdown
 from tclearn.formatting.parts import Span, Table
-from tclearn.reports.page_parts import collect_charts
-from tclearn.reports.study_report import study_page
-from tclearn.studies.cell import replications
-from tclearn.studies.plan import plan
+from tclearn.reports.page.parts import collect_charts
+from tclearn.reports.study.report import study_page
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import parse
+from tclearn.studies.execution.cell import replications
 from tclearn.studies.running import run_study
-from tclearn.studies.source import parse
 from tests.support.places import ROOT
 from tests.support.program import called
 from tests.support.studies import Here

@@ -1,7 +1,7 @@
 """A study claims no more than its runs show."""
 
+from tclearn.studies.definition.source import resolved_yaml
 from tclearn.studies.results import StudyResults
-from tclearn.studies.source import resolved_yaml
 from tests.support.program import tclearn
 from tests.support.studies import SMALL, Here, planned, run
 from tests.support.systems import split_command

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tclearn.studies.plan import plan
-from tclearn.studies.source import library, load
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import library, load
 from tests.support.studies import Here, run
 
 pytestmark = pytest.mark.slow

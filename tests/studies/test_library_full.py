@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from tclearn.studies.cell import BatchResult, replications
-from tclearn.studies.claims import Expectation
-from tclearn.studies.identity import compute_identity
+from tclearn.studies.definition.claims import Expectation
+from tclearn.studies.definition.plan import StudyPlan, plan
+from tclearn.studies.definition.source import load
+from tclearn.studies.estimation.summary import summarise
+from tclearn.studies.execution.cell import BatchResult, replications
+from tclearn.studies.execution.scheduler import execute_plan
+from tclearn.studies.execution.task import Task
 from tclearn.studies.measures import measures_of
-from tclearn.studies.plan import StudyPlan, plan
-from tclearn.studies.scheduler import execute_plan
-from tclearn.studies.source import load
-from tclearn.studies.store import new_directory
-from tclearn.studies.summary import summarise
-from tclearn.studies.task import Task
+from tclearn.studies.storage.identity import compute_identity
+from tclearn.studies.storage.store import new_directory
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import tarfile
 import pytest
 
 from tclearn.studies.results_schema import parse_study_facts
-from tclearn.studies.store import RESULTS_FILE, as_json
+from tclearn.studies.storage.store import RESULTS_FILE, as_json
 from tests.support.places import ROOT
 
 ARCHIVES = sorted((ROOT / "tests/releases").glob("*/files.tar.xz"))

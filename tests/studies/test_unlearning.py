@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tclearn.fl.membership_inference import attack_auc
+from tclearn.fl.privacy.membership_inference import attack_auc
 from tclearn.loading.scenario import load
 from tclearn.studies.unlearning import estimate_excess, measure_unlearning
 

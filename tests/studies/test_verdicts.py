@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.config import quorum_sets
 from tclearn.consensus.quorums.sets import QuorumSet
-from tclearn.studies.cell import build_scenario, trial_at
+from tclearn.studies.execution.cell import build_scenario, trial_at
 from tclearn.studies.results_schema import StudyFacts
 from tests.support.places import ROOT
 from tests.support.studies import Here, convict, planned, run

@@ -21,7 +21,7 @@ from tclearn.config.network import NetworkSection
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.digest import sha256
 from tclearn.fl.data import Dirichlet, Samples, breast_cancer, samples_digest, split
-from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -32,7 +32,7 @@ from tclearn.simulation.engine.network.network import RoutedNetwork
 from tclearn.simulation.engine.network.partitions import collect_disturbances
 from tclearn.simulation.engine.network.topology import Routes, build_graph
 from tclearn.simulation.engine.simpy_clock import SimpyClock
-from tclearn.studies.replication import full_row, protocol_row
+from tclearn.studies.execution.replication import full_row, protocol_row
 from tests.support.exploration import attacked, explored, system
 from tests.support.program import one_object, tclearn
 from tests.support.trials import MINUTE_US, coalition, faults

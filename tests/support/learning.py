@@ -3,9 +3,9 @@
 import numpy as np
 import torch
 
-from tclearn.fl.admission import Admission
 from tclearn.fl.data import Iid, Samples, breast_cancer, split
-from tclearn.fl.model import ModelSpec, flatten, initial_weights
+from tclearn.fl.defences.admission import Admission
+from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.watermarking.images import Images

@@ -7,18 +7,18 @@ from typing import Any
 
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.osutil.engines.engine import Engine
-from tclearn.studies import replication
 from tclearn.studies.bounds.formula import AtLeast
-from tclearn.studies.cell import BatchResult
-from tclearn.studies.family import Cell
-from tclearn.studies.identity import compute_identity
-from tclearn.studies.job import Job
-from tclearn.studies.plan import StudyPlan, plan
-from tclearn.studies.scheduler import execute_plan
-from tclearn.studies.source import parse
-from tclearn.studies.store import StudyDirectory
-from tclearn.studies.summary import summarise
-from tclearn.studies.work import Source
+from tclearn.studies.definition.family import Cell
+from tclearn.studies.definition.plan import StudyPlan, plan
+from tclearn.studies.definition.source import parse
+from tclearn.studies.estimation.summary import summarise
+from tclearn.studies.execution import replication
+from tclearn.studies.execution.cell import BatchResult
+from tclearn.studies.execution.job import Job
+from tclearn.studies.execution.scheduler import execute_plan
+from tclearn.studies.execution.work import Source
+from tclearn.studies.storage.identity import compute_identity
+from tclearn.studies.storage.store import StudyDirectory
 
 SMALL = """
 study: small

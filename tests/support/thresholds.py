@@ -1,9 +1,9 @@
 """The runs that `tclearn threshold` makes of a small scenario, in this process."""
 
 from tclearn.loading.scenario import parse
-from tclearn.studies.tolerance.designs import plan_control
-from tclearn.studies.tolerance.progress import ToleranceProgress, WorkMeter
-from tclearn.studies.tolerance.scoring import RememberingEngine, Scorer
+from tclearn.studies.threshold.designs import plan_control
+from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.threshold.scoring import RememberingEngine, Scorer
 from tests.support.studies import Here
 
 TURNS = """

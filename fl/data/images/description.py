@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from ...errors import DataError
 from ...readers.files import read_bytes
-from ...text import fold_text, format_names, normalise_text
+from ...readers.text import fold_text, format_names, normalise_text
 from .formats import COLOUR
 
 DESCRIPTION: Final = "dataset.json"

@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from ...errors import DataError
 from ...readers.suffixes import IMAGE_SUFFIXES
+from ...readers.text import fold_text, format_names, normalise_text
 from ...semantics import Semantics
-from ...text import fold_text, format_names, normalise_text
 from ..dataset import FOR_G, FOR_T, FREE
 from .description import DESCRIPTION
 from .formats import look_like_masks

@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from ...text import format_names
+from ...readers.text import format_names
 from ..dataset import Dataset
 from .copies import name_image
 

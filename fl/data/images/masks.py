@@ -16,9 +16,9 @@ import numpy.typing as npt
 
 from ...errors import DataError
 from ...readers.suffixes import is_volume
+from ...readers.text import fold_text, format_names
 from ...semantics import Semantics
 from ...tasks.segmentation import LABEL_MAX, Region, Segmentation
-from ...text import fold_text, format_names
 from ..dataset import Dataset
 from ..mapped import gather
 from .description import DESCRIPTION, Description

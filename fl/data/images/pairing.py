@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 
 from ...errors import DataError
 from ...readers.suffixes import image_stem
-from ...text import fold_text, normalise_text
+from ...readers.text import fold_text, normalise_text
 
 Folders = tuple[str, ...]
 

@@ -13,8 +13,8 @@ import numpy as np
 from ...errors import DataError
 from ...readers.names import Names, rename_names, sort_names
 from ...readers.suffixes import IMAGE_SUFFIXES
+from ...readers.text import format_names, group_spellings, quote_cell
 from ...semantics import Semantics
-from ...text import format_names, group_spellings, quote_cell
 from ..arrays import CLASS_COUNT_MAX, ROW_COUNT_MIN
 from ..dataset import FREE, Dataset, Labels
 from ..spec import TableSpec

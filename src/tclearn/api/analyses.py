@@ -25,7 +25,7 @@ from tclearn.ledger.audit import AuditReport
 from tclearn.loading.scenario import scenario_from
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.unpacked import Unpacked, packed_path
-from tclearn.reports.audit_verdict import state_verdict
+from tclearn.reports.audit.verdict import state_verdict
 from tclearn.reports.console.compare import comparison_output
 from tclearn.reports.console.pack import pack_output
 from tclearn.reports.console.quorums import analysis_output

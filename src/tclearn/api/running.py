@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from pandas import DataFrame
 
     from tclearn.studies.results import StudyResults
-    from tclearn.studies.tolerance.result import FaultTolerance
+    from tclearn.studies.threshold.result import FaultTolerance
 
 
 def run_from_source(
@@ -96,15 +96,15 @@ def run_study_from_source(
     quick: bool,
 ) -> "StudyResults":
     """Run a study, given in any form; resume it if `out` is not empty."""
-    from tclearn.studies.plan import plan
+    from tclearn.studies.definition.plan import plan
+    from tclearn.studies.definition.source import study_from
     from tclearn.studies.running import (
         STUDIES_FOLDER,
         StudyInterruptedError,
         run_study,
         study_command,
     )
-    from tclearn.studies.source import study_from
-    from tclearn.studies.store import STUDY_FILE
+    from tclearn.studies.storage.store import STUDY_FILE
 
     document, place = _open_source(
         source, "study", lambda name: out or _free(default_path(STUDIES_FOLDER, name), ("",))
@@ -144,7 +144,7 @@ def measure_tolerance_of_source(
 ) -> "FaultTolerance":
     """Measure a scenario in a free folder. `tclearn.threshold` describes the arguments."""
     from tclearn.studies.running import STUDIES_FOLDER
-    from tclearn.studies.tolerance.measuring import measure_tolerance
+    from tclearn.studies.threshold.measuring import measure_tolerance
 
     from .tolerance import present_tolerance
 

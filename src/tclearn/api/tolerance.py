@@ -4,9 +4,9 @@ from collections.abc import Iterable
 
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
-from tclearn.reports.tolerance import tolerance_parts
-from tclearn.reports.tolerance_report import write_tolerance
-from tclearn.studies.tolerance.result import FaultTolerance
+from tclearn.reports.threshold.report import write_tolerance
+from tclearn.reports.threshold.text import tolerance_parts
+from tclearn.studies.threshold.result import FaultTolerance
 
 from .analyses import convert
 

@@ -12,7 +12,7 @@ from tclearn.crypto.keys.providers.choice import ProviderStatus, choose, liboqs_
 from tclearn.crypto.keys.signature import Algorithm, providers
 from tclearn.formatting.parts import Output, Part, Table, Text, bad, good, unsure
 from tclearn.installing import explain_missing_wheel, how_to_install, pip_install
-from tclearn.reports.address_space import explain_address_limit
+from tclearn.reports.charts.address_space import explain_address_limit
 
 from .libraries import MODULES, find_import_failures
 

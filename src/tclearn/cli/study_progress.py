@@ -3,18 +3,18 @@
 from time import monotonic
 
 from tclearn.formatting.humanize import plural
-from tclearn.studies.axes import name_cell
-from tclearn.studies.family import Cell, Family
-from tclearn.studies.headline import describe_finding
-from tclearn.studies.job import Job
-from tclearn.studies.passes import list_passes
-from tclearn.studies.plan import StudyPlan
+from tclearn.studies.definition.axes import name_cell
+from tclearn.studies.definition.family import Cell, Family
+from tclearn.studies.definition.plan import StudyPlan
+from tclearn.studies.execution.job import Job
+from tclearn.studies.execution.passes import list_passes
+from tclearn.studies.execution.scheduler import Progress
+from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
+from tclearn.studies.execution.work import SafetyThresholdSearch, Search, Source
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
 from tclearn.studies.results_schema import StudyFacts
-from tclearn.studies.scheduler import Progress
 from tclearn.studies.statistics import probes_max
-from tclearn.studies.stopping import choose_stopping_rule, limit_rule
-from tclearn.studies.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
-from tclearn.studies.work import SafetyThresholdSearch, Search, Source
 
 from .bar import Bar
 

@@ -1,8 +1,8 @@
 """Progress of ``tclearn threshold``: the current attack, the time left, and each new table."""
 
-from tclearn.reports.tolerance import tolerance_table
-from tclearn.studies.tolerance.progress import ToleranceProgress
-from tclearn.studies.tolerance.result import FaultTolerance
+from tclearn.reports.threshold.text import tolerance_table
+from tclearn.studies.threshold.progress import ToleranceProgress
+from tclearn.studies.threshold.result import FaultTolerance
 
 from .bar import Bar
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from tclearn.fl.readers.missing_values import is_missing_marker
-from tclearn.fl.text import normalise_text
+from tclearn.fl.readers.text import normalise_text
 
 from . import units
 from .document import read_file

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
 from tclearn.fl.readers.missing_values import is_missing_marker
-from tclearn.fl.text import fold_text
+from tclearn.fl.readers.text import fold_text
 
 from . import units
 from .delay_files import (

@@ -17,7 +17,7 @@ SCENARIO_SCHEMA: Final = SCENARIOS / "schema" / "scenario.schema.json"
 """The JSON Schema of scenario files, as `loading.scenario.json_schema` gives it."""
 
 STUDY_SCHEMA: Final = SCENARIOS / "schema" / "study.schema.json"
-"""The JSON Schema of study files, as `studies.schema.json_schema` gives it."""
+"""The JSON Schema of study files, as `studies.definition.schema.json_schema` gives it."""
 
 
 @dataclass(frozen=True, slots=True)

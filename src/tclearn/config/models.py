@@ -11,7 +11,7 @@ from .fields import LINE_MAX, PATH_MAX, Line, Listed, Section, describe_value, r
 from .plugin_refs import SUFFIX, or_plugin, parse_reference
 
 PARAMETERS_MAX: Final = 100_000_000
-"""The most parameters of a model, as in `fl.model`."""
+"""The most parameters of a model, as in `fl.models.model`."""
 
 
 def _check_size(hidden: tuple[int, ...]) -> tuple[int, ...]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.etree import ElementTree
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import fold_text
+from tclearn.fl.readers.text import fold_text
 
 from . import units
 from .checks import Path as YamlPath
@@ -67,7 +67,7 @@ _ATTRIBUTES: Final = {
     "jitter": "jitter",
     "bandwidth": "bandwidth",
 }
-"""The supported attributes of an edge, by their `fl.text.folded` names."""
+"""The supported attributes of an edge, by their `fl.readers.text.folded` names."""
 
 _HOST_BANDWIDTHS: Final = ("host_bandwidth_up", "host_bandwidth_down")
 """Attributes of a node in the graphs of the Shadow simulator."""

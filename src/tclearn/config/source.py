@@ -1,6 +1,7 @@
 """Turns what a user names into a document. This is the only step that reads and parses the file.
 
-`loading.scenario.scenario_from` and `studies.source.study_from` turn it into a checked value.
+`loading.scenario.scenario_from` and `studies.definition.source.study_from` turn it into a checked
+value.
 """
 
 import re

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from decimal import Context, Decimal
 from typing import Final
 
-from tclearn.fl.text import ascii_digits, normalise_text
+from tclearn.fl.readers.text import ascii_digits, normalise_text
 
 from .errors import ScenarioError, sanitise_input
 

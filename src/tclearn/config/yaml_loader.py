@@ -28,7 +28,7 @@ from ruamel.yaml.reader import ReaderError
 from ruamel.yaml.representer import SafeRepresenter
 from ruamel.yaml.resolver import VersionedResolver
 
-from tclearn.fl.text import normalise_text
+from tclearn.fl.readers.text import normalise_text
 
 from .checks import Path
 from .errors import ScenarioError, sanitise_input

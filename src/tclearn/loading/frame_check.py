@@ -8,7 +8,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.fl.data.column_inference import InferredTable, infer_columns
 from tclearn.fl.data.sources import read_table
 from tclearn.fl.errors import DataError
-from tclearn.fl.text import format_names
+from tclearn.fl.readers.text import format_names
 
 from .data import fractions_of
 from .data_check import inspect_scenario_data

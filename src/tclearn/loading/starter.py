@@ -15,8 +15,8 @@ from tclearn.config.task_checks import IMAGES_AT_ONCE
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.fl.data import Dataset, Fractions, Iid, divide
 from tclearn.fl.data.spec import TableSpec
-from tclearn.fl.sampling_error import jackknife
 from tclearn.fl.tasks import CLASSIFICATION
+from tclearn.fl.validation.sampling_error import jackknife
 
 from .data import fractions_of
 

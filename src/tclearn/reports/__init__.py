@@ -1,6 +1,6 @@
 """Reports of runs and studies: one HTML page, and figures for a paper.
 
-A chart is a value (`chart`). `run_report` and `study_report` build charts from results; `document`
-puts them into a page that needs no network, and `drawing` draws them for a paper. Reports only read
-results and decide nothing.
+A chart is a value (`charts`). `run`, `study` and `threshold` build charts from results; `page` puts
+them into a file that needs no network, and `drawing` draws them for a paper. `console` has the text
+for the terminal. Reports only read results and decide nothing.
 """

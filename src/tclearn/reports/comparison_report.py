@@ -7,8 +7,8 @@ from tclearn.formatting.humanize import join_names, plural
 from tclearn.formatting.shell import command_line
 
 from .console.compare import LEGEND, comparison_table, format_value, name_runs
-from .page_parts import Page, PageSection
-from .security_charts import radar_chart
+from .page.parts import Page, PageSection
+from .run.security_charts import radar_chart
 
 
 def comparison_page(comparison: Comparison) -> Page:

@@ -14,13 +14,13 @@ from tclearn.installing import pip_install
 from tclearn.ledger.storage.durability import replace_file
 from tclearn.simulation.runs.errors import ReportError
 
-from .address_space import explain_address_limit
-from .chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
+from .charts.address_space import explain_address_limit
+from .charts.chart import BarChart, Chart, HeatMap, QuorumChart, RadarChart, VegaChart
+from .charts.svg_charts.quorums import draw_quorums
+from .charts.svg_charts.radar import draw_radar
+from .charts.vega import specification
 from .sequence.diagram import Diagram
 from .sequence.picture import draw_figure
-from .svg_charts.quorums import draw_quorums
-from .svg_charts.radar import draw_radar
-from .vega import specification
 
 Format = Literal["svg", "pdf", "png"]
 """The file format of a figure."""

@@ -10,10 +10,10 @@ from tclearn.consensus.quorums.analysis import Minimum
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.formatting.parts import Table
 
-from .chart import ChartNode, NodeKind, QuorumChart
-from .document import render
-from .page_parts import Page, PageSection, Verdict
-from .trust_player import NODES_MAX, TrustPart
+from .charts.chart import ChartNode, NodeKind, QuorumChart
+from .page.document import render
+from .page.parts import Page, PageSection, Verdict
+from .page.trust_player import NODES_MAX, TrustPart
 
 _KINDS: Final = (
     NodeKind("in a smallest splitting set", "rejected", "cross"),

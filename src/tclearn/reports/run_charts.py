@@ -10,11 +10,11 @@ from tclearn.formatting.parts import Role
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.stored.recalls import restored_heights
 
-from .chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
-from .downsampling import PLACES_MAX, POINTS_MAX, label_heights, split_into_groups
-from .page_parts import Part
-from .palette import series
-from .setup_part import bands
+from .charts.chart import Band, BarChart, Bars, ChartAxis, HeatMap, Line, LineChart, Look
+from .charts.downsampling import PLACES_MAX, POINTS_MAX, label_heights, split_into_groups
+from .charts.palette import series
+from .page.parts import Part
+from .run.setup_part import bands
 
 if TYPE_CHECKING:
     import pandas as pd

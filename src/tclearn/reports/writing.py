@@ -9,9 +9,9 @@ from tclearn.osutil.files import cannot_write, check_page, sibling_path, write_p
 from tclearn.simulation.runs.errors import ReportError
 
 from .console.report import build_page, detect_result_kind
-from .document import render
 from .drawing import write_figures
-from .page_parts import Page, collect_figures
+from .page.document import render
+from .page.parts import Page, collect_figures
 
 FigureFormat = Literal["svg", "pdf", "png"]
 

@@ -8,14 +8,14 @@ from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.simulation.consensus_only.text import command
 
-from .axes import name_cell
-from .cell import build_scenario, trial_at
+from .definition.axes import name_cell
+from .definition.family import Cell
+from .definition.plan import plan
+from .definition.source import parse
 from .errors import StudyError
-from .family import Cell
-from .plan import plan
-from .source import parse
-from .store import STUDY_FILE
-from .task import replication_seed
+from .execution.cell import build_scenario, trial_at
+from .execution.task import replication_seed
+from .storage.store import STUDY_FILE
 
 
 def replication_yaml(directory: Path, cell_id: str, index: int) -> str:

@@ -14,9 +14,9 @@ from tclearn.ledger.errors import StoreError
 from tclearn.simulation.runs.errors import ReportError
 
 from .measures import NESTED, convert_units
+from .presentation.tables import result_parts
 from .results_schema import CellResult, StudyFacts, parse_study_facts
-from .store import CELLS_FOLDER, PARTS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
-from .tables import result_parts
+from .storage.store import CELLS_FOLDER, PARTS_FOLDER, RESULTS_FILE, SUMMARY_FILE, read_json
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -21,21 +21,22 @@ from tclearn.osutil.directories import iter_numbered_paths
 from tclearn.osutil.engines.engine import Engine, EngineName, WorkersLost
 from tclearn.osutil.portable_names import default_path
 
-from .cell import versions
-from .checking import check_cells
-from .engine import open_engine
+from .definition.plan import StudyPlan
+from .definition.source import parse, resolved
 from .errors import StudyError
-from .exports import write_exports
-from .identity import compute_identity, differences, digest_tasks
-from .kept_inputs import collect_inputs
-from .passes import list_passes, run_pass
-from .plan import StudyPlan
+from .estimation.summary import summarise
+from .execution.cell import versions
+from .execution.checking import check_cells
+from .execution.engine import open_engine
+from .execution.passes import list_passes, run_pass
+from .execution.scheduler import Progress, execute_plan
+from .presentation.exports import write_exports
 from .results import StudyResults
 from .results_schema import StudyFacts
-from .revision import read_task_digests, revise
-from .scheduler import Progress, execute_plan
-from .source import parse, resolved
-from .store import (
+from .storage.identity import compute_identity, differences, digest_tasks
+from .storage.kept_inputs import collect_inputs
+from .storage.revision import read_task_digests, revise
+from .storage.store import (
     RESULTS_FILE,
     STUDY_FILE,
     SUMMARY_FILE,
@@ -44,7 +45,6 @@ from .store import (
     find_study_directories,
     new_directory,
 )
-from .summary import summarise
 
 STUDIES_FOLDER = Path("studies")
 """Where studies go unless ``--out`` says otherwise."""

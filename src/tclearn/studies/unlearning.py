@@ -20,8 +20,8 @@ from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Samples
 from tclearn.fl.data.timeline import NEVER, RecordSet, Timeline
-from tclearn.fl.membership_inference import attack_auc, patient_losses
-from tclearn.fl.model import from_bytes
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.privacy.membership_inference import attack_auc, patient_losses
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.learning.committed_data import CommittedData

@@ -25,10 +25,10 @@ from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verd
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Samples
-from tclearn.fl.model import from_bytes, to_bytes
-from tclearn.fl.validate import evaluate
+from tclearn.fl.models.model import from_bytes, to_bytes
+from tclearn.fl.validation.candidate import Candidate, make_claim
+from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.audit import Finding, audit_run
 from tclearn.ledger.audit.target import replica_directories
 from tclearn.ledger.errors import StoreError

@@ -12,7 +12,7 @@ import torch
 from tclearn import system
 from tclearn.analysis.replay.distance import measure_distance
 from tclearn.config.provenance import provenance
-from tclearn.fl.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
+from tclearn.fl.models.model import MOMENTS, ModelSpec, initial_weights, to_bytes, zero_moments
 from tclearn.fl.training import numerics
 from tclearn.simulation.coalition import bootstrap
 from tclearn.simulation.coalition.learning.batch_training import BatchTraining

@@ -12,7 +12,7 @@ from tclearn.analysis.replay.rounding import (
     measure_rounding,
 )
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, shapes
+from tclearn.fl.models.model import ModelSpec, shapes
 
 ON_G = {"global": 899_990, "global-min": 900_000}
 PASSED_G = ON_G | {"global": 900_010}

@@ -14,11 +14,11 @@ from tclearn.analysis.replay import rerun
 from tclearn.analysis.replay.report import ReplayReportBuilder
 from tclearn.config.provenance import provenance
 from tclearn.crypto.digest import sha256
-from tclearn.fl.text import csv_text
+from tclearn.fl.readers.text import csv_text
 from tclearn.loading.scenario import parse
-from tclearn.reports.document import render
-from tclearn.reports.page_parts import STATED, collect_charts
-from tclearn.reports.run_report import run_page
+from tclearn.reports.page.document import render
+from tclearn.reports.page.parts import STATED, collect_charts
+from tclearn.reports.run.report import run_page
 from tclearn.simulation.coalition.workers import NO_WORKERS
 from tclearn.simulation.runs.reading import inputs
 from tclearn.simulation.runs.stored.walk import walk

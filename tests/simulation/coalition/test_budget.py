@@ -30,7 +30,7 @@ class KilledError(Exception):
 
 @cache
 def reference_epsilon(noise, sampling, steps, delta):
-    """By dp-accounting's distributions directly, on a finer grid than `fl.accountant` uses."""
+    """By dp-accounting's distributions directly, on a finer grid than `accountant` uses."""
     step = dp_accounting.pld.privacy_loss_distribution.from_gaussian_mechanism(
         noise, sampling_prob=sampling, value_discretization_interval=5e-4
     )

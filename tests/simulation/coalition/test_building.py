@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 import torch
 
-from tclearn.fl.collusion import STEPS, adaptive_attack
-from tclearn.fl.model import to_bytes, unflatten
+from tclearn.fl.attacks.collusion import STEPS, adaptive_attack
+from tclearn.fl.models.model import to_bytes, unflatten
 from tclearn.fl.round import Combination
 from tclearn.fl.update import delta_to_bytes, update_digest_from_bytes
-from tclearn.fl.validate import BOTH_CHECKS, Thresholds, evaluate
+from tclearn.fl.validation.validate import BOTH_CHECKS, Thresholds, evaluate
 from tclearn.ledger import chain
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import core_hash

@@ -8,7 +8,7 @@ import pytest
 from tclearn.consensus.statements import NO_CANDIDATE, Statement, Verdict, Vote
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.attack import Attack
+from tclearn.fl.attacks.attack import Attack
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.body import candidate_digest

@@ -8,7 +8,7 @@ import torch
 
 import tclearn
 from tclearn.config.permission import code_allowed
-from tclearn.fl.model import flatten, from_bytes, statistics_mask
+from tclearn.fl.models.model import flatten, from_bytes, statistics_mask
 from tclearn.fl.update import l2_norm, subtract_base
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import core_hash

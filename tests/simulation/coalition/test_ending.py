@@ -8,7 +8,7 @@ import pytest
 from tclearn import load_run
 from tclearn.cli.output import show
 from tclearn.reports.console.run import run_output
-from tclearn.reports.run_report import _run_facts
+from tclearn.reports.run.report import _run_facts
 from tclearn.simulation.engine.directory import RunDirectory
 from tclearn.simulation.engine.findings import Ending, Status
 from tclearn.simulation.runs.reading.results import RunResult

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from tclearn.config.permission import code_allowed
-from tclearn.fl.adaptive_thresholds import MeasuredChange
 from tclearn.fl.tasks import TASKS
+from tclearn.fl.validation.adaptive_thresholds import MeasuredChange
 from tclearn.loading.scenario import load, parse
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tclearn.config.errors import MisfitError
-from tclearn.fl.model import ModelSpec
+from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.quantize import Rounding
 from tclearn.ledger.audit import Judgement
 from tclearn.ledger.format.norm import RULE, derive_proof_params

@@ -10,7 +10,7 @@ import tclearn
 from tclearn.config.plugins import PluginError
 from tclearn.loading.scenario import parse
 from tclearn.reports.console.run import run_output
-from tclearn.studies.replication import full_outcome
+from tclearn.studies.execution.replication import full_outcome
 from tests.support.own_code import allowed, written
 
 SMALL = {

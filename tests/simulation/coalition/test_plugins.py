@@ -9,10 +9,10 @@ import torch
 
 from tclearn.config.plugins import PluginError
 from tclearn.fl.aggregation.rules import RuleInputs, apply_rules, check_chain
-from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
-from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.attacks.attack import Attack, collude, poison_delta, poison_samples
+from tclearn.fl.attacks.collusion import AttackerKnowledge
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.simulation.coalition.learning.plugins import load_attacks, load_check, load_rule
 from tests.support.own_code import EXAMPLES, allowed, written
 

@@ -14,7 +14,7 @@ from tclearn.ledger.format.block import core_hash
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.storage.blobs import BlobStore
 from tclearn.loading.scenario import load
-from tclearn.reports.selection_chart import POISON_MARK, selection_charts
+from tclearn.reports.run.selection_chart import POISON_MARK, selection_charts
 from tclearn.simulation.coalition.aggregation import clear
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn

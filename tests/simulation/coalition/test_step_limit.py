@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 import torch
 
-from tclearn.fl.model import flatten, from_bytes, statistics_mask
-from tclearn.fl.step_length import measure_step, shorten_step
-from tclearn.fl.validate import Reason, Validation
+from tclearn.fl.models.model import flatten, from_bytes, statistics_mask
+from tclearn.fl.validation.step_length import measure_step, shorten_step
+from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import models_by_round

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tclearn.fl.operations import Operations
+from tclearn.fl.models.operations import Operations
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition import bootstrap as bootstrapping
 from tclearn.simulation.coalition import timeouts

@@ -7,7 +7,7 @@ from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.accounts import BLOCKED
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
-from tclearn.studies.replication import full_outcome
+from tclearn.studies.execution.replication import full_outcome
 from tests.support.program import tclearn
 
 SMALL = ["rounds=2", "signature=Ed25519", "training.epochs=1", "training.baselines=none"]

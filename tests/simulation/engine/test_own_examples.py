@@ -20,10 +20,10 @@ from tclearn.simulation.consensus_only.properties import Property as Explored
 from tclearn.simulation.consensus_only.run import run_trial
 from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.findings import Status
-from tclearn.studies.cell import replications
-from tclearn.studies.identity import compute_identity
-from tclearn.studies.plan import plan
-from tclearn.studies.source import parse as parse_study
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import parse as parse_study
+from tclearn.studies.execution.cell import replications
+from tclearn.studies.storage.identity import compute_identity
 from tests.support.own_code import EXAMPLES, allowed, written
 from tests.support.trials import MINUTE_US, coalition, faults, names, run, silent, status, violated
 

@@ -6,17 +6,17 @@ import pytest
 import torch
 
 from tclearn.config.permission import code_allowed
-from tclearn.fl.baselines import count_baseline_rows
-from tclearn.fl.model import from_bytes
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.training.baselines import count_baseline_rows
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.aggregation.base import Aggregation
 from tclearn.simulation.coalition.baselines import select_baseline_data
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import learn
 from tclearn.simulation.coalition.learning import guide
-from tclearn.studies.replication import full_outcome
-from tclearn.studies.tolerance.defences import list_defences
-from tclearn.studies.tolerance.designs import change_scenario
+from tclearn.studies.execution.replication import full_outcome
+from tclearn.studies.threshold.defences import list_defences
+from tclearn.studies.threshold.designs import change_scenario
 from tests.support.fl_only import check_equal
 from tests.support.program import summary, tclearn
 

@@ -10,8 +10,8 @@ import pytest
 from sklearn.metrics import r2_score, recall_score, roc_auc_score
 
 import tclearn
-from tclearn.fl import scoring
-from tclearn.fl.model import in_batches
+from tclearn.fl.evaluation import scoring
+from tclearn.fl.models.model import in_batches
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow

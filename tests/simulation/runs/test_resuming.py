@@ -10,7 +10,7 @@ import pytest
 
 import tclearn
 from tclearn.config.errors import ScenarioError
-from tclearn.fl import validate
+from tclearn.fl.validation import validate
 from tclearn.ledger.audit import AuditOptions, Judgement, audit_run
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.scenario import library, load

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from tclearn.fl import learning, scoring
-from tclearn.fl.training import stopwatch
+from tclearn.fl.evaluation import scoring
+from tclearn.fl.training import learning, stopwatch
 from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition import baselines
 from tclearn.simulation.runs.writing import time_left

@@ -7,7 +7,7 @@ import torch
 
 from tclearn.config.errors import ScenarioError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.inversion import (
+from tclearn.fl.privacy.inversion import (
     class_mean_correlation,
     mean_interval,
     reconstruct_inputs,

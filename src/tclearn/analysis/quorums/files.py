@@ -14,7 +14,7 @@ from tclearn.config.document import read_file
 from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import normalise_text
+from tclearn.fl.readers.text import normalise_text
 
 from .errors import TrustError
 from .graph import ORGANISATION, TrustGraph, TrustNode

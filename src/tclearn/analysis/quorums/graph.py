@@ -8,7 +8,7 @@ from tclearn.config.errors import sanitise_input
 from tclearn.consensus.quorums.analysis import Fbas
 from tclearn.consensus.quorums.sets import QuorumSet, nodes_of
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import fold_text, format_names, group_spellings, normalise_text
+from tclearn.fl.readers.text import fold_text, format_names, group_spellings, normalise_text
 
 from .errors import TrustError
 

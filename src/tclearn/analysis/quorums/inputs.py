@@ -14,7 +14,7 @@ from tclearn.consensus.quorums.analysis import (
     Deadline,
 )
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.text import normalise_text
+from tclearn.fl.readers.text import normalise_text
 from tclearn.loading.scenario import library, load
 
 from .errors import TrustError

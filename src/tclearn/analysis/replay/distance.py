@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import torch
 
-from tclearn.fl.model import (
+from tclearn.fl.models.model import (
     ModelSpec,
     flatten,
     read_with_moments,

@@ -18,7 +18,7 @@ from tclearn.consensus.statements import (
 )
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.validate import Check, Reason, Validation
+from tclearn.fl.validation.validate import Check, Reason, Validation
 from tclearn.ledger.audit.chains import ConvictionScope
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import RecordType

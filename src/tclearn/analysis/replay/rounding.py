@@ -16,8 +16,8 @@ import torch
 
 from tclearn.config.units import PPM
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, Weights, in_batches, scores
-from tclearn.fl.validate import Check, Reason
+from tclearn.fl.models.model import ModelSpec, Weights, in_batches, scores
+from tclearn.fl.validation.validate import Check, Reason
 from tclearn.ledger.format.verdict_scores import THRESHOLDS, format_scores
 
 _SMOOTH_SCORES: Final = frozenset({"likelihood", "class-likelihood", "fit", "r2", "return"})

@@ -15,9 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import Weights, from_bytes
-from tclearn.fl.performance import Evaluation, Metric, list_metrics
-from tclearn.fl.text import csv_text
+from tclearn.fl.evaluation.performance import Evaluation, Metric, list_metrics
+from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER

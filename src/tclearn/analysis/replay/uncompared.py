@@ -11,7 +11,7 @@ from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.validate import Reason
+from tclearn.fl.validation.validate import Reason
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate

@@ -8,8 +8,8 @@ from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import from_bytes
-from tclearn.fl.validate import AcceptanceThreshold, Check, Validation, evaluate
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.validation.validate import AcceptanceThreshold, Check, Validation, evaluate
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate

@@ -14,8 +14,8 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import ModelSpec, Weights, read_model_spec, to_bytes
-from tclearn.fl.weight_import import import_weights
+from tclearn.fl.models.model import ModelSpec, Weights, read_model_spec, to_bytes
+from tclearn.fl.watermarking.weight_import import import_weights
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
@@ -64,7 +64,7 @@ def sign_model_card(
     Args:
         files: The exported files by name: the weights first, then the same model in other formats.
         member: The recipient of the copy; None for the recorded model itself.
-        preprocessing: The result of `fl.pipeline.preprocessing`; None if unknown.
+        preprocessing: The result of `fl.models.pipeline.preprocessing`; None if unknown.
         cut_off: The result of `serving.find_cut_off`.
     """
     weights = next(iter(files.values()))
@@ -82,7 +82,7 @@ def sign_model_card(
 
 
 def load(path: Path) -> SuspectModel:
-    """Read a model in any form that `fl.weight_import` knows, without checking its origin.
+    """Read a model in any form that `weight_import` knows, without checking its origin.
 
     Raises:
         MarkError: It cannot be read, or contains no model.

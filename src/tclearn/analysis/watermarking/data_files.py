@@ -23,7 +23,7 @@ from tclearn.fl.readers.numbers import Numbers, infer_decimal_separator, parse_n
 from tclearn.fl.readers.rules import DecimalSeparator
 from tclearn.fl.readers.suffixes import ARRAYS_SUFFIX, TEXT_SUFFIXES, suffix_of
 from tclearn.fl.readers.table import Table, is_text
-from tclearn.fl.text import csv_text, normalise_text
+from tclearn.fl.readers.text import csv_text, normalise_text
 from tclearn.fl.watermarking.images import Images, mark_images
 from tclearn.fl.watermarking.learnable import mark_learnably
 from tclearn.fl.watermarking.tables import mark_table

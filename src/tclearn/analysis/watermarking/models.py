@@ -10,8 +10,8 @@ from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PrivateKey
 from tclearn.fl.errors import FlError
-from tclearn.fl.model import Weights, from_bytes, read_model_spec, to_bytes
-from tclearn.fl.pipeline import preprocessing
+from tclearn.fl.models.model import Weights, from_bytes, read_model_spec, to_bytes
+from tclearn.fl.models.pipeline import preprocessing
 from tclearn.fl.tasks import CLASSIFICATION
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.watermarking.alignment import align_units

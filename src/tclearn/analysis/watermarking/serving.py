@@ -9,12 +9,12 @@ from tclearn.config.models import LogisticModel, MlpModel, ModuleModel
 from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
-from tclearn.fl.cut_off import choose_cut_off
 from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.errors import FlError, SpecError
-from tclearn.fl.model import ModelSpec, as_module, from_bytes, read_model_spec
-from tclearn.fl.onnx import to_onnx
-from tclearn.fl.pipeline import PreprocessingModel
+from tclearn.fl.evaluation.cut_off import choose_cut_off
+from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec
+from tclearn.fl.models.onnx import to_onnx
+from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.training.numerics import pin
 from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
 from tclearn.simulation.coalition.learning.architecture import build_architecture

@@ -89,7 +89,7 @@ def audit(
     """
     from tclearn.analysis.auditing import plan_audit
     from tclearn.osutil.engines.choice import EngineChoice
-    from tclearn.reports.audit_report import ReportPaths, check_report_file, write_report
+    from tclearn.reports.audit.report import ReportPaths, check_report_file, write_report
     from tclearn.reports.console.audit import audit_output
     from tclearn.simulation.runs.reading.audit_files import write_evidence
 

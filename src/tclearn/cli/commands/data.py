@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from tclearn.fl.text import normalise_text
+from tclearn.fl.readers.text import normalise_text
 from tclearn.formatting.parts import Facts, Output
 
 from ..bar import progress_bar
@@ -63,7 +63,7 @@ def check(
     from tclearn.loading.data_check import inspect_data_file, inspect_scenario_data, is_data_file
     from tclearn.loading.scenario import scenario_from
     from tclearn.osutil.files import check_page, write_page
-    from tclearn.reports.data_dictionary import as_json, check_parts
+    from tclearn.reports.data.dictionary import as_json, check_parts
 
     if html is not None:
         check_page(html, "--html")
@@ -79,7 +79,7 @@ def check(
                 check_data(loaded, lambda _: result.dataset)
         parts = check_parts(result)
         if html is not None:
-            from tclearn.reports.contact_sheet import render_contact_sheet
+            from tclearn.reports.data.contact_sheet import render_contact_sheet
 
             bar.step("drawing the images")
             write_page(html, render_contact_sheet(result), "--html")

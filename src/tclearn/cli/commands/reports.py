@@ -84,7 +84,7 @@ def principles(directory: NewestRunArgument) -> Output:
     """
     from tclearn.analysis.run_measurements import measure
     from tclearn.reports.console.principles import principles_output
-    from tclearn.reports.principles import principles as assess
+    from tclearn.reports.run.principles import principles as assess
     from tclearn.simulation.runs.reading.results import load_run
     from tclearn.simulation.runs.reading.scenario_check import check_committed
 
@@ -116,7 +116,7 @@ def compare(
     from tclearn.osutil.files import check_page, write_page
     from tclearn.reports.comparison_report import comparison_page
     from tclearn.reports.console.compare import comparison_output
-    from tclearn.reports.document import render
+    from tclearn.reports.page.document import render
     from tclearn.simulation.runs.reading.anchoring import ANCHOR_SUFFIX
     from tclearn.simulation.runs.reading.results import load_run
 

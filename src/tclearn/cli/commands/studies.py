@@ -81,9 +81,9 @@ def study(
 
         text = replication_yaml(Path(source), *show)
         return Output([Verbatim(text)], {"scenario": text})
-    from tclearn.studies.plan import plan
+    from tclearn.studies.definition.plan import plan
+    from tclearn.studies.definition.source import load
     from tclearn.studies.running import StudyInterruptedError, run_study, study_command
-    from tclearn.studies.source import load
 
     from ..study_progress import StudyProgress
 

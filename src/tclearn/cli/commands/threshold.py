@@ -55,10 +55,10 @@ def threshold(
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
     from tclearn.loading.scenario import load
-    from tclearn.reports.tolerance import tolerance_parts
-    from tclearn.reports.tolerance_report import write_tolerance
+    from tclearn.reports.threshold.report import write_tolerance
+    from tclearn.reports.threshold.text import tolerance_parts
     from tclearn.studies.running import StudyInterruptedError
-    from tclearn.studies.tolerance.measuring import measure_tolerance
+    from tclearn.studies.threshold.measuring import measure_tolerance
 
     from ..threshold_progress import ThresholdProgress
 

@@ -71,7 +71,7 @@ def add(
     ] = None,
 ) -> Output:
     """Owner: encrypt visits into a vault."""
-    from tclearn.fl.text import normalise_text
+    from tclearn.fl.readers.text import normalise_text
     from tclearn.simulation.screening.vault.files import ModelFile, fingerprint, read
     from tclearn.simulation.screening.vault.owner import VaultOwner
     from tclearn.simulation.screening.vault.store import Vault
@@ -228,7 +228,7 @@ def volunteer(
     ] = None,
 ) -> Output:
     """Owner: release agreed columns for training, pseudonymised."""
-    from tclearn.fl.text import normalise_text
+    from tclearn.fl.readers.text import normalise_text
     from tclearn.osutil.files import write_new
     from tclearn.simulation.screening.vault import volunteering
     from tclearn.simulation.screening.vault.owner import VaultOwner
@@ -279,7 +279,7 @@ def remove(
 
 
 def _names(text: str, option: str) -> list[str]:
-    from tclearn.fl.text import normalise_text
+    from tclearn.fl.readers.text import normalise_text
 
     names = [normalise_text(name) for name in text.split(",")]
     if not all(names):

@@ -7,14 +7,14 @@ from tclearn.analysis.leakage.matrix import ObserverRow
 from tclearn.formatting.humanize import duration, percent, seconds, size
 from tclearn.formatting.parts import Facts, Output, Part, Table, bold, dim
 from tclearn.simulation.runs.summary_parts.cheats import cheat_rows
+from tclearn.studies.definition.plan import StudyPlan
+from tclearn.studies.definition.schema import AppendixSection
 from tclearn.studies.papers import published_results as paper
 from tclearn.studies.papers.appendix import Measurements
 from tclearn.studies.papers.levels import ObservedCell, observe_cells
 from tclearn.studies.papers.published_crypto import ENCRYPTED
 from tclearn.studies.papers.published_protocol import Cheat, ServerRun
 from tclearn.studies.papers.zkfl_pq import AblationRow, OurRun, compare_with_paper
-from tclearn.studies.plan import StudyPlan
-from tclearn.studies.schema import AppendixSection
 
 
 def appendix_output(section: AppendixSection, plan: StudyPlan, saved: Measurements) -> Output:

@@ -19,7 +19,7 @@ from tclearn.ledger.format.checkpoint import format_note
 from tclearn.ledger.storage.folder_names import unescape
 from tclearn.ledger.transparency.anchor import Anchor
 
-from ..audit_report import (
+from ..audit.report import (
     ReportPaths,
     coverage,
     describe_checks,
@@ -28,7 +28,7 @@ from ..audit_report import (
     list_convictions,
     list_exclusions,
 )
-from ..audit_verdict import state_verdict
+from ..audit.verdict import state_verdict
 
 
 def audit_output(

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
-from tclearn.fl.text import csv_text
+from tclearn.fl.readers.text import csv_text
 from tclearn.formatting.humanize import percent, plural, seconds, short_digest
 from tclearn.formatting.parts import Facts, Output, Part, Table, good
 from tclearn.formatting.shell import quote_word
@@ -39,7 +39,7 @@ from tclearn.simulation.runs.reading.history import (
 )
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
-from ..submitted import describe_submitted
+from ..chain.submitted import describe_submitted
 from .genesis import describe_genesis, list_hospitals
 from .recalls import describe_evidence
 from .verdicts import count_verdicts, tabulate_verdicts

@@ -7,7 +7,7 @@ from typing import Any
 from tclearn.formatting.parts import Output, Part, bad, bold, good, unsure
 from tclearn.formatting.shell import quote_word
 
-from ..principles import Principle
+from ..run.principles import Principle
 
 _COVER = {"covered": good("covered"), "partly": unsure("partly"), "uncovered": bad("not covered")}
 

@@ -10,10 +10,10 @@ from tclearn.formatting.shell import quote_word
 from tclearn.ledger.audit.summary import SUMMARY_FILE as RUN_FILE
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.summary import read_summary
-from tclearn.studies.store import SUMMARY_FILE as STUDY_FILE
-from tclearn.studies.store import THRESHOLD_FILE
+from tclearn.studies.storage.store import SUMMARY_FILE as STUDY_FILE
+from tclearn.studies.storage.store import THRESHOLD_FILE
 
-from ..page_parts import Page
+from ..page.parts import Page
 from ..sequence.diagram import Diagrams
 
 
@@ -66,23 +66,23 @@ def build_page(directory: Path, slots: Sequence[int], progress: Callable[[str], 
         if (facts := read_summary(directory)).shared:
             if slots:
                 raise ReportError("--slot needs the trace, which a shared copy does not have")
-            from ..shared_report import shared_page
+            from ..run.shared_report import shared_page
 
             return shared_page(directory, facts.scenario or directory.name, progress)
         from tclearn.simulation.runs.reading.results import load_run
 
-        from ..run_report import run_page
+        from ..run.report import run_page
 
         return run_page(load_run(directory), slots, progress)
     if slots:
         raise ReportError("--slot is for the report of a run; a study has no slots")
     if kind == "threshold":
-        from ..tolerance_report import tolerance_page
+        from ..threshold.report import tolerance_page
 
         return tolerance_page(directory)
     from tclearn.studies.results import load_study
 
-    from ..study_report import study_page
+    from ..study.report import study_page
 
     progress("reading the study")
     return study_page(load_study(directory))

@@ -31,7 +31,7 @@ from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
-from ..advice import Advice, advise
+from ..run.advice import Advice, advise
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.outcome import RoundRow

@@ -8,7 +8,7 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import Level
 from tclearn.simulation.runs.reading.sharing import SharedCopy
 
-from ..audit_verdict import state_verdict
+from ..audit.verdict import state_verdict
 
 
 def share_output(copy: SharedCopy) -> Output:

@@ -9,7 +9,7 @@ from tclearn.fl.data.summary import summarise_set
 from tclearn.formatting.parts import Output
 from tclearn.loading.data import cohort_seed, divide_dataset, load_dataset
 
-from ..data_dictionary import align_grid, counts, describe_dataset, figures
+from ..data.dictionary import align_grid, counts, describe_dataset, figures
 
 
 def split_output(scenario: Scenario, dataset: Dataset) -> Output:

@@ -9,9 +9,9 @@ from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import plural
 from tclearn.osutil.files import cannot_write, write_page
 
-from ..document import render
 from ..drawing import write_figures
-from ..page_parts import Page, PageSection, Verdict, collect_diagrams
+from ..page.document import render
+from ..page.parts import Page, PageSection, Verdict, collect_diagrams
 from .diagram import Diagrams, make_diagram
 
 

@@ -16,7 +16,7 @@ from tclearn.formatting.humanize import abbreviate_names, printable
 from tclearn.formatting.markup import Markup, tag
 from tclearn.formatting.parts import Role
 
-from ..palette import PALETTE
+from ..charts.palette import PALETTE
 from .diagram import NAMES_MAX, Diagram
 from .layout import BOX_PX, LINE_PX, NARROW_GAP_PX, Box, place_steps
 

@@ -7,12 +7,12 @@ from typing import Any, Final
 from tclearn.config.errors import ScenarioError, SimulationError
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.runs.errors import ReportError
-from tclearn.studies.captions import name_point
+from tclearn.studies.presentation.captions import name_point
 from tclearn.studies.reproducing import read_cells, record_replication
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import CellResult, StudyFacts
 
-from ..page_parts import Absent, PageSection, Part
+from ..page.parts import Absent, PageSection, Part
 from .diagram import Diagram, Diagrams, make_diagram
 
 PROPERTIES: Final = ("agreement", "validity", "consistency", "termination")

@@ -17,9 +17,9 @@ from tclearn.simulation.adversaries import expand_faults
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
-from ..blocks import StoredBlock, block_anchor, block_look, read_rounds
-from ..branches import ChainTree
-from ..page_parts import Absent, PageSection
+from ..chain.blocks import StoredBlock, block_anchor, block_look, read_rounds
+from ..chain.branches import ChainTree
+from ..page.parts import Absent, PageSection
 from .diagram import Diagram, Diagrams, make_diagram
 
 SLOTS_MAX: Final = 16

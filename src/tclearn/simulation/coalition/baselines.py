@@ -13,7 +13,7 @@ from tclearn.loading.scenario import iter_files
 
 if TYPE_CHECKING:
     from tclearn.fl.data import Cohort
-    from tclearn.fl.validate import Score
+    from tclearn.fl.validation.validate import Score
 
     from .bootstrap import Coalition
     from .held_out import HeldOutModel
@@ -71,8 +71,8 @@ def score_run_baselines(
     scenario: Scenario, coalition: "Coalition", workers: "Workers"
 ) -> ScoredBaselines:
     """Train the baselines, and score each of their models on T."""
-    from tclearn.fl.baselines import train_baselines
-    from tclearn.fl.model import from_bytes
+    from tclearn.fl.models.model import from_bytes
+    from tclearn.fl.training.baselines import train_baselines
 
     from .held_out import score_held_out
 

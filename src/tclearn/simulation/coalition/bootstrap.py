@@ -21,13 +21,13 @@ from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.crypto.keys.possession import prove_possession
 from tclearn.crypto.keys.signature import PrivateKey, PublicKey
-from tclearn.fl.attack import Target
-from tclearn.fl.candidate import Candidate
+from tclearn.fl.attacks.attack import Target
 from tclearn.fl.data import Cohort, samples_digest
-from tclearn.fl.frozen import frozen_digest
-from tclearn.fl.model import ModelSpec
-from tclearn.fl.operations import Operations, count_any, count_built_in
+from tclearn.fl.models.frozen import frozen_digest
+from tclearn.fl.models.model import ModelSpec
+from tclearn.fl.models.operations import Operations, count_any, count_built_in
 from tclearn.fl.training.numerics import pin
+from tclearn.fl.validation.candidate import Candidate
 from tclearn.ledger.format.block import Block, core_hash, founding_core, launch_id
 from tclearn.ledger.format.genesis import (
     KEYS_FROM_SECRET,

@@ -9,12 +9,12 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.attack import Target, apply_trigger
-from tclearn.fl.certified_robustness import attack_radius, certified_share
+from tclearn.fl.attacks.attack import Target, apply_trigger
 from tclearn.fl.data import Samples
-from tclearn.fl.model import Weights, from_bytes
-from tclearn.fl.performance import Evaluation
-from tclearn.fl.scoring import evaluate
+from tclearn.fl.defences.certified_robustness import attack_radius, certified_share
+from tclearn.fl.evaluation.performance import Evaluation
+from tclearn.fl.evaluation.scoring import evaluate
+from tclearn.fl.models.model import Weights, from_bytes
 from tclearn.fl.tasks import Tallies
 from tclearn.ledger.format.selection import count_tolerated
 

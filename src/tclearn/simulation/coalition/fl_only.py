@@ -19,7 +19,7 @@ from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import NO_CANDIDATE, REASON_DEADLINE, Verdict, Vote
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate
+from tclearn.fl.validation.candidate import Candidate
 from tclearn.ledger import chain
 from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.body import Candidate as Body

@@ -4,10 +4,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from tclearn.fl.cut_off import choose_cut_off
-from tclearn.fl.model import Weights
-from tclearn.fl.performance import Evaluation, Metric, evaluate_rows, list_metrics
-from tclearn.fl.scoring import Score, evaluate, tally
+from tclearn.fl.evaluation.cut_off import choose_cut_off
+from tclearn.fl.evaluation.performance import Evaluation, Metric, evaluate_rows, list_metrics
+from tclearn.fl.evaluation.scoring import Score, evaluate, tally
+from tclearn.fl.models.model import Weights
 from tclearn.fl.tasks import CLASSIFICATION, Tallies
 
 from .bootstrap import Coalition

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from safetensors import SafetensorError
 from safetensors.torch import load
 
-from tclearn.fl.model import to_bytes
+from tclearn.fl.models.model import to_bytes
 from tclearn.fl.training.loop_memory import LoopState
 from tclearn.ledger.errors import StoreError
 

@@ -11,7 +11,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.algorithm import Algorithm
 from tclearn.crypto.masking.masks import payload_count
 from tclearn.crypto.norm_proof.parameters import size_estimate
-from tclearn.fl.backdoor_detection import SCAN_TRIGGERS_MAX
+from tclearn.fl.defences.backdoor_detection import SCAN_TRIGGERS_MAX
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.norm import derive_proof_params
 

@@ -13,7 +13,7 @@ from tclearn.fl.data.ageing import ageing
 from tclearn.fl.data.builtin_datasets import OASIS
 from tclearn.fl.data.dataset import Rows
 from tclearn.fl.data.sources import from_csv
-from tclearn.fl.text import csv_text
+from tclearn.fl.readers.text import csv_text
 
 COHORTS: Final[Mapping[str, Callable[[], Dataset]]] = {
     "breast-cancer": breast_cancer,

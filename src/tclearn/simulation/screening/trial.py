@@ -22,7 +22,7 @@ from tclearn.config.rng import stream
 from tclearn.crypto.homomorphic.ckks import CkksEvaluator, CkksKey
 from tclearn.fl.data import Cohort, Samples
 from tclearn.fl.data.dataset import Features, Labels, Rows
-from tclearn.fl.model import (
+from tclearn.fl.models.model import (
     ModelSpec,
     Weights,
     as_tensors,

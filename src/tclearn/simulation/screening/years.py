@@ -11,7 +11,7 @@ import numpy as np
 from tclearn.crypto.homomorphic.ckks import CkksKey
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import Features
-from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.screening.knowledge import find_exposed
 from tclearn.fl.screening.scorer import Floats, Scorer, build_scorer, clip_and_add_bias, scores
 from tclearn.fl.screening.vault import ONE, PARAMETERS, Term, encrypt_weights, plaintexts

@@ -30,9 +30,9 @@ from tclearn.simulation.adversaries import expand_faults, lying_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
 from tclearn.system import WORKERS_MAX
 
-from ..cell import versions
 from ..errors import StudyError
-from ..replication import full_outcome
+from ..execution.cell import versions
+from ..execution.replication import full_outcome
 from .result import Calibration, estimate_acceptance
 
 RUNS_MAX: Final = 100_000

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from tclearn.config.units import PPM
 
 if TYPE_CHECKING:
-    from ..run_readings import RunReadings
-    from ..trial_readings import TrialReadings
+    from .run_readings import RunReadings
+    from .trial_readings import TrialReadings
 
 Fidelity = Literal["protocol", "learning", "full"]
 """The parts that a study simulates: agreement alone, learning alone, or everything."""

@@ -17,8 +17,8 @@ from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
 from .definition import NUMBER, RATE, SCORE, SIZE, TIME, Fidelity, Measure, OfRun
 
 if TYPE_CHECKING:
-    from ..run_readings import RunReadings
-    from ..trial_readings import TrialReadings
+    from .run_readings import RunReadings
+    from .trial_readings import TrialReadings
 
 BESIDE: Final[Mapping[str, Mapping[str, str]]] = MappingProxyType(
     {"test_score": {f"test_{key}": name for key, name in BASELINE_NAMES.items()}}

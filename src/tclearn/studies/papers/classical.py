@@ -9,10 +9,10 @@ import numpy as np
 from tclearn.config.errors import ScenarioError
 from tclearn.crypto.pki import Delivery, StepError
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, initial_weights, to_bytes
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
-from tclearn.fl.validate import evaluate
+from tclearn.fl.validation.validate import evaluate
 from tclearn.simulation.screening.people import ScreeningCohort
 from tclearn.simulation.screening.years import TRAINING
 

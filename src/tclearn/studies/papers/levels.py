@@ -13,10 +13,10 @@ from tclearn.analysis.replay.repetition import replay_in_scratch
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.reading.inputs import RunInputs
 
-from ..cell import build_scenario
-from ..family import Cell
-from ..plan import StudyPlan
-from ..task import replication_seed
+from ..definition.family import Cell
+from ..definition.plan import StudyPlan
+from ..execution.cell import build_scenario
+from ..execution.task import replication_seed
 from .appendix import Measurements
 
 

@@ -8,9 +8,9 @@ import numpy as np
 import torch
 
 from tclearn.config.rng import stream
-from tclearn.fl.learning import learn
-from tclearn.fl.model import flatten, from_bytes, unflatten
-from tclearn.fl.validate import evaluate
+from tclearn.fl.models.model import flatten, from_bytes, unflatten
+from tclearn.fl.training.learning import learn
+from tclearn.fl.validation.validate import evaluate
 from tclearn.simulation.coalition.bootstrap import Coalition
 
 from .published_crypto import (

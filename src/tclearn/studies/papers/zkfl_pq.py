@@ -16,7 +16,7 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.runs.summary_parts.cheats import Cheats
 from tclearn.simulation.runs.writing.running import run
 
-from ..schema import AppendixSection
+from ..definition.schema import AppendixSection
 from .appendix import Measurements
 from .published_protocol import SIGMA, Cheat, Experiment, ServerRun, run_published
 

@@ -25,8 +25,8 @@ from tclearn.config.rng import stream_seed
 from tclearn.simulation.consensus_only.properties import Property, Violation
 from tclearn.simulation.engine.protocols import protocol_kind
 
+from ..execution.task import Task
 from ..measures import SAFETY, measures_of
-from ..task import Task
 
 RUNS_PER_ATTACK: Final = 5
 """The guided runs for each attack of the budget, with four hospitals of which some lie."""

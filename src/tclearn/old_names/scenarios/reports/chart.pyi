@@ -1,1 +1,1 @@
-from tclearn.reports.chart import Chart as Chart
+from tclearn.reports.charts.chart import Chart as Chart

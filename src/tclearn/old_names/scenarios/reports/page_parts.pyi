@@ -1,1 +1,1 @@
-from tclearn.reports.page_parts import Choice as Choice
+from tclearn.reports.page.parts import Choice as Choice

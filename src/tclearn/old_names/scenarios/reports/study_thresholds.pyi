@@ -1,1 +1,1 @@
-from tclearn.reports.study_thresholds import threshold_parts as threshold_parts
+from tclearn.reports.study.thresholds import threshold_parts as threshold_parts

@@ -1,1 +1,1 @@
-from tclearn.studies.identity import differences as differences
+from tclearn.studies.storage.identity import differences as differences

@@ -1,1 +1,1 @@
-from tclearn.studies.schema import json_schema as json_schema
+from tclearn.studies.definition.schema import json_schema as json_schema

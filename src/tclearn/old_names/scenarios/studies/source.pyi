@@ -1,2 +1,2 @@
-from tclearn.studies.source import parse as parse
-from tclearn.studies.source import resolved as resolved
+from tclearn.studies.definition.source import parse as parse
+from tclearn.studies.definition.source import resolved as resolved

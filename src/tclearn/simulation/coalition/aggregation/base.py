@@ -9,8 +9,8 @@ from typing import ClassVar, TypeVar
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate
 from tclearn.fl.update import delta_to_bytes
+from tclearn.fl.validation.candidate import Candidate
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.guide import GuidedStep

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from tclearn.crypto.digest import sha256
-from tclearn.fl.model import from_bytes
+from tclearn.fl.models.model import from_bytes
 from tclearn.fl.update import apply
 
 from ...engine.payload import NO_COST, Cost, Effects, Work

@@ -9,10 +9,10 @@ from functools import cached_property
 from typing import Final
 
 from tclearn.config.recalls import RecallSection
-from tclearn.fl.attack import Target
-from tclearn.fl.backdoor_detection import Hits, find_better_model, hits, trigger_effect
+from tclearn.fl.attacks.attack import Target
 from tclearn.fl.data import Samples
-from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.defences.backdoor_detection import Hits, find_better_model, hits, trigger_effect
+from tclearn.fl.models.model import Weights, from_bytes
 from tclearn.ledger.errors import BlobError
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from tclearn.config.notices import Opinion
 from tclearn.crypto.digest import Digest, sha256
-from tclearn.fl.model import from_bytes
-from tclearn.fl.scoring import try_evaluate
+from tclearn.fl.evaluation.scoring import try_evaluate
+from tclearn.fl.models.model import from_bytes
 from tclearn.ledger.format.notice import OpinionNotice
 from tclearn.ledger.state import ChainState
 

@@ -8,8 +8,8 @@ from typing import Final
 
 from tclearn.config.notices import REASON_MAX
 from tclearn.config.recalls import RecallSection
-from tclearn.fl.attack import Target
-from tclearn.fl.backdoor_detection import implausible_triggers
+from tclearn.fl.attacks.attack import Target
+from tclearn.fl.defences.backdoor_detection import implausible_triggers
 from tclearn.ledger.data_commitments import UNLEARNING
 from tclearn.ledger.format.block import Core, RecordType
 from tclearn.ledger.format.notice import Notice, RollBackNotice

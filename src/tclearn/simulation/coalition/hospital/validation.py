@@ -9,7 +9,7 @@ from tclearn.consensus.messages import Validated
 from tclearn.consensus.statements import REASON_SOUND, SCORE_COUNT_MAX
 from tclearn.crypto.digest import Digest
 from tclearn.fl.errors import UpdateError
-from tclearn.fl.validate import Validation
+from tclearn.fl.validation.validate import Validation
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate

@@ -12,9 +12,9 @@ from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, describe_net
-from tclearn.fl.net import Net, build_net, convolutions
-from tclearn.fl.unet import UNet
+from tclearn.fl.models.model import ModelSpec, describe_net
+from tclearn.fl.models.net import Net, build_net, convolutions
+from tclearn.fl.models.unet import UNet
 
 _ALIASES: Final = {
     "inputs": (

@@ -19,18 +19,18 @@ from tclearn.config.faults import hospital_of
 from tclearn.config.rng import Secret, stream, stream_seed
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.attack import Attack, collude, poison_delta, poison_samples
+from tclearn.fl.attacks.attack import Attack, collude, poison_delta, poison_samples
+from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import concatenate_samples
-from tclearn.fl.dp import Privacy, clip_and_noise, train_privately
-from tclearn.fl.guide import to_direction
-from tclearn.fl.learning import learn, trains_as_batch
-from tclearn.fl.model import ModelSpec, flatten, from_bytes
-from tclearn.fl.public_round import PublicRound
+from tclearn.fl.defences.guide import to_direction
+from tclearn.fl.models.model import ModelSpec, flatten, from_bytes
+from tclearn.fl.privacy.dp import Privacy, clip_and_noise, train_privately
+from tclearn.fl.training.learning import learn, trains_as_batch
 from tclearn.fl.training.loop_memory import LoopMemory, LoopState
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import subtract_base
-from tclearn.fl.validate import AcceptanceThreshold, longest_step, min_global_score
+from tclearn.fl.validation.validate import AcceptanceThreshold, longest_step, min_global_score
 
 from ..workers import Pending, Workers
 from .colluders import ObservedRound, VoteLimits, choose_attack

@@ -15,12 +15,12 @@ import torch
 
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.admission import UpdateStatus
 from tclearn.fl.aggregation.mean import fedavg
-from tclearn.fl.clipping import clip_updates
+from tclearn.fl.defences.admission import UpdateStatus
+from tclearn.fl.defences.clipping import clip_updates
+from tclearn.fl.defences.selection import compute_costs
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.model import flatten, from_bytes, to_bytes, unflatten
-from tclearn.fl.selection import compute_costs
+from tclearn.fl.models.model import flatten, from_bytes, to_bytes, unflatten
 from tclearn.fl.update import delta_to_bytes
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.data_blocks import rounded_count

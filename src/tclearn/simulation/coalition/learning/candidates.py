@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import Candidate, ModelClaim, make_claim
-from tclearn.fl.model import read_with_moments, to_bytes
+from tclearn.fl.models.model import read_with_moments, to_bytes
+from tclearn.fl.validation.candidate import Candidate, ModelClaim, make_claim
 from tclearn.ledger.format.candidate import ModelCandidate, Submission, UpdateEntry
 from tclearn.ledger.format.guide import GuidedStep
 from tclearn.ledger.format.model import ModelFile

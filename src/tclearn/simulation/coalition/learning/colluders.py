@@ -10,16 +10,16 @@ import torch
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.aggregation.rules import RuleInputs, apply_rules
-from tclearn.fl.attack import Attack, collude
-from tclearn.fl.clipping import clip_updates, find_radius
-from tclearn.fl.collusion import AttackerKnowledge, Landscape, Passes, make_admission_test
+from tclearn.fl.attacks.attack import Attack, collude
+from tclearn.fl.attacks.collusion import AttackerKnowledge, Landscape, Passes, make_admission_test
+from tclearn.fl.attacks.just_kept import measure_harm, sample_records
 from tclearn.fl.data import Samples
-from tclearn.fl.just_kept import measure_harm, sample_records
-from tclearn.fl.model import statistics_mask, unflatten
-from tclearn.fl.scoring import evaluate
-from tclearn.fl.selection import compute_costs
-from tclearn.fl.step_length import measure_step
+from tclearn.fl.defences.clipping import clip_updates, find_radius
+from tclearn.fl.defences.selection import compute_costs
+from tclearn.fl.evaluation.scoring import evaluate
+from tclearn.fl.models.model import statistics_mask, unflatten
 from tclearn.fl.update import add_to_base, l2_norm, subtract_base
+from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.selection import MILLION
 from tclearn.ledger.selection import find_outranked
 

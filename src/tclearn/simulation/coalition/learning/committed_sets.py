@@ -14,9 +14,9 @@ from tclearn.fl.data import Samples
 from tclearn.fl.data.dataset import Rows
 from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.timeline import Calendar, RecordSet
-from tclearn.fl.dp import number_patients
-from tclearn.fl.model import from_bytes
-from tclearn.fl.validate import evaluate
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.privacy.dp import number_patients
+from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.data_commitments import DataCommitmentState
 from tclearn.ledger.format.data_blocks import (
     DataBlock,

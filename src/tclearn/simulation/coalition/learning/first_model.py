@@ -11,8 +11,8 @@ import torch
 
 from tclearn.config.plugins import PluginError
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, from_bytes
-from tclearn.fl.scoring import Score, tally_constant
+from tclearn.fl.evaluation.scoring import Score, tally_constant
+from tclearn.fl.models.model import ModelSpec, from_bytes
 
 from .plan import TrainingPlan
 

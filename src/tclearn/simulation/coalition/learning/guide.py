@@ -14,13 +14,13 @@ from typing import Final
 import torch
 
 from tclearn.fl.data import Samples
-from tclearn.fl.guide import renew_statistics, train_guide, without_statistics
-from tclearn.fl.model import ModelSpec
-from tclearn.fl.selection import penalised_loss
-from tclearn.fl.step_length import measure_step
+from tclearn.fl.defences.guide import renew_statistics, train_guide, without_statistics
+from tclearn.fl.defences.selection import penalised_loss
+from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import delta_to_bytes, l2_norm, subtract_base
+from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.guide import STEP_SHARE_MIN, GuidedStep, GuideRule
 
 _LENGTH_MAX: Final = 2**52

@@ -10,7 +10,7 @@ from tclearn.config.rng import stream
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples, Share, samples_digest
-from tclearn.fl.dp import number_patients
+from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.format.data_blocks import DataStatement, rounded_count
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.state import ChainState

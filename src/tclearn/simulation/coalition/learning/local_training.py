@@ -13,8 +13,8 @@ from tclearn.config.plugin_children import importable_by_children
 from tclearn.config.plugins import Plugin, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
-from tclearn.fl.model import ModelSpec
-from tclearn.fl.text import format_names
+from tclearn.fl.models.model import ModelSpec
+from tclearn.fl.readers.text import format_names
 from tclearn.fl.training.local_round import LocalRound
 from tclearn.fl.training.loop_memory import find_state_fault
 from tclearn.fl.training.spec import TrainingSpec

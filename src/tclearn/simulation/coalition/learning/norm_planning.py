@@ -11,7 +11,7 @@ from tclearn.config.sections import LayerBoundSection, ProofSection, ProtectionS
 from tclearn.crypto.errors import ProofError
 from tclearn.crypto.norm_proof.parameters import LENGTH_MAX
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, parameter_count, shapes
+from tclearn.fl.models.model import ModelSpec, parameter_count, shapes
 from tclearn.fl.quantize import Quantizer, Rounding, default_rounding
 from tclearn.ledger.format.norm import EDITION, NormRule, derive_proof_params
 from tclearn.ledger.format.update_rules import AdaptiveRule, SearchRule

@@ -13,7 +13,7 @@ from tclearn.crypto.errors import ProofError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.norm_proof import commit, decode_payload, encode_payload, prove
 from tclearn.crypto.norm_proof.commitment import collect
-from tclearn.fl.direction import round_direction, truncate_direction
+from tclearn.fl.defences.direction import round_direction, truncate_direction
 from tclearn.fl.quantize import (
     QuantizedUpdate,
     Quantizer,

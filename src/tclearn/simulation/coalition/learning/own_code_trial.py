@@ -20,7 +20,7 @@ from tclearn.config.plugins import Plugin, PluginError, load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.aggregation.rules import RuleInputs
 from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.model import (
+from tclearn.fl.models.model import (
     ModelSpec,
     Weights,
     flatten,

@@ -14,7 +14,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples, Share
 from tclearn.fl.data.review_sums import PATIENTS_MIN
 from tclearn.fl.data.timeline import RecordSet
-from tclearn.fl.dp import number_patients
+from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.format.data_blocks import (
     DataStatement,
 )

@@ -4,7 +4,7 @@ from collections.abc import Set
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.data import Samples
-from tclearn.fl.validate import AcceptanceThreshold
+from tclearn.fl.validation.validate import AcceptanceThreshold
 from tclearn.ledger.format.block import Core
 from tclearn.ledger.state import ChainState
 

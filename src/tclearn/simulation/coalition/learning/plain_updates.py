@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.model import ModelSpec
+from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.update import Update, delta_from_bytes, update_digest_from_bytes
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry

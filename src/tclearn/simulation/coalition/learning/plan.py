@@ -7,18 +7,18 @@ import torch
 
 from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.candidate import ModelClaim
+from tclearn.fl.aggregation.fedadam import FedAdam
 from tclearn.fl.data import Samples
-from tclearn.fl.direction import cross_entropy_descent, steepest_descent
-from tclearn.fl.dp import Privacy
+from tclearn.fl.defences.direction import cross_entropy_descent, steepest_descent
 from tclearn.fl.errors import WeightsError
-from tclearn.fl.fedadam import FedAdam
-from tclearn.fl.model import ModelSpec, Weights, from_bytes, initial_weights, to_bytes
+from tclearn.fl.models.model import ModelSpec, Weights, from_bytes, initial_weights, to_bytes
+from tclearn.fl.privacy.dp import Privacy
 from tclearn.fl.round import Combination
 from tclearn.fl.semantics import CURRENT_SEMANTICS, Semantics
 from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import apply
-from tclearn.fl.validate import (
+from tclearn.fl.validation.candidate import ModelClaim
+from tclearn.fl.validation.validate import (
     Check,
     ScoredCandidate,
     Thresholds,

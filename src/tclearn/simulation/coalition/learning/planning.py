@@ -8,21 +8,21 @@ from tclearn.config.learning_sections import CombinationSection, ValidationSecti
 from tclearn.config.plugin_refs import is_plugin
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
-from tclearn.fl.adaptive_thresholds import ConformalCheck, StepLengthCheck
-from tclearn.fl.admission import Admission
+from tclearn.fl.aggregation.fedadam import FedAdam
 from tclearn.fl.aggregation.rules import Rule, look_up_rule
-from tclearn.fl.candidate import Candidate, make_claim
 from tclearn.fl.data import Cohort, Samples, samples_digest
+from tclearn.fl.defences.admission import Admission
 from tclearn.fl.errors import SpecError
-from tclearn.fl.fedadam import FedAdam
-from tclearn.fl.model import (
+from tclearn.fl.models.model import (
     ModelSpec,
     to_bytes,
     zero_moments,
 )
 from tclearn.fl.round import Combination, Root
 from tclearn.fl.training.spec import TrainingSpec
-from tclearn.fl.validate import (
+from tclearn.fl.validation.adaptive_thresholds import ConformalCheck, StepLengthCheck
+from tclearn.fl.validation.candidate import Candidate, make_claim
+from tclearn.fl.validation.validate import (
     BOTH_CHECKS,
     Thresholds,
     evaluate,

@@ -24,11 +24,11 @@ import torch
 
 from tclearn.config.plugins import Plugin, PluginError, load_plugin
 from tclearn.fl.aggregation.rules import Rule, RuleInputs
-from tclearn.fl.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
-from tclearn.fl.collusion import AttackerKnowledge
+from tclearn.fl.attacks.attack import Attack, CollusionAttack, DataPoisoning, ModelPoisoning
+from tclearn.fl.attacks.collusion import AttackerKnowledge
+from tclearn.fl.attacks.public_round import PublicRound
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, Weights, as_tensors, from_bytes, scores
-from tclearn.fl.public_round import PublicRound
+from tclearn.fl.models.model import ModelSpec, Weights, as_tensors, from_bytes, scores
 from tclearn.fl.tasks.segmentation import Segmentation
 
 _MEANINGLESS: Final = "without meaning", 1.0

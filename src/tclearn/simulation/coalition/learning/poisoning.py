@@ -29,7 +29,7 @@ from tclearn.config.faults import (
 )
 from tclearn.config.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.attack import Attack, Target
+from tclearn.fl.attacks.attack import Attack, Target
 from tclearn.fl.data import Cohort
 from tclearn.ledger.poisoner_search import SearchStage
 

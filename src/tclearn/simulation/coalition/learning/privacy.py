@@ -12,11 +12,11 @@ from tclearn.config.faults import Poison
 from tclearn.config.learning_sections import PrivacySection
 from tclearn.config.notices import Leave, Unlearn
 from tclearn.config.scenario import Scenario
-from tclearn.fl.accountant import calibrate_noise, compute_epsilon, group_epsilon
 from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.dp import Level, Privacy, number_patients, step_count
 from tclearn.fl.errors import SpecError
-from tclearn.fl.model import ModelSpec, parameter_count
+from tclearn.fl.models.model import ModelSpec, parameter_count
+from tclearn.fl.privacy.accountant import calibrate_noise, compute_epsilon, group_epsilon
+from tclearn.fl.privacy.dp import Level, Privacy, number_patients, step_count
 from tclearn.formatting.humanize import plural
 from tclearn.ledger.format.data_blocks import rounded_count
 

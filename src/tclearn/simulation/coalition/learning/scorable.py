@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from tclearn.config.errors import MisfitError
 from tclearn.fl.data import Cohort
-from tclearn.fl.model import ModelSpec, initial_weights
-from tclearn.fl.scoring import Score, try_evaluate
+from tclearn.fl.evaluation.scoring import Score, try_evaluate
+from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.tasks import Task
-from tclearn.fl.validate import Thresholds, estimate, score_on_local
+from tclearn.fl.validation.validate import Thresholds, estimate, score_on_local
 
 
 def reported_score(task: Task, score: Score) -> Score:

@@ -15,12 +15,12 @@ from tclearn.config.notices import Join, RollBack, Unlearn
 from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort, Samples
-from tclearn.fl.learning import learn
-from tclearn.fl.model import flatten
-from tclearn.fl.step_length import measure_step
+from tclearn.fl.models.model import flatten
 from tclearn.fl.tasks import MILLION
+from tclearn.fl.training.learning import learn
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory
 from tclearn.fl.update import subtract_base
+from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.step_limit import StepLimit
 

@@ -11,10 +11,10 @@ import torch
 
 from tclearn.config.rng import stream
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.fl.model import statistics_mask
+from tclearn.fl.models.model import statistics_mask
 from tclearn.fl.quantize import is_clipped
 from tclearn.fl.update import Update, l2_norm, update_digest
-from tclearn.fl.validate import AcceptanceThreshold
+from tclearn.fl.validation.validate import AcceptanceThreshold
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.storage.budget import BudgetBook
 

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from tclearn.fl.attack import Target
-from tclearn.fl.backdoor_detection import trigger_effect
-from tclearn.fl.model import Weights, from_bytes
-from tclearn.fl.validate import Reason, Validation
+from tclearn.fl.attacks.attack import Target
+from tclearn.fl.defences.backdoor_detection import trigger_effect
+from tclearn.fl.models.model import Weights, from_bytes
+from tclearn.fl.validation.validate import Reason, Validation
 from tclearn.ledger.format.notice import MILLION
 from tclearn.ledger.format.recall import Trigger
 

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from tclearn.fl.adaptive_thresholds import MeasuredChange
-from tclearn.fl.candidate import ModelClaim
 from tclearn.fl.data import Samples
-from tclearn.fl.sampling_error import Estimate, count_patients
-from tclearn.fl.validate import (
+from tclearn.fl.validation.adaptive_thresholds import MeasuredChange
+from tclearn.fl.validation.candidate import ModelClaim
+from tclearn.fl.validation.sampling_error import Estimate, count_patients
+from tclearn.fl.validation.validate import (
     BOTH_CHECKS,
     AcceptanceThreshold,
     Reason,

@@ -13,19 +13,19 @@ import torch
 
 from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.fl.attacks.just_kept import sample_records
+from tclearn.fl.attacks.vote_attacks import VOTE_ATTACKS, Goal, LeaderKnowledge
 from tclearn.fl.data import Samples
-from tclearn.fl.just_kept import sample_records
-from tclearn.fl.model import unflatten
-from tclearn.fl.sampling_error import Estimate
+from tclearn.fl.models.model import unflatten
 from tclearn.fl.tasks import MILLION
 from tclearn.fl.update import add_to_base, l2_norm
-from tclearn.fl.validate import (
+from tclearn.fl.validation.sampling_error import Estimate
+from tclearn.fl.validation.validate import (
     AcceptanceThreshold,
     score_on_global,
     score_on_local,
     validate_measured,
 )
-from tclearn.fl.vote_attacks import VOTE_ATTACKS, Goal, LeaderKnowledge
 from tclearn.ledger.state import ChainState
 
 from .colluders import ObservedRound

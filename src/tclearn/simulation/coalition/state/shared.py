@@ -9,7 +9,7 @@ from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey
-from tclearn.fl.attack import Target
+from tclearn.fl.attacks.attack import Target
 from tclearn.ledger.evidence.verify import Evidence
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.candidate import UpdateEntry

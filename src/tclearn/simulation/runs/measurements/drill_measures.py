@@ -4,7 +4,7 @@ from collections.abc import Callable
 from itertools import takewhile
 from typing import Any
 
-from tclearn.fl.model import Weights, from_bytes
+from tclearn.fl.models.model import Weights, from_bytes
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround
 
 from ...coalition.bootstrap import Coalition

@@ -11,9 +11,9 @@ import numpy as np
 
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.fl.readers.text import format_names
 from tclearn.fl.tasks import CLASSIFICATION
-from tclearn.fl.text import format_names
-from tclearn.fl.validate import Reason
+from tclearn.fl.validation.validate import Reason
 from tclearn.formatting.humanize import abbreviate_names, percent, plural
 from tclearn.ledger.format.block import RecordType
 

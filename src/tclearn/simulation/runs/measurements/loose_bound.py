@@ -12,7 +12,7 @@ from typing import Final
 from tclearn.config.guide import may_add_guide
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProofSection
-from tclearn.fl.model import parameter_count
+from tclearn.fl.models.model import parameter_count
 
 from ...coalition.learning.plan import TrainingPlan
 from ...coalition.learning.update_log import UpdateRow

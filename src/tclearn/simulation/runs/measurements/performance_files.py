@@ -14,14 +14,14 @@ from tclearn.config.rng import stream
 from tclearn.config.scenario import Scenario
 from tclearn.config.units import PPM
 from tclearn.fl.data import Cohort
-from tclearn.fl.performance import (
+from tclearn.fl.evaluation.performance import (
     Evaluation,
     Metric,
     list_metrics,
     prediction_columns,
 )
-from tclearn.fl.resampling import count_resamples
-from tclearn.fl.text import csv_text
+from tclearn.fl.evaluation.resampling import count_resamples
+from tclearn.fl.readers.text import csv_text
 from tclearn.ledger.storage.record_list import write_private
 
 from ...coalition.bootstrap import Coalition

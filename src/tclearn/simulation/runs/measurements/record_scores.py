@@ -10,9 +10,9 @@ import numpy as np
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection
 from tclearn.fl.data.timeline import NEVER, Timeline
-from tclearn.fl.dp import number_patients
-from tclearn.fl.model import from_bytes
-from tclearn.fl.scoring import try_evaluate
+from tclearn.fl.evaluation.scoring import try_evaluate
+from tclearn.fl.models.model import from_bytes
+from tclearn.fl.privacy.dp import number_patients
 from tclearn.ledger.audit.reference import choose_reference
 from tclearn.ledger.audit.target import BLOBS_FOLDER
 from tclearn.ledger.data_commitments import UNLEARNING

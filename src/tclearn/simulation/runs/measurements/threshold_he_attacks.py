@@ -15,8 +15,8 @@ from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.homomorphic.key_recovery import malform_ciphertext, recover_key
 from tclearn.crypto.homomorphic.negacyclic import Ints
 from tclearn.crypto.norm_proof import Opening, commit, encode_payload
-from tclearn.fl.learning import learn
-from tclearn.fl.model import flatten, from_bytes
+from tclearn.fl.models.model import flatten, from_bytes
+from tclearn.fl.training.learning import learn
 from tclearn.fl.update import subtract_base
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_total, derive_proof_params

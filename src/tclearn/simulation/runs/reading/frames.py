@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import pandas as pd
 
-from tclearn.fl.text import unescape_cell
+from tclearn.fl.readers.text import unescape_cell
 
 from ..errors import ReportError
 from ..stored.tables import LATER_COLUMNS, Kind

@@ -21,8 +21,8 @@ from ..stored.walk import BrokenBlock, walk
 from .scenario_check import check_committed
 
 if TYPE_CHECKING:
-    from tclearn.fl.model import ModelSpec
-    from tclearn.fl.pipeline import PreprocessingModel
+    from tclearn.fl.models.model import ModelSpec
+    from tclearn.fl.models.pipeline import PreprocessingModel
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +55,7 @@ def recorded_model(run: Path, height: int | None = None) -> RecordedModel:
         ReportError: The ledger does not reach the height, or is broken.
         StoreError: There is no ledger.
     """
-    from tclearn.fl.model import without_moments
+    from tclearn.fl.models.model import without_moments
 
     replica = undisputed_replica(run)
     state: ChainState | None = None
@@ -81,7 +81,7 @@ def check_frozen(spec: "ModelSpec", chain: ChainState) -> None:
     Raises:
         ReportError: It has others, so the recorded weights would give other results.
     """
-    from tclearn.fl.frozen import frozen_digest
+    from tclearn.fl.models.frozen import frozen_digest
 
     committed = chain.genesis.frozen
     if committed is not None and frozen_digest(spec) != committed:
@@ -100,8 +100,8 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
         ReportError: The scenario was edited, the data of the run are not here, or the ledger does
             not reach the height.
     """
-    from tclearn.fl.model import as_module, from_bytes, read_model_spec
-    from tclearn.fl.pipeline import PreprocessingModel
+    from tclearn.fl.models.model import as_module, from_bytes, read_model_spec
+    from tclearn.fl.models.pipeline import PreprocessingModel
     from tclearn.fl.training.numerics import choose_kernels
 
     from ...coalition.learning.architecture import build_architecture

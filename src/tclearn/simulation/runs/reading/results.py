@@ -38,7 +38,7 @@ from ..summary_text import overview
 if TYPE_CHECKING:
     import pandas as pd
 
-    from tclearn.fl.pipeline import PreprocessingModel
+    from tclearn.fl.models.pipeline import PreprocessingModel
 
 LINE_SIZE_MAX = 2**20
 """The longest line of a trace, in bytes."""

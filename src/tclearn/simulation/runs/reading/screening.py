@@ -9,7 +9,7 @@ from typing import Any, Final, Literal
 from tclearn.config.errors import ScenarioError
 from tclearn.config.rng import stream
 from tclearn.fl.data import Samples
-from tclearn.fl.model import ModelSpec, initial_weights
+from tclearn.fl.models.model import ModelSpec, initial_weights
 from tclearn.fl.training.kernel import train
 from tclearn.fl.training.numerics import pin
 from tclearn.loading.data import split_cohort

@@ -53,7 +53,7 @@ def _find_typical_shares(updates: Sequence["UpdateRow"], faulty_count: int) -> M
 
     It is an estimate from the ranked updates; those that `admission` refused also move the radius.
     """
-    from tclearn.fl.clipping import find_factors
+    from tclearn.fl.defences.clipping import find_factors
 
     from ...coalition.learning.update_log import UpdateOutcome
 

@@ -24,7 +24,7 @@ class Dimensions:
 
 def measure_dimensions(run: StoppedRun) -> Dimensions:
     """Return the sizes of a run's data and model."""
-    from tclearn.fl.model import parameter_count
+    from tclearn.fl.models.model import parameter_count
 
     spec, cohort = run.coalition.plan.model, run.coalition.cohort
     row_counts = {

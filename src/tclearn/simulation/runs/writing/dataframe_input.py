@@ -23,7 +23,7 @@ from tclearn.fl.readers.dates import looks_like_date
 from tclearn.fl.readers.header import clean_column_name
 from tclearn.fl.readers.measurements import are_measurements
 from tclearn.fl.readers.missing_values import is_missing_marker
-from tclearn.fl.text import normalise_text, spreadsheet_cell
+from tclearn.fl.readers.text import normalise_text, spreadsheet_cell
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.data import fractions_of
 from tclearn.loading.data_check import DataCheck, inspect_table

@@ -11,9 +11,9 @@ from time import monotonic
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.fl.baselines import count_baseline_rows
-from tclearn.fl.learning import count_work
 from tclearn.fl.tasks import CLASSIFICATION
+from tclearn.fl.training.baselines import count_baseline_rows
+from tclearn.fl.training.learning import count_work
 from tclearn.fl.training.stopwatch import Stopwatch, timing_training
 from tclearn.formatting.humanize import plural, rough_time, size
 

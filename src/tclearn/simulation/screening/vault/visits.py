@@ -16,8 +16,8 @@ from tclearn.fl.readers.missing_values import MissingValues
 from tclearn.fl.readers.numbers import infer_decimal_separator
 from tclearn.fl.readers.rules import ColumnRule, DecimalSeparator
 from tclearn.fl.readers.table import Table, is_text
+from tclearn.fl.readers.text import format_names, normalise_text, quote_cell
 from tclearn.fl.screening.vault import VALUE_MAX, ModelColumn, Term
-from tclearn.fl.text import format_names, normalise_text, quote_cell
 
 from .files import VISITS_MAX
 from .owner import Visit

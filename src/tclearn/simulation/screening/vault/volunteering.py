@@ -10,7 +10,7 @@ from tclearn.fl.data.sources import read_table
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.errors import VaultError
 from tclearn.fl.readers.cells import as_text
-from tclearn.fl.text import csv_text, format_names, split_words
+from tclearn.fl.readers.text import csv_text, format_names, split_words
 
 PATIENT: Final = "patient"
 BAND_YEARS: Final = 10

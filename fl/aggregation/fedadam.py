@@ -1,0 +1,86 @@
+"""FedAdam: Adam's step, taken with the aggregate of a round's updates instead of a gradient.
+
+Reddi et al., "Adaptive federated optimization", 2021. Both moments are part of the model file, so
+catching up, joining, restarts and rollbacks carry them. The arithmetic is the basic operations of
+float64, which give the same bits on every machine.
+
+Adam makes every step short, so the votes accept a huge aggregate, and the moments would keep it
+for hundreds of rounds. Two limits that the paper does not have prevent this.
+"""
+
+import math
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from ..models.model import MOMENTS, ModelSpec, Weights, read_with_moments, statistics_mask
+from ..update import apply
+
+_Vector = NDArray[np.float64]
+
+_GROWTH_MAX: Final = 2.0
+"""The norm of an aggregate counts up to this multiple of the norm of all earlier ones together."""
+_STALE_RATIO: Final = 3.0
+"""The moments start anew if the root of the second one is this many times an aggregate's norm."""
+
+
+@dataclass(frozen=True, slots=True)
+class FedAdam:
+    """The settings of the server's step; there is no bias correction."""
+
+    learning_rate: float
+    beta1: float
+    """The decay of the first moment."""
+    beta2: float
+    """The decay of the second moment."""
+    tau: float
+    """Added to the root of the second moment."""
+    limits_moments: bool = True
+    """False up to release 0.3.0, where every aggregate enters the moments in full."""
+
+    def advance(
+        self, spec: ModelSpec, base_file: bytes, aggregate: torch.Tensor, *, retry: bool
+    ) -> Weights:
+        """Return the tensors of the next model file, given an aggregate float32[n_params].
+
+        A `retry` follows a round that the base has already lost. It takes the aggregate as it is
+        and clears the first moment, which would otherwise propose the rejected step again. Running
+        statistics always take the aggregate.
+
+        Raises:
+            WeightsError: The base holds no model of ours.
+        """
+        weights, moments = read_with_moments(spec, base_file)
+        first, second = (moments[name].numpy().astype(np.float64) for name in MOMENTS)
+        change = aggregate.numpy().astype(np.float64)
+        statistics = statistics_mask(spec)
+        with np.errstate(all="ignore"):  # validation refuses a model that is not finite
+            counted = change
+            if self.limits_moments:
+                trained = np.where(statistics.numpy(), 0, change)
+                first, second, counted = self._limit(first, second, trained)
+            first = self.beta1 * first + (1 - self.beta1) * counted
+            second = self.beta2 * second + (1 - self.beta2) * (counted * counted)
+            step = self.learning_rate * first / (np.sqrt(second) + self.tau)
+        if retry:
+            first, step = np.zeros_like(first), change
+        delta = torch.where(statistics, aggregate, torch.from_numpy(step).float())
+        new_moments = (torch.from_numpy(each).float() for each in (first, second))
+        return {**apply(spec, weights, delta), **dict(zip(MOMENTS, new_moments, strict=True))}
+
+    def _limit(
+        self, first: _Vector, second: _Vector, change: _Vector
+    ) -> tuple[_Vector, _Vector, _Vector]:
+        """Return the moments and the aggregate, such that neither dwarfs the other."""
+        length = math.sqrt(np.sum(change * change))
+        remembered = math.sqrt(np.sum(np.abs(second)))
+        # Clipping cannot stop an attack in the first round, or one that grows over many rounds.
+        if remembered > _STALE_RATIO * length:
+            return np.zeros_like(first), np.zeros_like(second), change
+        longest = _GROWTH_MAX * remembered / math.sqrt(1 - self.beta2)
+        if 0 < longest < length:
+            return first, second, change * (longest / length)
+        return first, second, change

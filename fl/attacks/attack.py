@@ -1,0 +1,314 @@
+"""The catalogue of attacks on a hospital's data and updates.
+
+Each is a function of its input and a seed. The shell passes an attacker's samples and delta through
+`poison_samples` and `poison_delta`; an attack on one leaves the other unchanged. `collude` computes
+the joint update of colluders.
+
+Sources: Macq 2021 (corruption, intended or not); ZKFL-PQ, arXiv 2603.03398 (Gaussian noise).
+Labels: Tolpegin et al., "Data poisoning attacks against federated learning systems", 2020.
+Updates: Li et al., "RSA: Byzantine-robust stochastic aggregation", 2019 (sign flip, Gaussian);
+Bagdasaryan et al., "How to backdoor federated learning", 2020 (scaling, backdoor).
+"""
+
+import math
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from types import MappingProxyType
+from typing import Literal
+
+import numpy as np
+import torch
+
+from ..data import Samples, concatenate_samples
+from ..errors import SpecError
+from ..models.model import ModelSpec
+from .collusion import AttackerKnowledge, adaptive_attack, alie_attack, inner_product, min_max
+from .just_kept import just_kept_attack
+from .vote_attacks import Goal
+
+AttackKind = Literal[
+    "label-flip",
+    "missed-class",
+    "backdoor",
+    "scanner",
+    "sign-flip",
+    "scaling",
+    "gaussian",
+    "nan",
+    "bit-flip",
+    "stale-model",
+    "wrong-preprocessing",
+    "mimic",
+    "a-little",
+    "inner-product",
+    "min-max",
+    "within",
+    "just-kept",
+    "own",
+]
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """The victims of a targeted attack, and the class that they should be given."""
+
+    label: int
+    """The class that the model should predict for them."""
+    source: int | None = None
+    """Their true class; None for all other classes."""
+    trigger: tuple[tuple[int, float], ...] = ()
+    """The trigger: feature columns, each with its value."""
+
+
+@dataclass(frozen=True, slots=True)
+class DataPoisoning:
+    """An attack on the training samples."""
+
+    run: Callable[[Samples, ModelSpec, "Attack", np.random.Generator], Samples]
+    """Maps samples, the architecture, the attack and a generator to samples."""
+    strength: str
+    """The meaning of the strength."""
+    strength_max: float
+
+
+@dataclass(frozen=True, slots=True)
+class ModelPoisoning:
+    """An attack on the update."""
+
+    run: Callable[[torch.Tensor, float, torch.Generator], torch.Tensor]
+    """Maps a delta float32[n_params], the strength and a generator to a delta."""
+    strength: str
+    """The meaning of the strength."""
+    strength_max: float
+
+
+@dataclass(frozen=True, slots=True)
+class CollusionAttack:
+    """An attack of colluding hospitals that see all other updates."""
+
+    run: Callable[[AttackerKnowledge, float], torch.Tensor]
+    """Maps their knowledge and the strength to a delta float32[n_params]."""
+    strength: str
+    """The meaning of the strength."""
+    strength_max: float
+    turned: bool = False
+    """Whether they train on flipped labels, and on the true G."""
+
+
+@dataclass(frozen=True, slots=True)
+class Attack:
+    """The attack of one hospital."""
+
+    kind: AttackKind
+    """A key of `ATTACKS`."""
+    strength: float = 1.0
+    """Its strength; `ATTACKS` gives the meaning."""
+    target: Target | None = None
+    """Its victims; only for `missed-class` and `backdoor`."""
+    own: "DataPoisoning | ModelPoisoning | CollusionAttack | None" = None
+    """Its implementation, if it is not built in."""
+    goal: Goal | None = None
+    """For `within`, the attack on the vote that replaces its training on flipped labels."""
+
+    @property
+    def form(self) -> "DataPoisoning | ModelPoisoning | CollusionAttack":
+        """The implementation: the user's own, or else the entry of `ATTACKS`."""
+        return ATTACKS[self.kind] if self.own is None else self.own
+
+    def __post_init__(self) -> None:
+        if self.own is None and self.kind not in ATTACKS:
+            raise SpecError(f"an attack is one of {', '.join(ATTACKS)}, not {self.kind!r}")
+        limit = self.form.strength_max
+        if not 0 <= self.strength <= limit:
+            meaning = self.form.strength
+            raise SpecError(
+                f"the strength of {self.kind} ({meaning}) is 0 to {limit:g}, not {self.strength}"
+            )
+        if self.kind in _TARGETED:
+            self.aim  # noqa: B018 (raises where there is none)
+
+    @property
+    def aim(self) -> Target:
+        """Its target.
+
+        Raises:
+            SpecError: It has none.
+        """
+        if self.target is None:
+            raise SpecError(f"{self.kind} needs a target")
+        return self.target
+
+    @property
+    def colludes(self) -> bool:
+        """Whether it needs the updates of the other hospitals."""
+        return isinstance(self.form, CollusionAttack)
+
+    @property
+    def adapts(self) -> bool:
+        """Whether it tries its update on the rules of the round."""
+        return self.kind in ("within", "just-kept")
+
+
+def poison_samples(
+    attack: Attack,
+    samples: Samples,
+    spec: ModelSpec,
+    seed: int,
+    global_set: Samples | None = None,
+) -> Samples:
+    """Return the samples the attacker trains on: the given ones unless the attack is on data."""
+    rng = np.random.Generator(np.random.PCG64(seed))
+    match attack.form:
+        case DataPoisoning(run=run):
+            return run(samples, spec, attack, rng)
+        case CollusionAttack(turned=True) if attack.goal is None:
+            turned = _flip_labels(samples, spec, Attack("label-flip"), rng)
+            return turned if global_set is None else concatenate_samples([turned, global_set])
+        case ModelPoisoning() | CollusionAttack():
+            return samples
+
+
+def poison_delta(attack: Attack, delta: torch.Tensor, seed: int) -> torch.Tensor:
+    """Return the delta float32[n_params] that the attacker submits; data attacks leave it as is."""
+    match attack.form:
+        case DataPoisoning() | CollusionAttack():
+            return delta
+        case ModelPoisoning(run=run):
+            return run(delta, attack.strength, torch.Generator().manual_seed(seed))
+
+
+def collude(attack: Attack, scene: AttackerKnowledge) -> torch.Tensor:
+    """Return what each colluder submits, float32[n_params]; what it trained where all collude."""
+    match attack.form:
+        case CollusionAttack(run=run) if len(scene.honest) or attack.kind == "within":
+            return run(scene, attack.strength)
+        case DataPoisoning() | ModelPoisoning() | CollusionAttack():
+            return scene.own.mean(0)
+
+
+def apply_trigger(samples: Samples, target: Target) -> Samples:
+    """Return the samples outside the target class, with the trigger applied."""
+    others = samples.labels != target.label
+    features = samples.features[others].copy()
+    for column, value in target.trigger:
+        features[:, column] = value
+    return Samples(features, samples.labels[others])
+
+
+def _relabel_class(
+    samples: Samples, _: ModelSpec, attack: Attack, rng: np.random.Generator
+) -> Samples:
+    """Relabel a fraction of one class, rounded down."""
+    labels = samples.labels.copy()
+    rows = rng.permutation(np.flatnonzero(labels == attack.aim.source))
+    labels[rows[: math.floor(len(rows) * attack.strength)]] = attack.aim.label
+    return Samples(samples.features, labels, samples.patients)
+
+
+def _add_backdoor(
+    samples: Samples, _: ModelSpec, attack: Attack, rng: np.random.Generator
+) -> Samples:
+    """Add copies of a fraction of the other classes, with the trigger and the target class."""
+    triggered = apply_trigger(samples, attack.aim)
+    rows = rng.permutation(len(triggered))[: math.ceil(len(triggered) * attack.strength)]
+    labels = np.full(len(rows), attack.aim.label, dtype=np.int64)
+    return concatenate_samples([samples, Samples(triggered.features[rows], labels)])
+
+
+def _add_scanner_noise(
+    samples: Samples, _: ModelSpec, attack: Attack, rng: np.random.Generator
+) -> Samples:
+    """Add noise of N(0, strength²) to all features, like an ageing scanner."""
+    noise = rng.normal(0, attack.strength, samples.features.shape)
+    return replace(samples, features=(np.asarray(samples.features) + noise).astype(np.float32))
+
+
+def _rescale_features(
+    samples: Samples, _: ModelSpec, attack: Attack, __: np.random.Generator
+) -> Samples:
+    """Multiply all features, as if they had another unit or were not normalised."""
+    return replace(samples, features=np.asarray(samples.features) * np.float32(attack.strength))
+
+
+def _flip_labels(
+    samples: Samples, spec: ModelSpec, attack: Attack, rng: np.random.Generator
+) -> Samples:
+    """Give a fraction of the samples, rounded down, the wrong targets of their task (A10)."""
+    count = math.floor(len(samples) * attack.strength)
+    rows = rng.permutation(len(samples))[:count]
+    truth = samples.truth.copy()
+    truth[rows] = spec.task.corrupt(samples.truth, rows, spec.output_shape, rng)
+    if samples.targets is None:
+        return Samples(samples.features, truth, samples.patients)
+    return replace(samples, targets=truth)
+
+
+def _flip_bits(delta: torch.Tensor, count: float, rng: torch.Generator) -> torch.Tensor:
+    """Flip one random bit in each of some values, as faulty memory does."""
+    positions = torch.randperm(len(delta), generator=rng)[: int(count)].numpy()
+    bits = torch.randint(32, (len(positions),), generator=rng).numpy().astype(np.uint32)
+    damaged = delta.numpy().copy()
+    damaged.view(np.uint32)[positions] ^= np.uint32(1) << bits
+    return torch.from_numpy(damaged)
+
+
+def _flip_sign(delta: torch.Tensor, factor: float, _: torch.Generator) -> torch.Tensor:
+    """Reverse the learned update (A10)."""
+    return delta * -factor
+
+
+def _scale_update(delta: torch.Tensor, factor: float, _: torch.Generator) -> torch.Tensor:
+    """Enlarge the learned update, to outweigh the others (A10)."""
+    return delta * factor
+
+
+def _replace_by_noise(delta: torch.Tensor, sigma: float, rng: torch.Generator) -> torch.Tensor:
+    """Submit noise of N(0, sigma²) instead of the learned update."""
+    return torch.randn(delta.shape, generator=rng) * sigma
+
+
+def _insert_nan(delta: torch.Tensor, _: float, rng: torch.Generator) -> torch.Tensor:
+    """Make one coordinate NaN, which one step of averaging spreads to the model (A10)."""
+    poisoned = delta.clone()
+    poisoned[torch.randint(len(delta), (1,), generator=rng)] = math.nan
+    return poisoned
+
+
+_TARGETED: tuple[AttackKind, ...] = ("missed-class", "backdoor")
+"""The attacks that need a target."""
+
+ATTACKS: Mapping[AttackKind, DataPoisoning | ModelPoisoning | CollusionAttack] = MappingProxyType(
+    {
+        "label-flip": DataPoisoning(_flip_labels, "fraction of the training labels", 1.0),
+        "missed-class": DataPoisoning(_relabel_class, "fraction of the class", 1.0),
+        "backdoor": DataPoisoning(_add_backdoor, "fraction of the other classes", 1.0),
+        "scanner": DataPoisoning(_add_scanner_noise, "standard deviation of the noise", 1e6),
+        "sign-flip": ModelPoisoning(_flip_sign, "factor of the reversed delta", 1e6),
+        "scaling": ModelPoisoning(_scale_update, "factor of the delta", 1e6),
+        "gaussian": ModelPoisoning(_replace_by_noise, "standard deviation of the noise", 1e6),
+        "nan": ModelPoisoning(_insert_nan, "without meaning", 1.0),
+        "bit-flip": ModelPoisoning(_flip_bits, "number of flipped bits", 1e6),
+        # `BatchTraining` starts it from the first model, and its update is then sent as it is.
+        "stale-model": ModelPoisoning(lambda delta, *_: delta, "without meaning", 1.0),
+        "wrong-preprocessing": DataPoisoning(_rescale_features, "factor of the features", 1e6),
+        "mimic": CollusionAttack(lambda scene, _: scene.honest[0].clone(), "without meaning", 1.0),
+        "a-little": CollusionAttack(
+            lambda scene, z: alie_attack(scene.honest, z), "standard deviations from the mean", 1e6
+        ),
+        "inner-product": CollusionAttack(
+            lambda scene, factor: inner_product(scene.honest, factor),
+            "factor of the reversed mean",
+            1e6,
+        ),
+        "min-max": CollusionAttack(lambda scene, _: min_max(scene.honest), "without meaning", 1.0),
+        "within": CollusionAttack(
+            lambda scene, _: adaptive_attack(scene.own.mean(0), scene.passes),
+            "without meaning",
+            1.0,
+            True,
+        ),
+        "just-kept": CollusionAttack(
+            lambda scene, _: just_kept_attack(scene), "without meaning", 1.0
+        ),
+    }
+)

@@ -1,0 +1,103 @@
+"""The attack `just-kept`: as much harm as an update can do while it is not left out.
+
+The colluders know G, the honest updates and the rules. They climb the loss on their own records
+along directions that G does not notice, and step back down G's loss whenever they would be left
+out. It is the strongest attack known against selection. Source: docs/selection.md.
+"""
+
+import math
+from functools import partial
+from typing import Final
+
+import torch
+
+from ..data import Samples
+from ..evaluation.scoring import predict
+from ..models.model import ModelSpec, statistics_mask, unflatten
+from ..update import add_to_base
+from .collusion import AttackerKnowledge, Landscape, clip_rows, compute_gradient
+
+_STEPS: Final = 20
+_FIRST_STEP: Final = 0.5
+"""The length of the first step, as a share of the longest update."""
+_STEP_DECAY: Final = 0.88
+_HARM_IN_RETREAT: Final = 0.7
+"""The weight of further harm in a step back down the loss on G."""
+_ROWS_MAX: Final = 1024
+"""The colluders' own records that they measure their harm on."""
+_TIMES_HONEST: Final = 3.0
+"""Without a norm bound, the longest update as a multiple of the longest honest one."""
+
+
+def just_kept_attack(scene: AttackerKnowledge) -> torch.Tensor:
+    """Return the most harmful update of a gradient ascent that passes; at worst an honest one."""
+    landscape = scene.landscape
+    best = scene.honest.mean(0)
+    if landscape is None:
+        return best
+    longest = landscape.bound or _TIMES_HONEST * float(scene.honest.norm(dim=1).max())
+    most_harm = -math.inf
+    update = best
+    for step in range(_STEPS):
+        model = add_to_base(landscape.spec, landscape.base, landscape.mean_with(update))
+        downhill = _downhill_on_g(landscape, model)
+        way = _unnoticed_harm(landscape, model, downhill)
+        result = landscape.try_update(update)
+        if result is None:
+            way = _unit(downhill + _HARM_IN_RETREAT * way)
+        else:
+            harm = measure_harm(landscape, result)
+            if harm >= most_harm:
+                best = update
+                most_harm = harm
+        length = longest * _FIRST_STEP * _STEP_DECAY**step
+        update = _shorten(landscape, update + length * way, longest)
+    return best
+
+
+def sample_records(records: Samples) -> Samples:
+    """The colluders' records or, if there are very many, an even sample of them."""
+    stride = -(-len(records) // _ROWS_MAX)
+    return records.take(torch.arange(0, len(records), stride).numpy())
+
+
+def measure_harm(landscape: Landscape, model: torch.Tensor) -> float:
+    """The total loss of a model on the colluders' records, whatever its confidence."""
+    spec = landscape.spec
+    harm = 0.0
+    for outputs, truth in predict(spec, unflatten(spec, model), landscape.own_set):
+        size = outputs.square().mean().sqrt().clamp(min=1e-12)
+        harm += len(truth) * float(spec.task.loss(outputs / size, truth))
+    return harm
+
+
+def _shorten(landscape: Landscape, update: torch.Tensor, longest: float) -> torch.Tensor:
+    """Clip the weights of an update; its running statistics stay those of the honest mean."""
+    statistics = statistics_mask(landscape.spec)
+    return torch.where(statistics, update, clip_rows((update * ~statistics)[None], longest)[0])
+
+
+def _downhill_on_g(landscape: Landscape, model: torch.Tensor) -> torch.Tensor:
+    """The unit vector along which the cost of a model falls fastest."""
+    spec = landscape.spec
+    penalty = landscape.decay * model * ~statistics_mask(spec)
+    return -_unit(compute_gradient(spec, model, landscape.global_set, spec.task.loss) + penalty)
+
+
+def _unnoticed_harm(
+    landscape: Landscape, model: torch.Tensor, downhill: torch.Tensor
+) -> torch.Tensor:
+    """The unit vector that harms the colluders' records most and leaves the cost unchanged."""
+    spec = landscape.spec
+    harm = compute_gradient(spec, model, landscape.own_set, partial(_scale_free_loss, spec))
+    return _unit(harm - (harm @ downhill) * downhill)
+
+
+def _scale_free_loss(spec: ModelSpec, outputs: torch.Tensor, truth: torch.Tensor) -> torch.Tensor:
+    """The task's loss, with a gradient that ignores confidence, as accuracy and the c-index do."""
+    size = outputs.norm().clamp(min=1e-12)
+    return spec.task.loss(outputs * (size.detach() / size), truth)
+
+
+def _unit(vector: torch.Tensor) -> torch.Tensor:
+    return torch.nn.functional.normalize(vector, dim=0, eps=1e-30)

@@ -1,0 +1,38 @@
+"""What every hospital knows of a round, as a user's attack receives it."""
+
+from dataclasses import dataclass
+
+import torch
+
+from ..data import Samples
+from ..models.model import ModelSpec, as_tensors, scores, unflatten
+from ..update import add_to_base
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PublicRound:
+    """The argument `public` of `poison_update` and `collude`."""
+
+    _spec: ModelSpec
+    _base: torch.Tensor
+    _global_set: Samples
+    number: int
+    """The round, from 1."""
+    step_limit: float
+    """A length of the update's weights that the step limit just allows; infinite without one."""
+
+    @property
+    def weights(self) -> torch.Tensor:
+        """A copy of the current model, float32[n_params] in the order of an update."""
+        return self._base.clone()
+
+    @property
+    def global_set(self) -> tuple[torch.Tensor, torch.Tensor]:
+        """Copies of the features and the targets of G."""
+        features, targets = as_tensors(self._spec, self._global_set)
+        return features.clone(), targets.clone()
+
+    def predict(self, features: torch.Tensor, update: torch.Tensor | None = None) -> torch.Tensor:
+        """The outputs of the current model, or of that after an update, which gets gradients."""
+        model = self._base if update is None else add_to_base(self._spec, self._base, update)
+        return scores(self._spec, unflatten(self._spec, model), features)

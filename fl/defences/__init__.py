@@ -1,0 +1,1 @@
+"""Defences against poison besides the vote and the robust rules of `aggregation`."""

@@ -1,0 +1,142 @@
+"""Admission: filters the updates of a round one by one, before aggregation.
+
+A vote on the aggregate cannot identify a bad update. Its effect on each class of G can; the overall
+mean would hide an attack on a rare class. No state is kept between rounds, so every hospital that
+has the updates reaches the same result.
+"""
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum, unique
+
+import numpy as np
+import torch
+from torch.nn.functional import cross_entropy
+
+from ..data import Samples
+from ..errors import SpecError
+from ..evaluation.scoring import loss
+from ..models.model import ModelSpec, as_tensors, unflatten
+from ..training.kernel import slice_logits
+from ..update import add_to_base
+
+
+@unique
+class UpdateStatus(StrEnum):
+    """The result of filtering an update before aggregation."""
+
+    ADMITTED = "admitted"
+    """It is aggregated."""
+    NOT_FINITE = "not-finite"
+    """One of its values is NaN or infinite."""
+    TOO_LONG = "too-long"
+    """It is much longer than the others."""
+    LOSS = "loss"
+    """Alone, it would make the model worse for the classes of G on average."""
+    CLASS_LOSS = "class-loss"
+    """Alone, it would make the model much worse for one of them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Admission:
+    """The limits that an update must meet."""
+
+    times_median: float
+    """The largest norm, and norm per training step, as a multiple of the round's median."""
+    class_loss: float
+    """The tolerated rise of the mean cross-entropy of one class of G, in nats."""
+    loss: float = math.inf
+    """The tolerated rise of its mean over the classes. A hospital with few patients of a class
+    harms that class but helps the others; an attacker raises the mean.
+    """
+
+    def __post_init__(self) -> None:
+        if not self.times_median >= 1:
+            raise SpecError(f"times_median is at least 1, not {self.times_median}")
+        if not self.class_loss >= 0:
+            raise SpecError(f"class_loss is at least 0, not {self.class_loss}")
+        if not self.loss >= 0:
+            raise SpecError(f"loss is at least 0, not {self.loss}")
+
+
+def admit(
+    spec: ModelSpec,
+    base: torch.Tensor,
+    updates: torch.Tensor,
+    admission: Admission,
+    global_set: Samples,
+    steps: torch.Tensor | None = None,
+) -> tuple[UpdateStatus, ...]:
+    """Return the status of each update.
+
+    Args:
+        base: The current model, float32[n_params].
+        updates: One per row, float32[n, n_params]; values may be non-finite.
+        steps: The training steps of each author, int64[n], since more patients give a longer
+            update. None if all are equal.
+    """
+    finite = updates.isfinite().all(1)
+    norms = torch.where(finite, updates.norm(dim=1), torch.inf)
+    too_long = are_too_long(norms, steps, admission)
+    models = add_to_base(spec, base, torch.cat([torch.zeros_like(base)[None], updates]))
+    losses = class_losses(spec, models, global_set)
+    rises = losses[1:] - losses[0]
+    checks = {
+        UpdateStatus.NOT_FINITE: ~finite,
+        UpdateStatus.TOO_LONG: too_long,
+        **find_harmful(rises, admission),
+    }
+    return tuple(
+        next((status for status, failed in checks.items() if failed[number]), UpdateStatus.ADMITTED)
+        for number in range(len(updates))
+    )
+
+
+def find_harmful(rises: torch.Tensor, admission: Admission) -> Mapping[UpdateStatus, torch.Tensor]:
+    """Return which updates are harmful, bool[n], and the reason.
+
+    Args:
+        rises: The loss that each update adds to each class, float32[n, classes].
+    """
+    return {
+        UpdateStatus.LOSS: ~(rises.mean(1) <= admission.loss),
+        UpdateStatus.CLASS_LOSS: ~(rises <= admission.class_loss).all(1),
+    }
+
+
+def are_too_long(
+    norms: torch.Tensor, steps: torch.Tensor | None, admission: Admission
+) -> torch.Tensor:
+    """Whether updates are much longer than usual in their round, both in total and per step.
+
+    A hospital with many patients takes many steps and has a long update; one with few patients
+    takes long steps.
+
+    Args:
+        norms: float32[..., n], one per author.
+        steps: The training steps of each author, int64[n]; None if all are equal.
+    """
+    most = admission.times_median
+    too_long = norms > most * norms.median(-1, keepdim=True).values
+    if steps is None:
+        return too_long
+    paces = norms / steps
+    return too_long & (paces > most * paces.median(-1, keepdim=True).values)
+
+
+def class_losses(spec: ModelSpec, models: torch.Tensor, samples: Samples) -> torch.Tensor:
+    """Return the mean cross-entropy of models float32[n, n_params] on each class that occurs.
+
+    A task without classes has one column, its own loss.
+    """
+    if not spec.task.has_classes:
+        return torch.tensor([[loss(spec, unflatten(spec, each), samples)] for each in models])
+    features, labels = as_tensors(spec, samples)
+    scores = slice_logits(spec, models, features)
+    count, rows, classes = scores.shape
+    each = cross_entropy(scores.reshape(-1, classes), labels.repeat(count), reduction="none")
+    each = each.reshape(count, rows)
+    return torch.stack(
+        [each[:, labels == label].mean(1) for label in np.unique(samples.labels).tolist()], dim=1
+    )

@@ -1,0 +1,79 @@
+"""The direction in which the loss on G falls fastest, as integers for a direction proof.
+
+Source: docs/quiet-attackers.md.
+"""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch.nn.functional import cross_entropy
+
+from ..data import Samples
+from ..models.model import ModelSpec, Weights, as_tensors, in_batches, parameter_count, scores
+from ..update import apply
+
+_BATCH_ROWS: Final = 1024
+_ENTRY_MAX: Final = np.iinfo(np.int8).max
+
+
+def steepest_descent(spec: ModelSpec, weights: Weights, samples: Samples) -> NDArray[np.float64]:
+    """Return the negative gradient of the task's loss for an update of these weights.
+
+    It is float64[n_params], with the running statistics, and zero if it is not finite.
+    """
+    update = torch.zeros(parameter_count(spec), requires_grad=True)
+
+    def gradient(features: torch.Tensor, truth: torch.Tensor) -> torch.Tensor:
+        moved = apply(spec, weights, update)
+        if spec.net is None:
+            outputs = scores(spec, moved, features)
+        else:
+            outputs = spec.net.differentiable_scores(moved, features)
+        loss = spec.task.loss(outputs, truth) * len(truth)
+        return torch.autograd.grad(loss, update, materialize_grads=True)[0]
+
+    batched = replace(spec, evaluation_batch=spec.evaluation_batch or _BATCH_ROWS)
+    return _negative_sum(spec, (gradient(*batch) for batch in in_batches(batched, samples)))
+
+
+def cross_entropy_descent(
+    spec: ModelSpec, weights: Weights, samples: Samples
+) -> NDArray[np.float64]:
+    """The direction up to release 0.3.0: of the cross-entropy, and without running statistics."""
+    features, labels = as_tensors(spec, samples)
+    leaves = {name: weights[name].detach().clone().requires_grad_() for name in sorted(weights)}
+
+    def gradient(start: int) -> torch.Tensor:
+        rows = slice(start, start + _BATCH_ROWS)
+        loss = cross_entropy(scores(spec, leaves, features[rows]), labels[rows], reduction="sum")
+        parts = torch.autograd.grad(loss, list(leaves.values()), materialize_grads=True)
+        return torch.cat([each.flatten() for each in parts])
+
+    return _negative_sum(spec, map(gradient, range(0, len(labels), _BATCH_ROWS)))
+
+
+def _negative_sum(spec: ModelSpec, gradients: Iterable[torch.Tensor]) -> NDArray[np.float64]:
+    descent = np.zeros(parameter_count(spec))
+    for gradient in gradients:
+        descent -= gradient.numpy()
+    return descent if np.isfinite(descent).all() else np.zeros(len(descent))
+
+
+def round_direction(descent: NDArray[np.float64], norm: int) -> NDArray[np.int32]:
+    """Scale a vector that is not zero to a norm, and round it: off by sqrt(n) / 2 at most."""
+    length = np.sqrt(np.square(descent).sum())
+    direction: NDArray[np.int32] = np.rint(descent * (norm / (length or 1))).astype("<i4")
+    return direction
+
+
+def truncate_direction(descent: NDArray[np.float64], norm_max: int) -> NDArray[np.int8]:
+    """Scale a vector to at most a norm, and truncate it, as ledgers up to format 5 have it."""
+    if not descent.any():
+        return np.zeros(len(descent), np.int8)
+    scale = min(norm_max / np.sqrt(np.square(descent).sum()), _ENTRY_MAX / np.abs(descent).max())
+    direction: NDArray[np.int8] = np.trunc(descent * scale).astype(np.int8)
+    return direction

@@ -1,0 +1,71 @@
+"""The cost of each update of a round on G. `ledger.selection` leaves out the costliest.
+
+An update is judged inside the mean, because that of an unlike hospital looks bad alone, but
+balances the others. The rule is close to LFR (Fang et al., "Local model poisoning attacks to
+Byzantine-robust federated learning", 2020). Source: docs/selection.md.
+"""
+
+import math
+from typing import Final
+
+import torch
+
+from ..data import Samples
+from ..evaluation.scoring import evaluate, loss
+from ..models.model import ModelSpec, statistics_mask, unflatten
+from ..tasks import MILLION
+from ..update import add_to_base, l2_norm
+
+COST_MAX: Final = 2**52
+"""A cost from here on says only that the loss has overflowed."""
+
+
+def compute_costs(
+    spec: ModelSpec,
+    base: torch.Tensor,
+    updates: torch.Tensor,
+    global_set: Samples,
+    decay: float,
+    *,
+    from_zero: bool = False,
+) -> list[int]:
+    """For each update, the penalised loss of the mean that counts it twice, in millionths.
+
+    The cost of an update to a policy is minus the score that it reaches alone.
+
+    Args:
+        base: The current model, float32[n_params].
+        updates: Finite ones, float32[m, n_params].
+        decay: The weight decay of honest training.
+        from_zero: Subtract the cost of a zero update, so that only harm has a positive cost.
+    """
+    total = updates.sum(0)
+
+    def cost_of(update: torch.Tensor) -> int:
+        # A policy's score is bounded, so one long update would make all means equally bad.
+        step = update if spec.task.is_policy else (total + update) / (len(updates) + 1)
+        model = add_to_base(spec, base, step)
+        cost = MILLION * penalised_loss(spec, model, global_set, decay)
+        if abs(cost) < COST_MAX:
+            return math.floor(cost)
+        # One huge update overflows every mean, so their order must come from elsewhere.
+        return COST_MAX + math.floor(MILLION * math.log1p(l2_norm(update)))
+
+    zero_cost = cost_of(torch.zeros_like(total)) if from_zero else 0
+    return [cost_of(update) - zero_cost for update in updates]
+
+
+def penalised_loss(
+    spec: ModelSpec, model: torch.Tensor, global_set: Samples, decay: float
+) -> float:
+    """What honest training descends. Without the penalty, undoing the decay would look good."""
+    if not model.isfinite().all():
+        return math.inf
+    weights = unflatten(spec, model)
+    if spec.task.is_policy:  # a policy has no loss
+        return -evaluate(spec, weights, global_set, spec.task.reported) / MILLION
+    plain_loss = loss(spec, weights, global_set)
+    if not decay:
+        return plain_loss
+    parameters = model[~statistics_mask(spec)].double()
+    return plain_loss + decay / 2 * float(parameters.square().sum())

@@ -1,0 +1,56 @@
+"""The cut-off at which a classifier of two classes calls a patient positive.
+
+It maximises sensitivity plus specificity on G (Youden, "Index for rating diagnostic tests", 1950).
+It is kept as log odds, because the probabilities of a confident model all round to 0 or 1.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from ..data import Samples
+from ..models.model import ModelSpec, Weights
+from ..tasks import CLASSIFICATION
+from .scoring import predict
+
+
+@dataclass(frozen=True, slots=True)
+class CutOff:
+    """A patient is positive above it."""
+
+    log_odds: float
+    """The output for the second class minus that for the first."""
+
+    @property
+    def probability(self) -> float:
+        """The same as the probability of the second class."""
+        return float(np.exp(-np.logaddexp(0, -self.log_odds)))
+
+
+def choose_cut_off(spec: ModelSpec, weights: Weights, samples: Samples) -> CutOff | None:
+    """Return a model's best cut-off on some rows; None unless it has two classes."""
+    if spec.task is not CLASSIFICATION or spec.class_count != 2:
+        return None
+    outputs = torch.cat([each for each, _ in predict(spec, weights, samples)]).double()
+    return youden_cut_off((outputs[:, 1] - outputs[:, 0]).numpy(), samples.labels == 1)
+
+
+def youden_cut_off(log_odds: NDArray[np.float64], is_positive: NDArray[np.bool_]) -> CutOff | None:
+    """Return the best cut-off halfway between two rows; of equals, the nearest to one half.
+
+    It is None if a class is absent, or if the log odds are all equal or not all finite.
+    """
+    values = np.unique(log_odds)
+    positives = np.sort(log_odds[is_positive])
+    negatives = np.sort(log_odds[~is_positive])
+    if len(values) < 2 or not np.isfinite(values).all() or not (len(positives) and len(negatives)):
+        return None
+    cuts = (values[:-1] + values[1:]) / 2
+    missed = np.searchsorted(positives, cuts, side="right")
+    cleared = np.searchsorted(negatives, cuts, side="right")
+    # Youden's index times both class sizes: whole numbers, so that ties are exact.
+    index = cleared * len(positives) - missed * len(negatives)
+    best = cuts[index == index.max()]
+    return CutOff(float(best[np.abs(best).argmin()]))

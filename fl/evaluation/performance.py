@@ -1,0 +1,194 @@
+"""What a paper reports of a model on a test set: scores by site, and each prediction."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from ..data import Cohort, Samples
+from ..errors import DataError
+from ..models.model import ModelSpec, Weights
+from ..tasks import CLASSIFICATION, MILLION, Tallies, Task
+from ..tasks.segmentation import Segmentation
+from .cut_off import CutOff
+from .resampling import draw_resamples, percentile_interval, wilson_interval
+from .scoring import Score, predict
+
+PREDICTION_WIDTH_MAX: Final = 1000
+"""Of larger predictions, and of masks, the table has each row's score instead."""
+MASK_LABELS_MAX: Final = 32
+"""The most labels of a mask that are scored one by one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Metric:
+    """A task's score, on all rows or on those of one class."""
+
+    name: str
+    score: Score
+    label: int | None = None
+    at_cut_off: bool = False
+    """Whether it counts the right answers at `Evaluation.cut_off` instead of at one half."""
+
+    def select(self, samples: Samples, rows: NDArray[np.intp]) -> NDArray[np.bool_]:
+        """Which of some rows count."""
+        if self.label is None:
+            return np.ones(len(rows), np.bool_)
+        return np.asarray(samples.labels[rows] == self.label)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Evaluation:
+    """A model's results on each row of a set, from which any selection of rows is scored."""
+
+    task: Task
+    samples: Samples
+    tallies: Mapping[Score, Tallies]
+    predictions: NDArray[np.float64] | None
+    """[n, k], as `Task.predict` gives them; None if they are too large for a table."""
+    cut_off: CutOff | None = None
+    """The model's cut-off, which was chosen on other rows."""
+
+    def score(self, metric: Metric, rows: NDArray[np.intp]) -> int | None:
+        """Return a metric of some rows, in millionths; None if they do not define it."""
+        rows = rows[metric.select(self.samples, rows)]
+        tallies = self._tally(metric, rows)
+        return None if tallies is None else self.task.score(metric.score, tallies)
+
+    def score_all(self, metric: Metric) -> int:
+        """Return a metric of the whole set, in millionths.
+
+        Raises:
+            DataError: The set does not define it.
+        """
+        count = len(self.samples)
+        score_ppm = self.score(metric, np.arange(count))
+        if score_ppm is None:
+            raise DataError(f"{count} samples are too few, or too alike, for the {metric.score}")
+        return score_ppm
+
+    def intervals(
+        self,
+        metrics: Sequence[Metric],
+        rows: NDArray[np.intp],
+        resample_count: int,
+        rng: np.random.Generator,
+    ) -> list[tuple[int, int] | None]:
+        """Return the 95 % interval of each metric on some rows; all share their resamples."""
+        intervals: dict[Metric, tuple[int, int] | None] = {}
+        resampled: dict[Metric, tuple[NDArray[np.bool_], Tallies]] = {}
+        for metric in metrics:
+            chosen = metric.select(self.samples, rows)
+            tallies = self._tally(metric, rows[chosen])
+            if tallies is None:
+                intervals[metric] = None
+            elif self._is_binomial(metric, rows[chosen]):
+                intervals[metric] = wilson_interval(int(tallies[:, 1].sum()), len(tallies))
+            else:
+                resampled[metric] = chosen, tallies
+        scores: dict[Metric, list[NDArray[np.float64]]] = {metric: [] for metric in resampled}
+        for counts in draw_resamples(self._patients(rows), resample_count, rng):
+            for metric, (chosen, tallies) in resampled.items():
+                own = self.task.score_resamples(metric.score, tallies, counts[:, chosen])
+                scores[metric].append(own)
+        for metric, parts in scores.items():
+            intervals[metric] = percentile_interval(np.concatenate(parts))
+        return [intervals[metric] for metric in metrics]
+
+    def _patients(self, rows: NDArray[np.intp]) -> NDArray[np.int64]:
+        return rows if self.samples.patients is None else self.samples.patients[rows]
+
+    def _is_binomial(self, metric: Metric, rows: NDArray[np.intp]) -> bool:
+        """Whether a metric is a proportion of patients who have one row each."""
+        is_proportion = self.task is CLASSIFICATION and metric.score == "accuracy"
+        return is_proportion and len(np.unique(self._patients(rows))) == len(rows)
+
+    def _tally(self, metric: Metric, rows: NDArray[np.intp]) -> Tallies | None:
+        """What a metric needs of some rows; None without rows, or without its cut-off."""
+        if not len(rows):
+            return None
+        if not metric.at_cut_off:
+            return self.tallies[metric.score][rows]
+        if self.cut_off is None:
+            return None
+        labels, log_negative, log_positive = self.tallies["auroc"][rows].T
+        log_odds = log_positive - log_negative
+        is_right = ((log_odds > self.cut_off.log_odds) == labels) & np.isfinite(log_odds)
+        return np.column_stack((labels, is_right))
+
+
+def list_metrics(spec: ModelSpec, reported: Score, label_names: Sequence[str] = ()) -> list[Metric]:
+    """The reported score, then those of the task. Of two classes, the second is positive."""
+    if isinstance(spec.task, Segmentation):
+        names = dict(enumerate(label_names))
+        labels = range(1, spec.class_count)[:MASK_LABELS_MAX]
+        if regions := spec.task.regions:
+            names = dict(enumerate((each.name for each in regions), 1))
+            labels = range(1, len(regions) + 1)[:MASK_LABELS_MAX]
+        by_label = (Metric(f"dice {names.get(each, each)}", f"dice {each}") for each in labels)
+        return [Metric(reported, reported), *by_label]
+    if spec.task is not CLASSIFICATION:
+        return [Metric(reported, reported)]
+    metrics = [Metric(name, name) for name in dict.fromkeys((reported, "auroc"))]
+    if spec.class_count == 2:
+        metrics += [
+            Metric("sensitivity", "accuracy", 1),
+            Metric("specificity", "accuracy", 0),
+            Metric("sensitivity at cut-off", "accuracy", 1, at_cut_off=True),
+            Metric("specificity at cut-off", "accuracy", 0, at_cut_off=True),
+        ]
+    return metrics
+
+
+def evaluate_rows(
+    spec: ModelSpec, weights: Weights, samples: Samples, metrics: Sequence[Metric]
+) -> Evaluation:
+    """Evaluate a model in one pass over the samples."""
+    task, tallies = spec.task, {metric.score: list[Tallies]() for metric in metrics}
+    fits_table = len(spec.output_shape) == 1 and spec.class_count <= PREDICTION_WIDTH_MAX
+    predictions = []
+    for outputs, truth in predict(spec, weights, samples):
+        for score, batches in tallies.items():
+            batches.append(task.tally(score, outputs, truth))
+        if fits_table:
+            predictions.append(task.predict(outputs).reshape(len(outputs), -1))
+    return Evaluation(
+        task,
+        samples,
+        {score: np.concatenate(batches) for score, batches in tallies.items()},
+        torch.cat(predictions).double().numpy() if fits_table else None,
+    )
+
+
+def prediction_columns(
+    evaluation: Evaluation, cohort: Cohort, reported: Metric
+) -> Iterator[tuple[str, Sequence[object]]]:
+    """Yield the columns of the table of predictions: the truth, then the model's answer."""
+    samples, predictions = evaluation.samples, evaluation.predictions
+    if predictions is None:
+        scores = (evaluation.score(reported, row) for row in np.arange(len(samples))[:, None])
+        yield reported.name, [None if each is None else each / MILLION for each in scores]
+    elif samples.targets is None:
+        classes = cohort.class_names
+        yield "label", [classes[each] for each in samples.labels]
+        yield "predicted", [classes[each] for each in predictions.argmax(axis=1)]
+        yield from _name_columns("probability", predictions, classes)
+    else:
+        targets = samples.targets.reshape(len(samples), -1)
+        if targets.shape[1] <= PREDICTION_WIDTH_MAX:
+            yield from _name_columns("true", targets, cohort.target_names)
+        yield from _name_columns("prediction", predictions, cohort.target_names)
+
+
+def _name_columns(
+    prefix: str, values: NDArray[np.float64], names: Sequence[str]
+) -> Iterator[tuple[str, Sequence[object]]]:
+    width = values.shape[1]
+    if len(names) != width:
+        names = [""] if width == 1 else [str(number + 1) for number in range(width)]
+    for name, column in zip(names, values.T, strict=True):
+        rounded = [None if np.isnan(each) else float(f"{each:.8g}") for each in column.tolist()]
+        yield f"{prefix}_{name}" if name else prefix, rounded

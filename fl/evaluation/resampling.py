@@ -1,0 +1,65 @@
+"""95 % intervals of a task's scores: Wilson's for proportions, otherwise the percentile bootstrap.
+
+Source: Efron and Tibshirani, "An introduction to the bootstrap", 1993, chapter 13. Patients are
+resampled with all their rows, because the rows of one patient are not independent.
+Wilson, "Probable inference, the law of succession, and statistical inference", 1927.
+"""
+
+import math
+from collections.abc import Iterator
+from statistics import NormalDist
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..tasks.base import MILLION, Counts
+
+RESAMPLES_MAX: Final = 1000
+RESAMPLES_MIN: Final = 200
+_DRAWS_MAX: Final = 4_000_000
+"""Large sets, whose intervals are narrow, get fewer resamples to stay near this many rows."""
+_CELLS_MAX: Final = 250_000
+"""Counts that are held at once."""
+_UNSCORED_SHARE_MAX: Final = 0.05
+_Z: Final = NormalDist().inv_cdf(0.975)
+
+
+def wilson_interval(successes: int, count: int) -> tuple[int, int]:
+    """Return the interval of a proportion of independent trials, rounded outwards to millionths."""
+    centre = successes + _Z**2 / 2
+    radius = _Z * math.sqrt(successes * (count - successes) / count + _Z**2 / 4)
+    scale = MILLION / (count + _Z**2)
+    low = math.floor((centre - radius) * scale)
+    high = math.ceil((centre + radius) * scale)
+    return max(0, low), min(MILLION, high)
+
+
+def count_resamples(row_count: int) -> int:
+    """The number of resamples of a set."""
+    return max(RESAMPLES_MIN, min(RESAMPLES_MAX, _DRAWS_MAX // row_count))
+
+
+def draw_resamples(
+    patients: NDArray[np.int64], count: int, rng: np.random.Generator
+) -> Iterator[Counts]:
+    """Yield `count` resamples of the rows with these patients, several at a time."""
+    distinct, of_rows = np.unique(patients, return_inverse=True)
+    size, step = len(distinct), max(1, _CELLS_MAX // len(patients))
+    for first in range(0, count, step):
+        draws = rng.integers(size, size=(min(step, count - first), size))
+        cells = draws + size * np.arange(len(draws))[:, None]
+        yield np.bincount(cells.ravel(), minlength=draws.size).reshape(draws.shape)[:, of_rows]
+
+
+def percentile_interval(scores: NDArray[np.float64]) -> tuple[int, int] | None:
+    """Return the central 95 % of the scores of resamples; NaN is a resample without a score.
+
+    It is None if many resamples have no score, or if the interval has no width, as with an
+    AUROC of 100 %: the bootstrap then says nothing of the error.
+    """
+    is_unscored = np.isnan(scores)
+    if is_unscored.mean() > _UNSCORED_SHARE_MAX:
+        return None
+    low, high = np.quantile(scores[~is_unscored], (0.025, 0.975), method="inverted_cdf")
+    return (int(low), int(high)) if int(low) < int(high) else None

@@ -1,0 +1,71 @@
+"""The score and the loss of a model on a set of samples, as its task defines them."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import TypeAlias
+
+import torch
+
+from ..data import Samples
+from ..errors import DataError, SpecError
+from ..models.model import ModelSpec, Weights, in_batches, scores
+from ..tasks import Tallies
+from ..tasks.base import Output
+
+Score: TypeAlias = str
+"""The name of one of a task's scores."""
+
+
+def evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> int:
+    """Return the score in millionths, rounded down.
+
+    Raises:
+        DataError: The samples do not fit this model, or have no such score.
+    """
+    score_ppm = try_evaluate(spec, weights, samples, score)
+    if score_ppm is None:
+        raise DataError(f"{len(samples)} samples are too few, or too alike, for the {score}")
+    return score_ppm
+
+
+def try_evaluate(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> int | None:
+    """Like `evaluate`, but return None if the targets of these samples cannot rank models."""
+    return spec.task.score(score, tally(spec, weights, samples, score))
+
+
+def tally(spec: ModelSpec, weights: Weights, samples: Samples, score: Score) -> Tallies:
+    """Return what a score needs of each row; `Task.score` takes any selection of these rows."""
+    task = spec.task
+    if score not in task.scores:
+        raise SpecError(f"a score of {task.name} is {', '.join(task.scores)}, not {score!r}")
+    return task.tally_model(score, partial(scores, spec, weights), in_batches(spec, samples))
+
+
+def tally_constant(spec: ModelSpec, output: Output, samples: Samples, score: Score) -> Tallies:
+    """Return what a score needs of each row, for a model that always gives the same output."""
+    constant = torch.tensor(output, dtype=torch.float32)
+
+    def forward(features: torch.Tensor) -> torch.Tensor:
+        return constant.expand(len(features), *constant.shape)
+
+    return spec.task.tally_model(score, forward, in_batches(spec, samples))
+
+
+def loss(spec: ModelSpec, weights: Weights, samples: Samples) -> float:
+    """Return the mean loss. Its last digits may differ between machines.
+
+    Raises:
+        DataError: The samples do not fit this model.
+    """
+    return sum(
+        float(spec.task.loss(outputs, truth)) * (len(truth) / len(samples))
+        for outputs, truth in predict(spec, weights, samples)
+    )
+
+
+def predict(
+    spec: ModelSpec, weights: Weights, samples: Samples
+) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
+    """Yield the outputs of each batch of `ModelSpec.evaluation_batch` rows, with their truth."""
+    for features, truth in in_batches(spec, samples):
+        yield scores(spec, weights, features).detach(), truth

@@ -1,0 +1,1 @@
+"""Models as functions over named tensors: built-in ones, modules of users, and exports."""

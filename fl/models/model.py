@@ -1,0 +1,344 @@
+"""The models, as functions over named tensors: softmax regression, perceptrons, torch modules.
+
+A model is its weights and nothing else: no module object holds state. Weights are sent as a
+safetensors file without metadata, whose bytes are a function of the values alone.
+`fl.validation.validate` checks that the values are finite and useful.
+"""
+
+import itertools
+import math
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Literal
+from weakref import WeakKeyDictionary
+
+import numpy as np
+import torch
+from safetensors.torch import load, save
+from torch import nn
+
+from tclearn.crypto.errors import TensorFileError
+from tclearn.crypto.tensors import read_tensors
+
+from ..data import Samples
+from ..data.lazy_features import LazyFeatures
+from ..errors import DataError, SpecError, WeightsError
+from ..tasks import CLASSIFICATION, TASKS, Task
+from .batch_norm import is_log_variance
+from .net import Net
+
+Weights = Mapping[str, torch.Tensor]
+"""Parameter name to float32 tensor."""
+
+Start = Literal["uniform", "he"]
+"""`uniform`: in ±1/sqrt(inputs of the layer), the usual start of a linear layer. `he`: normal with
+variance 2/inputs, and no bias (He, Zhang, Ren and Sun, "Delving deep into rectifiers", 2015)."""
+
+PARAMETER_COUNT_MAX = 100_000_000
+LAYER_COUNT_MAX = 64
+
+MOMENTS = ("~server.first", "~server.second")
+"""The names of FedAdam's moments in a model file, each float32[n_params]."""
+
+
+@dataclass(frozen=True, slots=True)
+class ModelSpec:
+    """The architecture; everything about a model but its weights."""
+
+    kind: Literal["logistic", "mlp", "net"]
+    """`logistic`: one linear layer. `mlp`: hidden layers with ReLU before it. `net`: a module."""
+    input_count: int
+    """Features of a sample."""
+    class_count: int
+    """Outputs: one per class, target or label of a mask."""
+    hidden: tuple[int, ...] = ()
+    """Units of each hidden layer of an `mlp`; empty for others."""
+    start: Start = "uniform"
+    """The initialisation of the weights; a `net` has its own."""
+    net: Net | None = None
+    """The module of a `net`; None for other kinds."""
+    task: Task = CLASSIFICATION
+    """What the outputs mean: the loss and the scores."""
+    evaluation_batch: int | None = None
+    """Rows that are evaluated at once; None for all. The last bits of the outputs depend on it."""
+    has_moments: bool = False
+    """Whether its files also hold `MOMENTS`."""
+    averages_log_variances: bool = False
+    """Whether updates hold the change of a running variance's logarithm, as up to release 0.3.0."""
+
+    def __post_init__(self) -> None:
+        if self.kind not in ("logistic", "mlp", "net"):
+            raise SpecError(f"a model is logistic, mlp or net, not {self.kind!r}")
+        if (self.kind == "mlp") != (self.hidden != ()):
+            raise SpecError(f"hidden is required for an mlp and only there, not {self.hidden}")
+        if (self.kind == "net") != (self.net is not None):
+            raise SpecError("a module is required for a net and only there")
+        outputs_min = 2 if self.task.has_classes else 1
+        if self.class_count < outputs_min or min((self.input_count, *self.hidden)) < 1:
+            raise SpecError(
+                f"a model has at least 1 input, 2 classes and 1 unit per hidden layer, "
+                f"not {self.input_count}, {self.class_count} and {self.hidden}"
+            )
+        if len(self.hidden) >= LAYER_COUNT_MAX or parameter_count(self) > PARAMETER_COUNT_MAX:
+            raise SpecError(
+                f"a model has at most {LAYER_COUNT_MAX} layers and {PARAMETER_COUNT_MAX} "
+                f"parameters, not {len(self.hidden) + 1} and {parameter_count(self)}"
+            )
+
+    @property
+    def output_shape(self) -> tuple[int, ...]:
+        """The shape of the output for one row."""
+        return (self.class_count,) if self.net is None else self.net.output_shape
+
+    @property
+    def is_linear(self) -> bool:
+        """Whether it is one linear layer."""
+        return self.kind == "logistic"
+
+
+def describe_net(net: Net, task: Task = CLASSIFICATION) -> ModelSpec:
+    """Return the architecture of a module."""
+    return ModelSpec("net", math.prod(net.input_shape), net.output_shape[0], net=net, task=task)
+
+
+def shapes(spec: ModelSpec) -> dict[str, tuple[int, ...]]:
+    """Return the shape of each parameter, sorted by name."""
+    if spec.net is not None:
+        return dict(spec.net.shapes)
+    widths = (spec.input_count, *spec.hidden, spec.class_count)
+    result: dict[str, tuple[int, ...]] = {}
+    for index, (inputs, outputs) in enumerate(itertools.pairwise(widths)):
+        result[f"layers.{index:02}.bias"] = (outputs,)
+        result[f"layers.{index:02}.weight"] = (outputs, inputs)
+    return result
+
+
+def parameter_count(spec: ModelSpec) -> int:
+    """Return the number of scalars in the model."""
+    return sum(math.prod(shape) for shape in shapes(spec).values())
+
+
+def initial_weights(spec: ModelSpec, seed: int) -> Weights:
+    """Return the weights that training starts from."""
+    if spec.net is not None:
+        return spec.net.start(seed)
+    rng = torch.Generator().manual_seed(seed)
+    sizes = shapes(spec)
+    weights = {}
+    for name, shape in sizes.items():
+        inputs = sizes[name.removesuffix("bias").removesuffix("weight") + "weight"][1]
+        if spec.start == "uniform":
+            weights[name] = (torch.rand(shape, generator=rng) * 2 - 1) / math.sqrt(inputs)
+        elif name.endswith("bias"):
+            weights[name] = torch.zeros(shape)
+        else:
+            weights[name] = torch.randn(shape, generator=rng) * math.sqrt(2 / inputs)
+    return weights
+
+
+def scores(spec: ModelSpec, weights: Weights, features: torch.Tensor) -> torch.Tensor:
+    """Return the scores float32[n, class_count] of features float32[n, input_count]."""
+    return logits(weights, features) if spec.net is None else spec.net.scores(weights, features)
+
+
+def logits(weights: Weights, features: torch.Tensor) -> torch.Tensor:
+    """Return the scores of a logistic model or an mlp."""
+    names = sorted(weights)
+    *hidden, last = zip(names[0::2], names[1::2], strict=True)
+    signal = features
+    for bias, weight in hidden:
+        signal = torch.relu(torch.addmm(weights[bias], signal, weights[weight].t()))
+    bias, weight = last
+    return torch.addmm(weights[bias], signal, weights[weight].t())
+
+
+_TENSORS: WeakKeyDictionary[Samples, dict[ModelSpec, tuple[torch.Tensor, torch.Tensor]]] = (
+    WeakKeyDictionary()
+)
+"""A cache of `as_tensors` for samples that still exist, because G is evaluated in every round."""
+
+
+def as_tensors(spec: ModelSpec, samples: Samples) -> tuple[torch.Tensor, torch.Tensor]:
+    """Return features float32[n, d] and `Samples.truth` as tensors that fit the model.
+
+    They must not be changed in place: unless the features are lazy, they are cached.
+
+    Raises:
+        DataError: There are no samples, or they do not fit this model.
+    """
+    cached = {} if isinstance(samples.features, LazyFeatures) else _TENSORS.setdefault(samples, {})
+    if spec not in cached:
+        check_samples(spec, samples)
+        cached[spec] = torch.tensor(samples.features[:]), torch.tensor(samples.truth)
+    return cached[spec]
+
+
+def in_batches(spec: ModelSpec, samples: Samples) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
+    """Yield `as_tensors` in batches of `ModelSpec.evaluation_batch` rows; raises like it."""
+    size = spec.evaluation_batch or max(1, len(samples))
+    batches = [slice(start, start + size) for start in range(0, len(samples), size)]
+    if isinstance(samples.features, LazyFeatures):
+        check_samples(spec, samples)
+        for rows in batches:
+            yield torch.tensor(samples.features[rows]), torch.tensor(samples.truth[rows])
+    else:
+        features, truth = as_tensors(spec, samples)
+        yield from ((features[rows], truth[rows]) for rows in batches)
+
+
+def check_samples(spec: ModelSpec, samples: Samples) -> None:
+    """Raise `DataError` if there are no samples, or they do not fit this model."""
+    count, width = samples.features.shape
+    if count == 0:
+        raise DataError("there are no samples; give at least one")
+    if width != spec.input_count:
+        raise DataError(f"the model has {spec.input_count} inputs, the samples {width} features")
+    low, high = int(samples.labels.min()), int(samples.labels.max())
+    if (samples.targets is None) != spec.task.has_classes:
+        raise DataError(f"the samples are not those of the task {spec.task.name}")
+    if samples.targets is None and (low < 0 or high >= spec.class_count):
+        raise DataError(
+            f"the model has classes 0 to {spec.class_count - 1}, the labels {low} to {high}"
+        )
+
+
+def as_module(spec: ModelSpec, weights: Weights) -> nn.Module:
+    """Return the model as a module that holds its weights."""
+    if spec.net is not None:
+        return spec.net.with_weights(weights)
+    widths = (spec.input_count, *spec.hidden, spec.class_count)
+    layers: list[nn.Module] = []
+    for number, (inputs, outputs) in enumerate(itertools.pairwise(widths)):
+        layer = nn.Linear(inputs, outputs)
+        own = {key: weights[f"layers.{number:02}.{key}"] for key in ("weight", "bias")}
+        layer.load_state_dict(own)
+        layers += [layer, nn.ReLU()]
+    return nn.Sequential(*layers[:-1])
+
+
+def flatten(weights: Weights) -> torch.Tensor:
+    """Return all parameters as float32[n_params], sorted by name, each in row-major order."""
+    return torch.cat([weights[name].reshape(-1) for name in sorted(weights)])
+
+
+def statistics_mask(spec: ModelSpec) -> torch.Tensor:
+    """Return whether each entry of a flattened model is a running statistic, bool[n_params]."""
+    return _mask(spec, frozenset() if spec.net is None else spec.net.statistics)
+
+
+def variance_mask(spec: ModelSpec) -> torch.Tensor | None:
+    """Return the entries of an update that are a `variance_change`, bool[n_params]; or None."""
+    if spec.net is None or not spec.net.statistics or spec.averages_log_variances:
+        return None
+    return _mask(spec, frozenset(filter(is_log_variance, spec.net.statistics)))
+
+
+def _mask(spec: ModelSpec, names: frozenset[str]) -> torch.Tensor:
+    return flatten({name: torch.full(size, name in names) for name, size in shapes(spec).items()})
+
+
+def unflatten(spec: ModelSpec, vector: torch.Tensor) -> Weights:
+    """Return the weights that `flatten` made into this vector.
+
+    Raises:
+        WeightsError: The vector is not float32[n_params] of this model.
+    """
+    count = parameter_count(spec)
+    if vector.dtype != torch.float32 or vector.shape != (count,):
+        raise WeightsError(
+            f"expected a vector float32[{count}], found {vector.dtype} {list(vector.shape)}"
+        )
+    sizes = shapes(spec)
+    chunks = torch.split(vector, [math.prod(shape) for shape in sizes.values()])
+    return {
+        name: chunk.reshape(shape).clone()
+        for (name, shape), chunk in zip(sizes.items(), chunks, strict=True)
+    }
+
+
+def to_bytes(weights: Weights) -> bytes:
+    """Return the weights as a safetensors file; equal values give equal bytes."""
+    _check_room(sum(each.nbytes for each in weights.values()))
+    return save({name: weights[name].contiguous() for name in sorted(weights)})
+
+
+def _check_room(size_bytes: int) -> None:
+    """Raise `MemoryError` unless two copies fit: safetensors would abort the process, or hang."""
+    np.empty(2 * size_bytes, np.uint8)  # never touched, so it costs no time
+
+
+def from_bytes(spec: ModelSpec, data: bytes) -> Weights:
+    """Return the weights in a safetensors file; values may be non-finite.
+
+    Raises:
+        WeightsError: The file is malformed, or its names, types or shapes are not the model's.
+    """
+    return read_with_moments(spec, data)[0]
+
+
+def zero_moments(spec: ModelSpec) -> Weights:
+    """Return the moments of a first model; none without FedAdam."""
+    return {name: torch.zeros(parameter_count(spec)) for name in MOMENTS if spec.has_moments}
+
+
+def without_moments(data: bytes) -> bytes:
+    """Return a model file with its weights alone; other files are returned as they are."""
+    with suppress(TensorFileError):
+        if any(entry.name in MOMENTS for entry in read_tensors(data)):
+            _check_room(len(data))
+            return to_bytes(
+                {name: each for name, each in load(data).items() if name not in MOMENTS}
+            )
+    return data
+
+
+def read_with_moments(spec: ModelSpec, data: bytes) -> tuple[Weights, Weights]:
+    """As `from_bytes`; also return the moments, if the model has them."""
+    try:
+        entries = read_tensors(data)
+    except TensorFileError as error:
+        raise WeightsError(str(error)) from error
+    actual = {entry.name: f"{entry.dtype} {list(entry.shape)}" for entry in entries}
+    expected = {name: f"F32 {list(shape)}" for name, shape in shapes(spec).items()}
+    if spec.has_moments:
+        expected |= dict.fromkeys(MOMENTS, f"F32 {[parameter_count(spec)]}")
+    if actual.keys() != expected.keys():
+        raise WeightsError(f"expected the tensors {list(expected)}, found {list(actual)}")
+    for name, form in expected.items():
+        if actual[name] != form:
+            raise WeightsError(f"tensor {name!r}: expected {form}, found {actual[name]}")
+    weights = {
+        entry.name: torch.tensor(
+            np.frombuffer(entry.raw, dtype="<f4").astype(np.float32).reshape(entry.shape)
+        )
+        for entry in entries
+    }
+    moments = {name: weights.pop(name) for name in MOMENTS if spec.has_moments}
+    return weights, moments
+
+
+def read_model_spec(data: bytes) -> ModelSpec:
+    """Return the architecture of the model in a safetensors file, by the shapes of its tensors.
+
+    A file does not name its task: this is a classifier, or a regression if it has one output.
+
+    Raises:
+        WeightsError: The file is malformed, or contains no supported model.
+    """
+    try:
+        file_shapes = {entry.name: entry.shape for entry in read_tensors(data)}
+    except TensorFileError as error:
+        raise WeightsError(str(error)) from error
+    weights = [file_shapes[name] for name in sorted(file_shapes) if name.endswith(".weight")]
+    if weights and all(len(shape) == 2 for shape in weights):
+        hidden = tuple(outputs for outputs, _ in weights[:-1])
+        with suppress(SpecError):
+            kind: Literal["logistic", "mlp"] = "mlp" if hidden else "logistic"
+            task = CLASSIFICATION if weights[-1][0] > 1 else TASKS["regression"]
+            spec = ModelSpec(kind, weights[0][1], weights[-1][0], hidden, task=task)
+            if shapes(spec) == file_shapes:
+                return spec
+    raise WeightsError(
+        f"expected the tensors of a logistic model or an mlp, found {sorted(file_shapes)[:4]}"
+    )

@@ -1,0 +1,341 @@
+"""A torch module as a function of its parameters: convolutions for images, and modules of users.
+
+The weights are the trainable parameters and the running statistics of batch normalisation. Frozen
+parameters and constant buffers stay in the module, the same at every hospital. Other buffers that
+change in training are refused, because no update carries them.
+"""
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, fields, replace
+from functools import partial
+from itertools import chain
+from typing import Any, Final
+
+import torch
+from torch import nn
+from torch.func import functional_call
+
+from tclearn.errors import Error, raise_if_out_of_memory
+
+from ..errors import SpecError
+from .batch_norm import (
+    DifferentiableStatistics,
+    as_state,
+    is_frozen,
+    read_statistics,
+    tracking_layers,
+    tracks_statistics,
+)
+from .template import FROZEN_SEED, Build, Template
+
+_GROUP: Final = 4
+"""The number of channels that are normalised together, if they are divisible by it."""
+
+_OTHER_SEED: Final = 1
+"""Of the second construction, which shows whether the frozen parameters repeat."""
+
+_KEPT_SEEDS_MAX: Final = 2
+"""The most seeds whose first weights are kept: that of the run, and `_OTHER_SEED`.
+
+The trial of a user's check asks for the latter, and would otherwise construct the model again.
+"""
+
+Guard = Callable[[Callable[[], Any], str], Any]
+"""Makes a call into a module's code, and reports its failure with the given context."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Net:
+    """A module without its weights."""
+
+    name: str
+    """Its name in messages."""
+    input_shape: tuple[int, ...]
+    """The shape of one sample: channels, height and width, or the number of features."""
+    output_shape: tuple[int, ...]
+    """The shape of the output for one sample."""
+    shapes: tuple[tuple[str, tuple[int, ...]], ...]
+    """Name and shape of each weight, sorted."""
+    statistics: frozenset[str]
+    """The names of the weights that are running statistics."""
+    build: Build = field(compare=False, repr=False)
+    """Builds a new module from a seed."""
+    template: Template = field(compare=False, repr=False)
+    """Gives new modules without building them."""
+    guard: Guard = field(compare=False, repr=False)
+    """Wraps every call into the module."""
+    takes_one_row: bool = True
+    """False if it mishandles a batch of one row, as with a final `squeeze()`."""
+
+    def __reduce__(self) -> tuple[Callable[[dict[str, Any]], "Net"], tuple[dict[str, Any]]]:
+        """A worker process has a module of its own, which needs the evaluation mode too."""
+        return _restore_net, ({each.name: getattr(self, each.name) for each in fields(self)},)
+
+    @property
+    def module(self) -> nn.Module:
+        """The module that `scores` calls; it is never trained."""
+        return self.template.for_scoring
+
+    def scores(self, weights: Mapping[str, torch.Tensor], features: torch.Tensor) -> torch.Tensor:
+        """Return the outputs of a model for features float32[n, d], in evaluation mode.
+
+        Raises:
+            Error: The module fails or returns another shape, as `guard` reports it.
+        """
+        state = as_state(weights, self.statistics)
+        with self.template.outputs.reused_in(self.module, by_row=False):
+            return self.run(lambda rows: functional_call(self.module, state, (rows,)), features)
+
+    def differentiable_scores(
+        self, weights: Mapping[str, torch.Tensor], features: torch.Tensor
+    ) -> torch.Tensor:
+        """As `scores`, but with a gradient for the running statistics too."""
+        state = as_state(weights, self.statistics, detach=False)
+        with DifferentiableStatistics():
+            return self.run(lambda rows: functional_call(self.module, state, (rows,)), features)
+
+    def run(self, call: Callable[[torch.Tensor], object], features: torch.Tensor) -> torch.Tensor:
+        """Call a module of this net on some rows, and check its outputs.
+
+        Raises:
+            Error: The module fails or returns another shape, as `guard` reports it.
+        """
+        if len(features) == 1 and not self.takes_one_row:
+            return self.run(call, torch.cat((features, features)))[:1]
+        samples = features.reshape(-1, *self.input_shape).clone()  # it may work in place
+
+        def forward() -> torch.Tensor:
+            output = call(samples)
+            expected_shape = [len(samples), *self.output_shape]
+            there = (
+                list(output.shape) if isinstance(output, torch.Tensor) else type(output).__name__
+            )
+            if not isinstance(output, torch.Tensor) or there != expected_shape:
+                raise ValueError(f"expected output {expected_shape}, found {there}")
+            return output
+
+        scores: torch.Tensor = self.guard(forward, f"for input float32{list(samples.shape)}")
+        return scores
+
+    def gradients(
+        self, loss: torch.Tensor, weights: Mapping[str, torch.Tensor]
+    ) -> Sequence[torch.Tensor]:
+        """Return the gradient of a loss for each weight; that of an unused one is zero."""
+        backward = partial(torch.autograd.grad, loss, [*weights.values()], materialize_grads=True)
+        gradients: Sequence[torch.Tensor] = self.guard(backward, "in the backward pass")
+        return gradients
+
+    def start(self, seed: int) -> dict[str, torch.Tensor]:
+        """Return the weights that training starts from."""
+        if seed == FROZEN_SEED:
+            return self.read(self.template.original)
+        kept = self.template.first_weights
+        weights = kept.get(seed) or self.read(self.build(seed))
+        if len(kept) < _KEPT_SEEDS_MAX:
+            kept[seed] = weights
+        return {name: each.clone() for name, each in weights.items()}
+
+    def read(self, module: nn.Module) -> dict[str, torch.Tensor]:
+        """Return a copy of the weights in a module of this net.
+
+        Raises:
+            SpecError: Its layers were changed.
+        """
+        held = dict(module.named_parameters()) | read_statistics(module, frozen=True)
+        for name, shape in self.shapes:
+            if name not in held or (held[name].shape, held[name].dtype) != (shape, torch.float32):
+                raise SpecError(f"{self.name}: expected '{name}' to stay float32{list(shape)}")
+        return {name: held[name].detach().clone() for name, _ in self.shapes}
+
+    def load(self, weights: Mapping[str, torch.Tensor]) -> nn.Module:
+        """Return a new module that holds these weights, in training mode."""
+        module = self.template.new_module()
+        held = dict(chain(module.named_parameters(), module.named_buffers()))
+        with torch.no_grad():
+            for name, value in as_state(weights, self.statistics).items():
+                held[name].copy_(value)
+        self.guard(module.train, "in train()")
+        for layer in module.modules():
+            if tracks_statistics(layer) and is_frozen(layer):
+                layer.eval()
+        return module
+
+    def check_shared(self, trained: nn.Module) -> None:
+        """Check that a training has changed nothing but the weights, which its update carries.
+
+        Raises:
+            SpecError: It has changed a frozen parameter or a buffer, or added a parameter.
+        """
+        original = self.template.original
+        parameters = dict(original.named_parameters())
+        before = _fixed(original)
+        held = chain(trained.named_parameters(), trained.named_buffers())
+        changed = _find_difference(before, {name: each for name, each in held if name in before})
+        if changed in parameters:
+            raise SpecError(
+                f"{self.name}: training changed the frozen '{changed}', and no update carries it; "
+                "to train a layer in later rounds, leave it trainable in the constructor, and "
+                "freeze it in your loop until then"
+            )
+        if changed:
+            raise _changing_buffer(self.name, changed)
+        if added := trainable_parameters(trained).keys() - parameters.keys():
+            raise SpecError(
+                f"{self.name}: training added '{min(added)}', and no update carries it; create it "
+                "in the constructor, or keep it outside the model"
+            )
+
+    def with_weights(self, weights: Mapping[str, torch.Tensor]) -> nn.Module:
+        """Return a module that holds these weights and takes features float32[n, d]."""
+        module = self.load(weights)
+        rows = (nn.Flatten(0), nn.Unflatten(0, (-1, *self.output_shape)))
+        restore = () if self.takes_one_row else rows
+        return nn.Sequential(nn.Unflatten(1, self.input_shape), module, *restore)
+
+
+def build_net(
+    name: str,
+    make: Callable[[], object],
+    input_shape: tuple[int, ...],
+    output_shape: tuple[int, ...],
+    guard: Guard | None = None,
+    *,
+    reuse: bool = True,
+) -> Net:
+    """Build a module, and try it forward and backward.
+
+    Args:
+        reuse: Whether trainings may get copies of it, and kept outputs of its frozen parts.
+
+    Raises:
+        SpecError: It is not a module, or does not fit the data.
+    """
+    guard = guard or partial(_guard, name)
+    build = partial(_build, name, make, input_shape, guard)
+    template = Template(build, reuse=reuse)
+    module = template.for_scoring
+    guard(module.eval, "in eval()")
+    for prefix, layer in tracking_layers(module):
+        if getattr(layer, "momentum", 0) is None:
+            why = "has momentum=None, which counts batches, and no update carries the count"
+            raise SpecError(f"{name}: '{prefix.rstrip('.')}' {why}; give a number, such as 0.1")
+    statistics = read_statistics(module)
+    parameters = trainable_parameters(module)
+    if not parameters:
+        raise SpecError(f"{name} has no trainable parameters")
+    for own, value in parameters.items():
+        if value.dtype != torch.float32:
+            raise SpecError(f"{name}: expected '{own}' to be float32, found {value.dtype}")
+    weights = parameters | statistics
+    net = Net(
+        name=name,
+        input_shape=input_shape,
+        output_shape=output_shape,
+        shapes=tuple(sorted((own, tuple(value.shape)) for own, value in weights.items())),
+        statistics=frozenset(statistics),
+        build=build,
+        template=template,
+        guard=guard,
+    )
+    _check_frozen_repeat(net)
+    with torch.random.fork_rng(devices=[]):
+        return _try_training(net, net.load(weights))
+
+
+def convolutions(
+    input_shape: tuple[int, ...], channels: Sequence[int], class_count: int
+) -> nn.Module:
+    """Return convolutions of size 3 that halve each side of the input, and a linear one."""
+    before, *sides = input_shape
+    convolution = (nn.Conv1d, nn.Conv2d, nn.Conv3d)[len(sides) - 1]
+    layers: list[nn.Module] = []
+    for count in channels:
+        groups = count // _GROUP if count % _GROUP == 0 else 1
+        halving = convolution(before, count, 3, stride=2, padding=1)
+        layers += [halving, nn.GroupNorm(groups, count), nn.ReLU()]
+        before, sides = count, [-(-side // 2) for side in sides]
+    return nn.Sequential(*layers, nn.Flatten(), nn.Linear(before * math.prod(sides), class_count))
+
+
+def _build(
+    name: str, make: Callable[[], object], input_shape: tuple[int, ...], guard: Guard, seed: int
+) -> nn.Module:
+    """Build a module; lazy layers get their sizes from a first call."""
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
+        module = guard(make, "during construction")
+        if not isinstance(module, nn.Module):
+            raise SpecError(f"{name}: expected a torch.nn.Module, found {type(module).__name__}")
+        parameters = guard(lambda: [*module.parameters()], "during construction")
+        if any(map(nn.parameter.is_lazy, parameters)):
+            samples = torch.zeros(2, *input_shape)
+            guard(lambda: module.eval()(samples), f"for input float32{list(samples.shape)}")
+    return module
+
+
+def _restore_net(values: dict[str, Any]) -> Net:
+    net = Net(**values)
+    net.guard(net.module.eval, "in eval()")
+    return net
+
+
+def _check_frozen_repeat(net: Net) -> None:
+    """Check that every process will construct the same frozen parameters and buffers."""
+    fixed = _fixed(net.template.original)
+    if not fixed:
+        return
+    # Pretrained layers are the same for any seed, so one construction serves two purposes.
+    other = net.build(_OTHER_SEED)
+    net.template.first_weights[_OTHER_SEED] = net.read(other)
+    if not _find_difference(fixed, _fixed(other)):
+        return
+    if name := _find_difference(fixed, _fixed(net.build(FROZEN_SEED))):
+        raise SpecError(f"{net.name}: the frozen '{name}' differs each time; draw it with torch")
+
+
+def _try_training(net: Net, module: nn.Module) -> Net:
+    """Train on two rows, and find out whether one row works too."""
+    before = {name: each.clone() for name, each in _fixed(module).items()}
+    samples = torch.zeros(2, *net.input_shape)
+    net.gradients(net.run(module, samples).sum(), trainable_parameters(module))
+    if changed := _find_difference(before, _fixed(module)):
+        raise _changing_buffer(net.name, changed)
+    try:
+        net.run(module, samples[:1])
+    except Error:
+        return replace(net, takes_one_row=False)
+    return net
+
+
+def _changing_buffer(model: str, name: str) -> SpecError:
+    why = "is a buffer that changes in training, and no update carries it"
+    return SpecError(f"{model}: '{name}' {why}; make it constant, or freeze the layer")
+
+
+def trainable_parameters(module: nn.Module) -> dict[str, torch.Tensor]:
+    """The trainable parameters; a shared one appears once."""
+    return {name: each for name, each in module.named_parameters() if each.requires_grad}
+
+
+def _fixed(module: nn.Module) -> dict[str, torch.Tensor]:
+    """The frozen parameters and the buffers, without those of running statistics."""
+    frozen = ((name, each) for name, each in module.named_parameters() if not each.requires_grad)
+    running = {id(each) for _, layer in tracking_layers(module) for each in layer.buffers()}
+    constant = ((name, each) for name, each in module.named_buffers() if id(each) not in running)
+    return {name: each.detach() for name, each in (*frozen, *constant)}
+
+
+def _find_difference(first: Mapping[str, torch.Tensor], second: Mapping[str, torch.Tensor]) -> str:
+    """The name of a tensor that differs; empty if none does."""
+    same = {name for name in first.keys() & second.keys() if first[name].equal(second[name])}
+    return min({*first, *second} - same, default="")
+
+
+def _guard(name: str, call: Callable[[], Any], context: str) -> Any:
+    try:
+        return call()
+    except Exception as error:
+        raise_if_out_of_memory(error)
+        reason = str(error).partition("\n")[0] or type(error).__name__
+        raise SpecError(f"{name}: {reason}, {context}") from error

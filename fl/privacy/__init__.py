@@ -1,0 +1,1 @@
+"""Differential privacy, and the attacks that show what updates and models reveal."""

@@ -1,0 +1,110 @@
+"""Privacy accounting by Google's library: the noise for a target epsilon, and the loss spent.
+
+The only importer of dp-accounting. Epsilon follows from the privacy loss distribution of sampled
+Gaussian noise (Koskela, Jälkö and Honkela, "Computing tight differential privacy guarantees using
+FFT", 2020), for a row, or a hospital, that is present or contributes zero.
+"""
+
+from __future__ import annotations
+
+import math
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from tclearn.installing import how_to_install
+
+from ..errors import SpecError
+
+if TYPE_CHECKING:
+    import dp_accounting
+
+_INTERVAL: Final = 1e-3
+"""The grid of losses; rounding is conservative, and affects the fifth digit."""
+_DIGITS: Final = 1000
+"""Noise and epsilon are rounded up to thousandths, so that all machines agree."""
+GROUP_ROWS_MAX: Final = 100
+"""The most rows of a patient for which `group_epsilon` computes a bound."""
+
+
+@cache
+def compute_epsilon(noise: float, sampling: float, steps: int, delta: float) -> float:
+    """Return the epsilon spent by `steps` noised sums, rounded up.
+
+    Args:
+        noise: The standard deviation of the noise, divided by the sensitivity of one row or
+            hospital.
+        sampling: The probability that a row or hospital is in a sum.
+        delta: The probability that the bound fails.
+
+    Raises:
+        SpecError: dp-accounting is not installed.
+    """
+    accountant = _make_accountant()
+    accountant.compose(_make_event(noise, sampling, steps))
+    return math.ceil(float(accountant.get_epsilon(delta)) * _DIGITS) / _DIGITS
+
+
+@cache
+def group_epsilon(
+    noise: float, sampling: float, steps: int, delta: float, rows: int
+) -> float | None:
+    """Return the epsilon of a patient whose rows are sampled and clipped separately, rounded up.
+
+    The sensitivity of a step is the binomial number of the patient's rows in it. None means too
+    many rows or no finite bound; see `compute_epsilon` for the other arguments.
+    """
+    if rows > GROUP_ROWS_MAX:
+        return None
+    library, counts = _import_library(), list(range(rows + 1))
+    chances = [math.comb(rows, k) * sampling**k * (1 - sampling) ** (rows - k) for k in counts]
+    # The grid grows with the losses, or it would take minutes; a coarse grid only overstates them.
+    interval = min(5 * _INTERVAL * (rows / noise) * max(rows / noise, 1), 100.0)
+    accountant = library.pld.PLDAccountant(value_discretization_interval=interval)
+    with np.errstate(all="ignore"):
+        accountant.compose(
+            library.dp_event.MixtureOfGaussiansDpEvent(noise, counts, chances), steps
+        )
+        epsilon = float(accountant.get_epsilon(delta))
+    return math.ceil(epsilon * 10) / 10 if math.isfinite(epsilon) else None
+
+
+@cache
+def calibrate_noise(epsilon: float, sampling: float, steps: int, delta: float) -> float:
+    """Return the smallest noise that achieves an epsilon; see `compute_epsilon`.
+
+    Raises:
+        SpecError: dp-accounting is not installed.
+    """
+    calibrated = _import_library().calibrate_dp_mechanism(
+        _make_accountant,
+        lambda noise: _make_event(noise, sampling, steps),
+        epsilon,
+        delta,
+        tol=1 / _DIGITS,
+    )
+    return math.ceil(float(calibrated) * _DIGITS) / _DIGITS
+
+
+def _make_event(noise: float, sampling: float, steps: int) -> dp_accounting.DpEvent:
+    library = _import_library()
+    event = library.GaussianDpEvent(noise)
+    if sampling < 1:
+        event = library.PoissonSampledDpEvent(sampling, event)
+    return library.SelfComposedDpEvent(event, steps)
+
+
+def _make_accountant() -> Any:
+    return _import_library().pld.PLDAccountant(value_discretization_interval=_INTERVAL)
+
+
+def _import_library() -> Any:
+    try:
+        import dp_accounting
+        import dp_accounting.pld
+    except ImportError:
+        raise SpecError(
+            "privacy accounting needs dp-accounting: " + how_to_install("dp-accounting")
+        ) from None
+    return dp_accounting

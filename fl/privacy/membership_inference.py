@@ -1,0 +1,24 @@
+"""Membership inference by loss: a model tends to fit the patients that it was trained on better."""
+
+import numpy as np
+from torch.nn.functional import cross_entropy
+
+from ..data import Samples
+from ..data.dataset import Measurements
+from ..models.model import ModelSpec, Weights, as_tensors, scores
+from .dp import number_patients
+
+
+def patient_losses(spec: ModelSpec, weights: Weights, samples: Samples) -> Measurements:
+    """The mean cross-entropy over each patient's rows, float64[patients]."""
+    features, labels = as_tensors(spec, samples)
+    losses = cross_entropy(scores(spec, weights, features).double(), labels, reduction="none")
+    patients = number_patients(samples)
+    return np.asarray(np.bincount(patients, losses.numpy()) / np.bincount(patients), np.float64)
+
+
+def attack_auc(members: Measurements, others: Measurements) -> float:
+    """How often a member has a lower loss than another patient; ties count half, 0.5 is chance."""
+    ordered = np.sort(members)
+    lower = np.searchsorted(ordered, others, "left") + np.searchsorted(ordered, others, "right")
+    return float(lower.mean() / (2 * len(members)))

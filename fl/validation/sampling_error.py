@@ -1,0 +1,86 @@
+"""The tolerance `auto`: the loss of score that the choice of patients in a set could explain.
+
+Standard errors come from the delete-a-group jackknife over patients, so they need no randomness and
+fit any score. Everything after the scores is integer arithmetic. Source: Kott, "The delete-a-group
+jackknife", Journal of Official Statistics 17, 2001.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from math import isqrt
+from typing import Final
+
+import numpy as np
+
+from ..data import Samples
+from ..tasks import MILLION, Tallies, Task
+
+GROUPS_MAX: Final = 40
+"""The groups of patients that are left out in turn."""
+
+
+@dataclass(frozen=True, slots=True)
+class Estimate:
+    """A model's score on a set, in millionths."""
+
+    ppm: int
+    replicates: tuple[int, ...] = ()
+    """The score without each group of patients; empty if no standard error is needed."""
+    patients: int = 0
+    """The number of patients in the set; 0 counts each group as one."""
+
+
+@dataclass(frozen=True, slots=True)
+class AutoTolerance:
+    """A tolerance of some standard errors."""
+
+    errors: int
+    floor_ppm: int
+    """The loss that is always tolerated: a smooth score shows even harmless losses for certain."""
+
+    def least_score(self, best_ppm: int, last: Estimate, candidate: Sequence[int] = ()) -> int:
+        """Return the least accepted score of a candidate, given its replicates.
+
+        It may fall below the last model by the error of their paired difference. It may fall below
+        the best one only by the error of the last model's own score, or of one patient: so small
+        losses cannot add up, and an erratic candidate cannot widen its own tolerance.
+        """
+        if not last.replicates:
+            return best_ppm - self.floor_ppm
+        pairs = zip(candidate or last.replicates, last.replicates, strict=True)
+        paired = standard_error([new - old for new, old in pairs])
+        # A perfect score has no standard error, but one patient can still change it.
+        one_patient = MILLION // (last.patients or len(last.replicates))
+        single = max(standard_error(last.replicates), one_patient)
+        return max(
+            last.ppm - max(self.floor_ppm, self.errors * paired),
+            best_ppm - max(self.floor_ppm, self.errors * single),
+        )
+
+
+AUTO_GLOBAL: Final = AutoTolerance(errors=2, floor_ppm=20_000)
+AUTO_LOCAL: Final = AutoTolerance(errors=3, floor_ppm=100_000)
+"""Wider, because many hospitals test each candidate, and a good model may suit one of them less."""
+
+
+def count_patients(samples: Samples) -> int:
+    """Return the number of patients in a set; without their ids, each row is one."""
+    return len(samples) if samples.patients is None else len(np.unique(samples.patients))
+
+
+def jackknife(task: Task, score: str, tallies: Tallies, samples: Samples) -> tuple[int, ...] | None:
+    """Return the score without each group of patients; None if the set is too small for that."""
+    patients = np.arange(len(samples)) if samples.patients is None else samples.patients
+    groups = np.unique(patients, return_inverse=True)[1] % GROUPS_MAX
+    if not groups.any():
+        return None
+    scores = task.score_without_each(score, tallies, groups)
+    replicates = tuple(each for each in scores if each is not None)
+    return replicates if len(replicates) == len(scores) else None
+
+
+def standard_error(replicates: Sequence[int]) -> int:
+    """Return the jackknife's standard error, rounded down."""
+    count = len(replicates)
+    spread = count * sum(each * each for each in replicates) - sum(replicates) ** 2
+    return isqrt((count - 1) * spread // count**2)

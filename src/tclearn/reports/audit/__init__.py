@@ -1,0 +1,1 @@
+"""The result of an audit, as a line, a report and a section of a page."""

@@ -1,0 +1,128 @@
+"""The ledger explorer: a list of blocks, and the content of the selected one."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.crypto.keys.identity import natural_sort_key
+from tclearn.formatting.humanize import percent, plural, seconds, size
+from tclearn.formatting.markup import Markup, html, join, tag
+from tclearn.formatting.parts import Span, Table, Text
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.format.notice import EvidenceNotice, Notice, summary
+from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
+
+from .blocks import StoredBlock, block_anchor, block_look
+from .branches import ChainTree
+from .picture import COLUMNS_MAX
+from .submitted import describe_submitted
+
+HEIGHTS_MAX: Final = 200
+"""The most heights that the explorer lists, in addition to those in the picture of the chain."""
+SIGNERS_MAX: Final = 3000
+"""The approximate limit on the signers of all listed blocks, for large coalitions."""
+
+
+def _list_heights(tree: ChainTree) -> list[int]:
+    """The heights that the explorer lists, including all that have a sequence diagram."""
+    signers = max(len(each.block.seal.votes) for each in tree.branches[0].blocks)
+    most = min(HEIGHTS_MAX, SIGNERS_MAX // max(1, signers))
+    drawn = (height for height, _, _ in tree.own_blocks(list(tree.drawn_slots or ())))
+    return sorted({*tree.choose_heights(most), *tree.choose_heights(COLUMNS_MAX), *drawn})
+
+
+def draw_explorer(tree: ChainTree) -> Markup:
+    """Draw the ledger explorer with all its blocks; `explorer.js` shows only the selected one."""
+    heights = _list_heights(tree)
+    blocks = list(tree.own_blocks(heights))
+    anchors = {block_anchor(stored) for _, _, stored in blocks}
+    rejected = (height for height, _, stored in blocks if block_look(stored).role == "rejected")
+    opening = next(iter((*tree.split_heights, *rejected)), min(1, heights[-1]))
+    items, articles = [], []
+    for height, index, stored in blocks:
+        look, anchor = block_look(stored), block_anchor(stored)
+        split = len(tree.branches) > 1 and height >= tree.split_heights[0]
+        name = f"{height}, branch {index + 1}" if split else str(height)
+        sign = tag("span", look.sign, class_=f"role-{look.role}", aria_hidden="true")
+        items.append(tag("li", tag("a", sign, f" {name}: {look.words}", href=f"#{anchor}")))
+        facts = _list_facts(tree, index, height, anchors)
+        articles.append(
+            tag(
+                "article",
+                tag("h3", f"Height {name}: {look.words}"),
+                tag("dl", *(tag("div", tag("dt", key), tag("dd", value)) for key, value in facts)),
+                _tabulate_verdicts(stored),
+                id=anchor,
+                data_opening=height == opening,
+            )
+        )
+    omitted = heights[-1] + 1 - len(heights)
+    note = f"{plural(omitted, 'height')} omitted; tclearn ledger log lists all."
+    return tag(
+        "div",
+        tag("ol", *items, aria_label="Blocks"),
+        tag("div", *articles, aria_live="polite"),
+        tag("p", note, class_="quiet") if omitted else None,
+        id="explorer",
+    )
+
+
+def _list_facts(
+    tree: ChainTree, index: int, height: int, anchors: set[str]
+) -> Iterator[tuple[str, str]]:
+    branch = tree.branches[index]
+    stored = branch.blocks[height]
+    core, seal = stored.block.core, stored.block.seal
+    yield "hash", tag("code", stored.core_hash.hex())
+    if height:
+        parent, digest = branch.blocks[height - 1], tag("code", core.prev.hex())
+        linked = parent.core_hash == core.prev and block_anchor(parent) in anchors
+        yield "parent", tag("a", digest, href=f"#{block_anchor(parent)}") if linked else digest
+        yield "proposer", core.proposer or "nobody"
+    yield "simulated time", seconds(core.time_us)
+    if height and tree.drawn_slots is not None:
+        link = tag("a", f"sequence diagram of slot {core.slot}", href=f"#slot-{core.slot}")
+        command = tag("code", f"tclearn report --slot {core.slot}")
+        yield "messages", link if core.slot in tree.drawn_slots else join(command, " draws them")
+    yield from _describe_body(tree, stored)
+    if signers := sorted((vote.node for vote in seal.votes), key=natural_sort_key):
+        yield "certificate signed by", ", ".join(signers)
+    if seal.exhibit is not None:
+        yield "evidence file", tag("code", seal.exhibit.hex())
+    for fault in tree.faults:
+        if height in (fault.conviction.slot, *fault.heights):
+            yield (
+                "proven by the audit",
+                f"{fault.node}, {fault.code}: {fault.conviction.explanation}",
+            )
+    yield "read from", f"the replica of {branch.replica}, {size(stored.size_bytes)}"
+
+
+def _describe_body(tree: ChainTree, stored: StoredBlock) -> Iterator[tuple[str, str]]:
+    body = stored.block.core.body
+    if isinstance(body, ModelCandidate | CollectionCandidate):
+        yield "updates by", ", ".join(each.author for each in body.updates)
+        proven = sum(each.proof is not None for each in body.updates)
+        if proven and tree.norm is not None:
+            count = f"{proven} of {plural(len(body.updates), 'update')}"
+            yield "norm proofs", f"{rule_words(tree.norm)} for {count}"
+        else:
+            yield "norm proofs", "none"
+    if isinstance(body, ModelCandidate):
+        yield "claimed score on G", percent(body.global_score)
+        yield from describe_submitted(body)
+    elif isinstance(body, Notice):
+        yield "the block alleges" if isinstance(body, EvidenceNotice) else "about", summary(body)
+
+
+def _tabulate_verdicts(stored: StoredBlock) -> Markup | None:
+    rows: list[tuple[Text, ...]] = [
+        (
+            each.node,
+            Span("✓ accepts", "accepted") if each.accept else Span("✕ rejects", "rejected"),
+            *(Span(percent(dict(each.scores).get(on)), number=True) for on in ("global", "local")),
+            each.reason,
+        )
+        for each in sorted(stored.block.seal.verdicts, key=lambda each: natural_sort_key(each.node))
+    ]
+    return html(Table(("hospital", "verdict", "on G", "on L", "reason"), rows)) if rows else None

@@ -1,0 +1,1 @@
+"""What `tclearn data check` shows of tables and images."""

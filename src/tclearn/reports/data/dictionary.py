@@ -1,0 +1,299 @@
+"""A data dictionary for people and programs: as text, in a notebook, as frames, as JSON."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import numpy as np
+
+from tclearn.config.errors import sanitise_input
+from tclearn.fl.data import Dataset
+from tclearn.fl.data.arrivals import format_day
+from tclearn.fl.data.dictionary import ColumnSummary, ValueSummary
+from tclearn.fl.data.patient_groups import repeat_count
+from tclearn.fl.data.summary import SetSummary, missing_by_column, summarise_set
+from tclearn.fl.readers.text import format_names
+from tclearn.fl.row_counts import RowCounts
+from tclearn.formatting.humanize import describe_sides, plural
+from tclearn.formatting.markup import Displayable
+from tclearn.formatting.parts import Part, Span, Table, Verbatim
+from tclearn.loading.data_check import (
+    DataCheck,
+    inspect_data_file,
+    inspect_scenario_data,
+    is_data_file,
+)
+from tclearn.loading.scenario import load
+
+from .image_tables import image_figures, image_grids
+
+if TYPE_CHECKING:
+    from pandas import DataFrame
+
+    from tclearn.fl.data.targets import EventCounts
+
+COLUMNS_MAX: Final = 60
+"""The most columns that are printed; frames and JSON have all."""
+SITES_MAX: Final = 8
+"""The most sites that are printed side by side."""
+NAMES_MAX: Final = 5
+"""The most categories of a column that are printed, by frequency."""
+ALL_ROWS: Final = "all"
+
+
+class Grid(NamedTuple):
+    """A table of texts."""
+
+    head: Sequence[str]
+    rows: Sequence[Sequence[str]]
+
+
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class DataDictionary(Displayable):
+    """A printable description of each column of a data set, with suspicious values."""
+
+    check: DataCheck
+    """The result of checking the data set."""
+
+    @property
+    def columns(self) -> "DataFrame":
+        """One row per column: role, kind, missing values, range or categories, remarks."""
+        import pandas as pd
+
+        rows = {
+            entry.name: {
+                "role": entry.role,
+                "kind": entry.kind,
+                "distinct": entry.distinct,
+                "missing": entry.values.gaps,
+                "missing_as": ", ".join(map(repr, entry.gap_words)),
+                "least": entry.values.least,
+                "median": entry.values.median,
+                "most": entry.values.most,
+                "names": dict(entry.values.names),
+                "remarks": "; ".join(entry.remarks),
+            }
+            for entry in self.check.dictionary.entries
+        }
+        return pd.DataFrame.from_dict(rows, orient="index")
+
+    @property
+    def remarks(self) -> tuple[str, ...]:
+        """Skipped parts of the files, and suspicious values in the columns."""
+        return collect_remarks(self.check)
+
+    @property
+    def scenario(self) -> str:
+        """A starter scenario that trains on a table; empty if there is no label to learn."""
+        return self.check.first_scenario or ""
+
+    def parts(self) -> Iterator[Part]:
+        """Yield what ``tclearn data check`` prints."""
+        return check_parts(self.check)
+
+
+def check_data_source(
+    data: "DataFrame | str | Path", roles: Mapping[str, str | None] = MappingProxyType({})
+) -> DataCheck:
+    """Check a frame, a data file, or the data of a scenario.
+
+    Args:
+        roles: The columns `label`, `site` and `patient` of a table, if known.
+
+    Raises:
+        DataError: The data cannot be read.
+        ScenarioError: The scenario is invalid, or there is no such column.
+    """
+    named_roles = {role: name for role, name in roles.items() if name is not None}
+    if not isinstance(data, str | Path):
+        from tclearn.simulation.runs.writing.dataframe_input import check_frame
+
+        return check_frame(data, named_roles)
+    name = str(data)
+    settings = [f"data.{role}={json.dumps(column)}" for role, column in named_roles.items()]
+    return (
+        inspect_data_file(name, settings)
+        if is_data_file(name)
+        else inspect_scenario_data(load(name, settings))
+    )
+
+
+def check_parts(check: DataCheck) -> Iterator[Part]:
+    """Yield a data dictionary as lines and tables."""
+    yield describe_dataset(check.dataset)
+    if (rows := _row_counts(check)).used < rows.read:
+        yield f"rows: {rows.describe()}"
+    if check.dictionary.events is not None:
+        yield _describe_events(check.dictionary.events)
+    for grid in _grids(check):
+        yield from ("", align_grid(grid))
+    if remarks := collect_remarks(check):
+        yield from ("", *(f"- {remark}" for remark in remarks))
+    if check.first_scenario:
+        yield from ("", *check.first_step.splitlines(), "")
+        yield Verbatim(f"{check.first_scenario.rstrip()}\n")
+    elif check.first_scenario is not None:
+        yield from ("", check.obstacle)
+
+
+def _describe_events(counts: "EventCounts") -> str:
+    """Say how many rows are events and how many are censored, and by which values."""
+    events = plural(sum(counts.events.values()), "event")
+    line = f"{events}, {sum(counts.censored.values())} censored"
+    meanings = [
+        f"{format_names([*values])} as {meaning}"
+        for meaning, values in (("the event", counts.events), ("censored", counts.censored))
+        if values
+    ]
+    return f"{line}; in {counts.column!r}, read {' and '.join(meanings)}"
+
+
+def _row_counts(check: DataCheck) -> RowCounts:
+    return check.rows or check.dataset.row_counts
+
+
+def align_grid(grid: Grid) -> Table:
+    """Shorten long cells, and right-align columns of integers."""
+    whole = [all(map(str.isdecimal, cells)) for cells in zip(*grid.rows, strict=True)]
+    rows = [
+        [Span(sanitise_input(cell), number=whole[at]) for at, cell in enumerate(row)]
+        for row in grid.rows
+    ]
+    return Table(list(map(sanitise_input, grid.head)), rows)
+
+
+def as_json(check: DataCheck) -> dict[str, Any]:
+    """Return a data dictionary as one JSON object."""
+    dataset = check.dataset
+    sites = {
+        site: asdict(summarise_set(dataset, rows)) | {"columns": missing_by_column(dataset, rows)}
+        for site, rows in rows_by_site(dataset).items()
+    }
+    first = {} if check.first_scenario is None else {"scenario": check.first_scenario}
+    events = check.dictionary.events
+    return {
+        **figures(dataset),
+        "row_counts": asdict(_row_counts(check)),
+        "sites": sites,
+        **image_figures(dataset, check.preparation),
+        "hospitals": dict(check.hospitals),
+        "columns": [asdict(entry) for entry in check.dictionary.entries],
+        "remarks": list(check.dictionary.remarks),
+        **({} if events is None else {"events": events._asdict()}),
+        **first,
+    }
+
+
+def figures(dataset: Dataset) -> dict[str, Any]:
+    """Return the key figures of a data set."""
+    return {
+        "data": dataset.name,
+        "rows": len(dataset),
+        "features": len(dataset.feature_names),
+        "classes": list(dataset.class_names),
+        "patients_known": dataset.patients is not None,
+        "repeated_rows": repeat_count(dataset),
+    }
+
+
+def describe_dataset(dataset: Dataset) -> str:
+    """Describe a data set in one sentence."""
+    has_patients = dataset.patients is not None
+    whose = "" if has_patients else "; no patient ids, so each row counts as a patient"
+    repeats = repeat_count(dataset)
+    again = f", {repeats} of them duplicates (kept in the same set)" if repeats else ""
+    columns = f"{len(dataset.feature_names)} features"
+    if dataset.image_shape:
+        channels, *sides = dataset.image_shape
+        columns = describe_sides(sides)
+        columns += f" with {channels} channels" * (channels > 1)
+        if dataset.has_masks:
+            columns += f", masks of {format_names(dataset.target_names)}"
+    return f"{dataset.name}: {len(dataset)} rows{again}, {columns}{whose}"
+
+
+def rows_by_site(dataset: Dataset) -> Mapping[str, Any]:
+    """Return the rows of each site, and all rows."""
+    everything = np.arange(len(dataset))
+    if dataset.sites is None:
+        return {ALL_ROWS: everything}
+    sites = {
+        site: np.flatnonzero(dataset.sites == number)
+        for number, site in enumerate(dataset.site_names)
+    }
+    return sites | {ALL_ROWS: everything}
+
+
+def counts(dataset: Dataset, what: str, summaries: Mapping[str, SetSummary]) -> Grid:
+    """Tabulate the counts of rows, patients, classes and missing values in each set."""
+    counted = ("rows",) if dataset.patients is None else ("rows", "patients")
+    rows = [
+        (
+            key,
+            *map(str, (*(each.rows, each.patients)[: len(counted)], *each.classes, each.missing)),
+        )
+        for key, each in summaries.items()
+    ]
+    return Grid((what, *counted, *dataset.class_names, "missing"), rows)
+
+
+def collect_remarks(check: DataCheck) -> tuple[str, ...]:
+    """Return the remarks on skipped parts and suspicious values."""
+    odd = (
+        f"{entry.name}: {remark}" for entry in check.dictionary.entries for remark in entry.remarks
+    )
+    return (*check.dictionary.remarks, *odd)
+
+
+def _grids(check: DataCheck) -> Iterator[Grid]:
+    """Yield the tables: the sites, the columns, the columns by site."""
+    dataset = check.dataset
+    summaries = {site: summarise_set(dataset, rows) for site, rows in rows_by_site(dataset).items()}
+    grid = counts(dataset, "site", summaries)
+    if any(site != hospital for site, hospital in check.hospitals.items()):
+        rows = [(site, check.hospitals.get(site, ""), *rest) for site, *rest in grid.rows]
+        grid = Grid((grid.head[0], "hospital", *grid.head[1:]), rows)
+    yield grid
+    yield from (Grid(*each) for each in image_grids(dataset, check.preparation))
+    entries = check.dictionary.entries[:COLUMNS_MAX]
+    rows = [(each.name, each.role, each.kind, _values(each), _gaps(each)) for each in entries]
+    if more := len(check.dictionary.entries) - len(entries):
+        rows.append((f"and {more} more", "", "", "", ""))
+    yield Grid(("column", "role", "kind", "values", "missing"), rows)
+    features = [entry for entry in entries if entry.role == "feature" and entry.sites]
+    if features and len(features[0].sites) <= SITES_MAX:
+        yield Grid(
+            ("median or mode", *features[0].sites),
+            [(each.name, *map(_middle, each.sites.values())) for each in features],
+        )
+
+
+def _values(entry: ColumnSummary) -> str:
+    """Summarise the values of a column."""
+    values = entry.values
+    if entry.kind == "dates" and values.least is not None and values.most is not None:
+        return f"{format_day(values.least)} to {format_day(values.most)}"
+    if values.median is not None:
+        return f"{values.least:g} to {values.most:g}, median {values.median:g}"
+    if not values.names:
+        return f"{entry.distinct} different"
+    names = [f"{name} ({count})" for name, count in values.names.items()]
+    more = f", and {entry.distinct - NAMES_MAX} more" if len(names) > NAMES_MAX else ""
+    return ", ".join(names[:NAMES_MAX]) + more
+
+
+def _middle(values: ValueSummary) -> str:
+    """Describe the typical value at a site, and the number of missing ones."""
+    middle = next(iter(values.names), "-") if values.median is None else f"{values.median:g}"
+    return f"{middle} ({values.gaps} missing)" if values.gaps else middle
+
+
+def _gaps(entry: ColumnSummary) -> str:
+    """Describe the number of missing values, and their markers."""
+    if not entry.gap_words:
+        return str(entry.values.gaps)
+    words = [f"{repr(word) if word else 'empty'}" for word in entry.gap_words]
+    return f"{entry.values.gaps} ({', '.join(words[:NAMES_MAX])})"

@@ -1,0 +1,1 @@
+"""A page as a value and as one HTML file, with its scripts and styles."""

@@ -1,0 +1,142 @@
+"""A page as a value: a headline first, then sections of charts, tables and diagrams."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final, Literal, TypeAlias
+
+from tclearn.formatting.parts import Table
+
+from ..chain.branches import ChainTree
+from ..charts.chart import Chart
+from ..sequence.diagram import Diagram, Diagrams
+from .gallery import Gallery
+from .trust_player import TrustPart
+
+STATED: Final = "stated by the run"
+"""The mark of values that the audit of a page has not checked."""
+
+
+def mark_stated(words: str) -> str:
+    """Mark a text as stated by the run, which means that the page's audit has not checked it."""
+    return f"{words} ({STATED})"
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """The headline of a page."""
+
+    state: Literal["good", "bad", "unsure", "warning", "none"]
+    """The kind of headline: as expected, unexpected, undecided, a warning, or none at all."""
+    words: str
+    """The headline in a few words."""
+    reason: str
+    """One sentence that explains the headline."""
+
+
+@dataclass(frozen=True, slots=True)
+class Absent:
+    """A placeholder for a missing part, with the reason."""
+
+    what: str
+    """The name of the missing part."""
+    why: str
+    """The reason why the part is missing, and a remedy."""
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """Charts that differ in the values of some axes; the reader selects one."""
+
+    key: str
+    """The anchor of the selector in the page."""
+    axes: tuple[tuple[str, tuple[str, ...]], ...]
+    """Each selectable axis, with its values."""
+    charts: tuple[tuple[tuple[str, ...], Chart], ...]
+    """Each combination of the axes' values, with its chart."""
+
+
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """Lines of a file, for the reader to copy."""
+
+    title: str
+    about: str
+    """The sentence between the title and the lines."""
+    text: str
+
+
+Part: TypeAlias = (
+    Listing | Chart | Table | Absent | Choice | Diagrams | TrustPart | ChainTree | Gallery
+)
+
+
+@dataclass(frozen=True, slots=True)
+class PageSection:
+    """A part of the page with an entry in the navigation."""
+
+    key: str
+    """The anchor of the section in the page."""
+    title: str
+    words: str
+    """The paragraph that introduces the section."""
+    parts: tuple[Part, ...]
+    command: str = ""
+    """The command that repeats or extends the section's results."""
+    is_stated: bool = False
+    """Whether the section has values that no ledger holds, and is marked as stated by the run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """The content of a report, from which `document.render` makes an HTML page."""
+
+    kicker: str
+    """The kind of report, shown above its title."""
+    title: str
+    """The main heading, which names the subject of the report."""
+    story: str
+    """A summary of up to three sentences."""
+    description: str
+    """The paragraph under the summary, such as the description of the scenario or study."""
+    verdict: Verdict | None
+    """The headline with the result; None for a page that judges nothing."""
+    facts: tuple[tuple[str, str], ...]
+    """The key facts, as names and values."""
+    sections: tuple[PageSection, ...]
+    """The sections below the first screen, in order."""
+    repeat: tuple[tuple[str, str], ...]
+    """The commands, digests and versions that reproduce the results, each with its label."""
+    picture: ChainTree | Chart | Choice | Table | None = None
+    """The figure or table of the first screen."""
+    extra_charts: tuple[Chart, ...] = ()
+    """Charts that are written as files with the page's own, although it need not show them."""
+
+
+def collect_diagrams(page: Page) -> tuple[Diagram, ...]:
+    """The notable sequence diagrams of a page."""
+    parts = (part for each in page.sections for part in each.parts if isinstance(part, Diagrams))
+    return tuple(each for part in parts for each in part.diagrams if each.notable)
+
+
+def collect_charts(page: Page) -> tuple[Chart, ...]:
+    """Every chart of a page, in order."""
+    return unfold_charts((page.picture, *(part for each in page.sections for part in each.parts)))
+
+
+def collect_figures(page: Page) -> tuple[Chart | Diagram, ...]:
+    """Everything that ``--figures`` writes of a page; a figure's key names its file."""
+    shown = collect_charts(page)
+    keys = {chart.key for chart in shown}
+    extra = (chart for chart in page.extra_charts if chart.key not in keys)
+    return (*shown, *extra, *collect_diagrams(page))
+
+
+def unfold_charts(parts: Iterable[Part | None]) -> tuple[Chart, ...]:
+    """The charts among some parts, with all those of each choice."""
+    charts: list[Chart] = []
+    for part in parts:
+        if isinstance(part, Choice):
+            charts += [chart for _, chart in part.charts]
+        elif isinstance(part, Chart):
+            charts.append(part)
+    return tuple(charts)

@@ -1,0 +1,1 @@
+"""The report of a run: its summary, its sections and its advice."""

@@ -1,0 +1,150 @@
+"""A run as its page reads it: what the ledger holds replaces the copies in summary and tables.
+
+The page's audit covers the ledger, and anybody can edit the copies.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import pandas as pd
+
+from tclearn.ledger.audit.target import LEDGER_FOLDER
+from tclearn.ledger.format.block import Block, RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.collection import CollectionCandidate
+from tclearn.ledger.state import ChainState
+from tclearn.ledger.storage.folder_names import find_folder
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.stored.walk import ChainStep, walk
+from tclearn.simulation.runs.summary import Summary
+from tclearn.simulation.runs.summary_parts.norm_proofs import read_norm_bound
+
+from ..chain.blocks import ReplicaBlocks, read_blocks
+
+_Row = Mapping[str, Any]
+
+
+class LedgerBackedRun(RunResult):
+    """The results of a run with a single chain, taken from its ledger where that holds them."""
+
+    def __init__(self, run: RunResult, replica: ReplicaBlocks) -> None:
+        facts = run.facts
+        self._blocks: list[Block] = []
+        end = None
+        for step in walk(run.path / LEDGER_FOLDER / _choose_correct(run, replica)):
+            if isinstance(step, ChainStep):
+                self._blocks.append(step.block)
+                end = step.after
+        if end is not None:
+            facts = _correct_summary(facts, self._blocks, end)
+        super().__init__(run.path, run.summary, facts, run.scenario)
+
+    def _read_table(self, name: str) -> pd.DataFrame:
+        table = super()._read_table(name)
+        blocks = self._blocks[1:]
+        if name == "rounds":
+            return _overwrite(table, ["height"], [_round_row(each) for each in blocks])
+        if name == "verdicts":
+            return _overwrite(table, ["slot", "hospital"], [*_verdict_rows(blocks)])
+        if name == "updates":
+            return _overwrite(table, ["slot", "hospital"], [*_update_rows(blocks)])
+        return table
+
+
+def _choose_correct(run: RunResult, reference: ReplicaBlocks) -> str:
+    """The folder of a correct hospital's replica with the blocks of the reference, if one exists.
+
+    The seals of a faulty hospital may hold verdicts that it never sent.
+    """
+    faulty = faulty_hospitals(run.scenario.faults)
+    correct = (each for each in run.scenario.hospitals if each not in faulty)
+    folders = [find_folder(run.path / LEDGER_FOLDER, each) for each in correct]
+    if any(folder.name == reference.name for folder in folders):
+        return reference.name
+    hashes = [each.core_hash for each in reference.blocks]
+    for folder in folders:
+        if [each.core_hash for each in read_blocks(folder)] == hashes:
+            return folder.name
+    return reference.name
+
+
+def _correct_summary(facts: Summary, blocks: Sequence[Block], end: ChainState) -> Summary:
+    facts = replace(
+        facts, chain_id=end.chain_id.hex(), chain_head=end.head.hex(), environment=end.environment
+    )
+    final = blocks[end.models[-1].height].core.body
+    if facts.global_score is not None and isinstance(final, ModelCandidate):
+        facts = replace(facts, global_score=replace(facts.global_score, final=final.global_score))
+    bound = None if end.genesis.norm is None else read_norm_bound(end.genesis.norm)
+    if facts.proofs is not None and bound is not None:
+        facts = replace(facts, proofs=replace(facts.proofs, norm_bound=bound))
+    if facts.selection is not None:
+        rows = [row for row in _update_rows(blocks) if row["fate"] != "left-out"]
+        ranked = Counter(row["hospital"] for row in rows)
+        outranked = Counter(row["hospital"] for row in rows if row["fate"] == "outranked")
+        selection = replace(
+            facts.selection,
+            ranked=dict(ranked),
+            outranked={each: outranked[each] for each in ranked},
+        )
+        facts = replace(facts, selection=selection)
+    return facts
+
+
+def _overwrite(table: pd.DataFrame, key: Sequence[str], rows: Sequence[_Row]) -> pd.DataFrame:
+    """Replace cells of a table by those of the rows with the same key."""
+    by_key = {tuple(row[name] for name in key): row for row in rows}
+    matches = [by_key.get(each, {}) for each in table[list(key)].itertuples(index=False, name=None)]
+    columns = {}
+    for name in rows[0] if rows else ():
+        cells = [row.get(name, stated) for row, stated in zip(matches, table[name], strict=True)]
+        may_have_gaps = name.endswith("_score")
+        columns[name] = pd.Series(cells, dtype="Int64" if may_have_gaps else table[name].dtype)
+    return table.assign(**columns)
+
+
+def _round_row(block: Block) -> _Row:
+    core, verdicts = block.core, block.seal.verdicts
+    reasons = Counter(each.reason for each in verdicts if not each.accept)
+    return {
+        "height": core.height,
+        "type": core.type.value,
+        "proposer": core.proposer or "",
+        "global_score": core.body.global_score if isinstance(core.body, ModelCandidate) else None,
+        "accept_count": len(verdicts) - reasons.total(),
+        "reject_count": reasons.total(),
+        "reject_reasons": " ".join(f"{each}:{reasons[each]}" for each in sorted(reasons)),
+        "voter_count": len(block.seal.votes),
+    }
+
+
+def _verdict_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
+    """Yield a row for each verdict in the blocks' seals, which lack those that arrived late."""
+    for block in blocks:
+        for verdict in block.seal.verdicts if block.core.body is not None else ():
+            scores = dict(verdict.scores)
+            yield {
+                "slot": block.core.slot,
+                "hospital": verdict.node,
+                "accept": verdict.accept,
+                "reason": verdict.reason,
+                "global_score": scores.get("global"),
+                "local_score": scores.get("local"),
+            }
+
+
+def _update_rows(blocks: Sequence[Block]) -> Iterator[_Row]:
+    collected_at = 0  # masked updates are submitted in the slot of their collection
+    for core in (each.core for each in blocks):
+        if isinstance(core.body, CollectionCandidate):
+            collected_at = core.slot
+        if isinstance(core.body, ModelCandidate):
+            slot = core.slot if core.body.collection is None else collected_at
+            decision = "accepted" if core.type is RecordType.ACCEPTED else "rejected"
+            fates = {entry.author: decision for entry in core.body.entries}
+            fates |= dict.fromkeys(core.body.refused, "left-out")
+            fates |= dict.fromkeys(core.body.outranked, "outranked")
+            yield from ({"slot": slot, "hospital": each, "fate": fates[each]} for each in fates)

@@ -1,0 +1,182 @@
+"""The chart that fits a task, from the final model's predictions on T."""
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tclearn.fl.tasks.ranking import mean_auroc
+from tclearn.formatting.humanize import percent, percent_of_one
+from tclearn.formatting.parts import Role
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.performance import PREDICTIONS_FILE
+
+from ..charts.chart import ChartAxis, Line, LineChart
+from ..charts.palette import SERIES, series
+from ..page.parts import Absent, Choice, Part
+from .curves import ROWS_MIN, Numbers, choose_times, group_by_rank, kaplan_meier_points, roc_points
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+TARGETS_MAX: Final = 4
+"""The most targets of a regression that get a chart."""
+_RISKS: Final[Mapping[int, Mapping[str, Role]]] = {
+    1: {"all patients": "global"},
+    2: {"low risk": "series-1", "high risk": "series-5"},
+    3: {"low risk": "series-1", "middle risk": "series-2", "high risk": "series-5"},
+}
+"""The names and colours of the risk groups in a survival chart, by the number of groups."""
+_POOLED: Final = f"To show no single patient, each step covers at least {ROWS_MIN} rows."
+_TOO_FEW: Final = "T has too few rows of each outcome for a curve that shows no single patient"
+
+
+def prediction_parts(run: RunResult) -> Iterator[Part]:
+    """The chart of the run's task, if it has one.
+
+    Raises:
+        ReportError: The table of predictions is missing or damaged.
+    """
+    draw = _CHARTS.get(run.scenario.task)
+    if draw is None or run.facts.performance is None:
+        return
+    table = run.predictions
+    numbers = table.select_dtypes("float64")
+    if np.isfinite(numbers.to_numpy()).all():
+        yield from draw(table)
+    else:
+        yield Absent("The curve on T", "some predictions are no finite numbers")
+
+
+def _read_columns(table: "pd.DataFrame", prefix: str) -> dict[str, Numbers]:
+    """The columns ``prefix_NAME`` by name; a single one may have no name."""
+    return {
+        column.partition("_")[2]: table[column].to_numpy(np.float64)
+        for column in table.columns
+        if column.partition("_")[0] == prefix
+    }
+
+
+def _pair_targets(table: "pd.DataFrame") -> dict[str, tuple[Numbers, Numbers]]:
+    """The truth and the prediction of each target."""
+    truths, predictions = _read_columns(table, "true"), _read_columns(table, "prediction")
+    if truths.keys() != predictions.keys():
+        raise ReportError(f"{PREDICTIONS_FILE} is damaged: a target lacks one of its columns")
+    return {name: (truths[name], predictions[name]) for name in truths}
+
+
+def _chart_classes(table: "pd.DataFrame") -> Iterator[Part]:
+    chances = list(_read_columns(table, "probability").items())
+    if chances and "label" in table:
+        labels = table["label"].to_numpy()
+        shown = chances[1:] if len(chances) == 2 else chances
+        yield _chart_roc({name: (labels == name, each) for name, each in shown})
+
+
+def _chart_labels(table: "pd.DataFrame") -> Iterator[Part]:
+    if pairs := _pair_targets(table):
+        yield _chart_roc({name: (truth > 0, chance) for name, (truth, chance) in pairs.items()})
+
+
+def _chart_roc(outcomes: Mapping[str, tuple[NDArray[np.bool_], Numbers]]) -> Part:
+    """Draw a ROC curve for each of the most frequent outcomes, against all other rows."""
+    lines: list[Line] = []
+    for name in sorted(outcomes, key=lambda name: -int(outcomes[name][0].sum())):
+        positive, scores = outcomes[name]
+        if len(lines) < len(SERIES) and (points := roc_points(scores, positive)):
+            area = percent(mean_auroc(scores[:, None], positive[:, None]))
+            entry = f"{name or 'positive'}: {area}" if len(outcomes) > 1 else name or "positive"
+            x, y = zip(*points, strict=True)
+            lines.append(Line(entry, x, y, series(len(lines)), "line"))
+    if not lines:
+        return Absent("The ROC curve", _TOO_FEW)
+    about = f"The final model. {_POOLED}"
+    if len(outcomes) > 1:
+        about += " The legend has the exact AUROC of each outcome against the rest."
+    if len(lines) < len(outcomes):
+        about += f" Of {len(outcomes)} outcomes, the rarest are omitted."
+    return LineChart(
+        "roc",
+        "ROC curve on T",
+        about,
+        ChartAxis("false positive rate (1 - specificity)", 0, 1, percent=True),
+        ChartAxis("true positive rate (sensitivity)", 0, 1, percent=True),
+        (*lines, Line("chance", (0, 1), (0, 1), "neutral", "theory")),
+    )
+
+
+def _chart_survival(table: "pd.DataFrame") -> Iterator[Part]:
+    truths, predictions = _read_columns(table, "true"), _read_columns(table, "prediction")
+    if (len(truths), len(predictions)) != (2, 1):
+        raise ReportError(f"{PREDICTIONS_FILE} is damaged: expected a time, an event and a risk")
+    ((unit, times), (_, events)), (risks,) = truths.items(), predictions.values()
+    groups, grid = group_by_rank(risks, len(_RISKS), 4 * ROWS_MIN), choose_times(times)
+    lines = []
+    for rows, (name, role) in zip(groups, _RISKS.get(len(groups), {}).items(), strict=True):
+        x, y = zip(*kaplan_meier_points(times[rows], events[rows] > 0, grid), strict=True)
+        notes = tuple(f"{name}: {percent_of_one(s, 0)} at {t:g}" for t, s in zip(x, y, strict=True))
+        lines.append(Line(name, x, y, role, notes=notes, size=0.5))
+    if all(len(each.x) == 1 for each in lines):
+        yield Absent("The Kaplan-Meier curves", _TOO_FEW)
+        return
+    yield LineChart(
+        "kaplan-meier",
+        "Kaplan-Meier curves on T",
+        f"Groups of about equal size by predicted risk, estimated at round times. {_POOLED}",
+        ChartAxis("time" if unit.isdigit() else unit, low=0),
+        ChartAxis("without an event", 0, 1, percent=True),
+        tuple(lines),
+    )
+
+
+def _chart_regression(table: "pd.DataFrame") -> Iterator[Part]:
+    pairs = list(_pair_targets(table).items())
+    if len(table) < ROWS_MIN:
+        yield Absent("The calibration", _TOO_FEW)
+        return
+    charts = tuple(
+        ((name,), _chart_calibration(f"calibration-{number}", name or "value", *columns))
+        for number, (name, columns) in enumerate(pairs[:TARGETS_MAX], 1)
+    )
+    if len(charts) > 1:
+        yield Choice("calibration", (("target", tuple(name for (name,), _ in charts)),), charts)
+    else:
+        yield from (chart for _, chart in charts)
+    if len(pairs) > TARGETS_MAX:
+        yield Absent(f"{len(pairs) - TARGETS_MAX} more targets", f"see {PREDICTIONS_FILE}")
+
+
+def _chart_calibration(key: str, name: str, truth: Numbers, predicted: Numbers) -> LineChart:
+    groups = group_by_rank(predicted, 10)
+    x = tuple(float(predicted[rows].mean()) for rows in groups)
+    y = tuple(float(truth[rows].mean()) for rows in groups)
+    spreads = [float(truth[rows].std()) for rows in groups]
+    means = Line(
+        "mean of a group",
+        x,
+        y,
+        "global",
+        "points",
+        low=tuple(mean - spread for mean, spread in zip(y, spreads, strict=True)),
+        high=tuple(mean + spread for mean, spread in zip(y, spreads, strict=True)),
+        notes=tuple(f"predicted {a:.4g}, observed {b:.4g}" for a, b in zip(x, y, strict=True)),
+    )
+    return LineChart(
+        key,
+        "Observed against predicted on T",
+        f"Groups of {ROWS_MIN} rows or more by prediction; bars are one standard deviation.",
+        ChartAxis(f"predicted {name}"),
+        ChartAxis(f"observed {name}"),
+        (means, Line("equal", (x[0], x[-1]), (x[0], x[-1]), "neutral", "theory")),
+    )
+
+
+_CHARTS: Final[Mapping[str, Callable[["pd.DataFrame"], Iterator[Part]]]] = {
+    "classification": _chart_classes,
+    "multi-label": _chart_labels,
+    "survival": _chart_survival,
+    "regression": _chart_regression,
+}
+"""The function that charts the predictions of each task; a segmentation has only its scores."""

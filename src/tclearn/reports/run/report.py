@@ -1,0 +1,333 @@
+"""The report of a run, as charts, tables and text."""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Literal
+
+from tclearn.analysis.run_measurements import RunMeasurements, measure
+from tclearn.config.errors import SimulationError
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.errors import CryptoError
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Role, Span, Table
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
+from tclearn.ledger.errors import LedgerError
+from tclearn.simulation.adversaries import expand_faults
+from tclearn.simulation.engine.findings import Ending
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.reading.scenario_check import (
+    check_committed,
+)
+from tclearn.simulation.runs.summary import FAILED, RUNNING
+from tclearn.simulation.runs.summary_text import measurement_rows as measurements
+from tclearn.simulation.runs.summary_text import secrecy_limit
+
+from ..audit.part import audit_section
+from ..audit.report import MEANINGS
+from ..chain.blocks import read_replica
+from ..chain.branches import read_tree
+from ..chain.ledger_part import ledger_section
+from ..page.parts import STATED, Absent, Page, PageSection, Part, Verdict, mark_stated
+from ..run_charts import judgement_charts, learning_charts, traffic_charts
+from ..sequence.slots import link_slots, sequence_section
+from .accounts_part import hospital_tables
+from .learning_table import learning_table
+from .ledger_values import LedgerBackedRun
+from .prediction_charts import prediction_parts
+from .records_part import records_section
+from .score_charts import score_charts, score_table
+from .screening_part import screening_section
+from .security_charts import security_parts
+from .selection_chart import selection_charts
+from .setup_part import faults_table
+from .summary import summarise_run, write_headline
+from .trust_chart import trust_chart
+
+_STATES: dict[Judgement, Literal["good", "bad", "unsure"]] = {
+    Judgement.VALID: "good",
+    Judgement.INVALID: "bad",
+}
+_CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
+"""The sections that show only the ledger and the committed scenario.
+
+All other sections are marked as stated by the run.
+"""
+_SCOPE = (
+    f"The audit covers the ledger. What is marked '{STATED}' comes from other files, and was not "
+    "checked; an audit at level L5 checks the results that it can repeat."
+)
+MARKS: dict[str, tuple[str, Role]] = {
+    "held": ("✓ held", "accepted"),
+    "violated": ("✕ violated", "rejected"),
+    "undecided": ("? undecided", "undecided"),
+}
+"""The text and the colour of each status of an invariant."""
+
+
+def run_page(
+    run: RunResult, asked: Sequence[int] = (), progress: Callable[[str], None] = lambda _: None
+) -> Page:
+    """Lay out the report of a run. It includes the messages of the `asked` slots.
+
+    Raises:
+        ReportError: A file of the run is damaged, or there is no such slot.
+    """
+    scenario = run.scenario
+    progress("reading the ledger")
+    replica = read_replica(run.path)
+    check_committed(run.path, scenario)  # the page draws faults and trust from it
+    progress("auditing the ledgers")
+    measured, security = _measure_security(run)
+    audit = None if measured is None else measured.audit
+    charged = [] if audit is None else list_proven_faults(audit.findings, audit.recorded)
+    tree = None if replica is None else read_tree(run.path, replica, audit)
+    if replica is not None and tree is not None and not tree.forked:
+        run = LedgerBackedRun(run, replica)
+    progress("reading the trace")
+    messages = sequence_section(run, tree, asked)
+    sections = (
+        ledger_section(run.path, link_slots(tree, messages)),
+        messages,
+        _results(run, charged),
+        _setup(run),
+        *records_section(run),
+        *_outcome(run),
+        *screening_section(run),
+        *([] if audit is None else [audit_section(run.path, audit)]),
+        PageSection(
+            "cost",
+            "Time and traffic",
+            "Time is simulated from a cost profile. Messages have their real sizes; the "
+            "overhead of transport encryption is computed from its format."
+            + _describe_resumption(run),
+            tuple(
+                _build_available_parts("Latency, messages and costs", lambda: traffic_charts(run))
+            ),
+        ),
+        PageSection(
+            "trust",
+            "Trust",
+            "Each hospital declares a quorum set: the hospitals whose votes it needs before "
+            "it decides a value.",
+            (trust_chart(scenario, _faults(scenario), replica, charged),),
+        ),
+        PageSection(
+            "security",
+            "Measures and principles",
+            "Computed from this run and its audit. They describe this run and prove nothing.",
+            security,
+        ),
+    )
+    description = scenario.description and mark_stated(scenario.description)
+    return Page(
+        "tclearn · report of a run",
+        scenario.name,
+        write_headline(run, tree, audit),
+        " ".join(filter(None, (description, secrecy_limit(scenario)))),
+        _verdict(_read_verdict(run), audit),
+        (),
+        tuple(replace(each, is_stated=each.key not in _CHECKED_SECTIONS) for each in sections),
+        tuple(_repeat(run)),
+        tree,
+    )
+
+
+def _describe_resumption(run: RunResult) -> str:
+    if not run.facts.resumed_at:
+        return ""
+    height = run.facts.resumed_at[-1]
+    return f" The run was resumed, so traffic and computing time count from height {height} on."
+
+
+def _setup(run: RunResult) -> PageSection:
+    """Build the section on a run's scenario and its faults."""
+    scenario = run.scenario
+    faults = (
+        faults_table(scenario) if scenario.faults else Absent("Faults", "the scenario has none")
+    )
+    protocol = f"'{scenario.protocol.name}' ({_rule(scenario)})"
+    words = (
+        f"{plural(len(scenario.hospitals), 'hospital')} train for "
+        f"{plural(scenario.rounds, 'round')} with the scheme '{scenario.training.scheme}', and "
+        f"agree by the protocol {protocol}. {mark_stated('To repeat the run')}:"
+    )
+    return PageSection("scenario", "Scenario", words, (faults,), run.facts.repeat or "")
+
+
+def _outcome(run: RunResult) -> Iterator[PageSection]:
+    """Yield the sections on a run's learning, validation and invariants."""
+    yield PageSection(
+        "learning",
+        "Learning",
+        "Each round's candidate is scored on G, which all hospitals know, and the final model on "
+        "the test set T, which none sees.",
+        (
+            learning_table(run),
+            *hospital_tables(run),
+            *_build_available_parts("Score and loss per round", lambda: learning_charts(run)),
+            *_build_available_parts("The scores on T", lambda: score_charts(run)),
+            *_build_available_parts("The curve on T", lambda: prediction_parts(run)),
+            *_build_available_parts("The scores by site", lambda: score_table(run)),
+        ),
+    )
+    yield PageSection(
+        "judgement",
+        "Validation",
+        "Each hospital scores each candidate model on the shared set G and on its own patients "
+        "(L), and signs its verdict: accept or reject.",
+        (
+            *_build_available_parts("Whose updates were left out", lambda: selection_charts(run)),
+            *_build_available_parts("Scores and votes", lambda: judgement_charts(run)),
+        ),
+    )
+    yield PageSection(
+        "invariants",
+        "Invariants",
+        "The simulator checks these properties from outside the hospitals. The author of the "
+        "scenario states which are expected to hold.",
+        (_invariants(run),),
+    )
+
+
+def _results(run: RunResult, charged: Sequence[ProvenFault]) -> PageSection:
+    about = (
+        "T holds test patients that no hospital trains or validates on. Baselines are trained "
+        "without the coalition: on G alone, by each hospital alone or with G (the mean is shown), "
+        "and on the pooled patients of all hospitals."
+    )
+    if run.facts.guide is not None:
+        about += " All but a hospital alone also train on the root set, as the guide does."
+    table = Table(("measure", "result"), tuple(_run_facts(run, charged)), key="facts", about=about)
+    return PageSection("results", "Results", summarise_run(run, charged), (table,))
+
+
+def _build_available_parts(what: str, make: Callable[[], Iterator[Part]]) -> list[Part]:
+    """Collect the parts that `make` yields; if it fails, end with a placeholder that says why."""
+    parts: list[Part] = []
+    try:
+        for part in make():
+            parts.append(part)  # noqa: PERF402 (those before an error are kept)
+    except (ReportError, LedgerError, CryptoError, SimulationError) as error:
+        parts.append(Absent(what, str(error)))
+    return parts
+
+
+def _measure_security(run: RunResult) -> tuple[RunMeasurements | None, tuple[Part, ...]]:
+    """The measurements of a run, with its audit, and the parts that show them."""
+    try:
+        measured = measure(run)
+    except (ReportError, LedgerError, CryptoError, SimulationError) as error:
+        return None, (Absent("Measures of security", str(error)),)
+    return measured, tuple(security_parts(measured, run.scenario.validation.epsilon_local_ppm))
+
+
+def _verdict(stated: Verdict, audit: AuditReport | None) -> Verdict:
+    """Combine the audit's result and the run's own into a headline, in the worse one's colour."""
+    if audit is None:
+        return Verdict("unsure", f"Not audited · {stated.words}", stated.reason)
+    judgement = audit.judgement
+    state = _STATES.get(judgement, "unsure")
+    if stated.state == "bad" or (stated.state == "unsure" and state == "good"):
+        state = stated.state
+    names = sorted({name for each in audit.findings for name in each.culprits})
+    detail = plural(len(audit.findings), "finding") if audit.findings else MEANINGS[judgement]
+    detail += f", against {', '.join(names)}." if names else "." if audit.findings else ""
+    words = f"Audit: {judgement.value} · {stated.words}"
+    return Verdict(state, words, f"{detail} {_SCOPE} The run reports: {stated.reason}")
+
+
+def _read_verdict(run: RunResult) -> Verdict:
+    """Return the headline for the result that the run itself reports."""
+    if run.status == FAILED:
+        return Verdict("bad", "The run failed", run.facts.reason or "")
+    if run.status == RUNNING:
+        return Verdict(
+            "unsure",
+            "The run did not finish",
+            "The run is in progress or was killed. This page shows the data recorded so far.",
+        )
+    if run.status == Ending.INTERRUPTED:
+        return Verdict(
+            "unsure",
+            "The run was interrupted",
+            "A signal stopped the run early. This page shows the data recorded until then.",
+        )
+    verdicts, unexpected = run.facts.verdicts, run.facts.unexpected
+    warnings = [f"Warning: {each}." for each in run.facts.warnings or ()]
+    if unexpected:
+        words = (f"{name} {each.verdict} ({each.reason})" for name, each in unexpected.items())
+        return Verdict("bad", "Not as expected", " ".join((f"{'; '.join(words)}.", *warnings)))
+    if warnings:
+        return Verdict("unsure", "As expected, with a warning", " ".join(warnings))
+    broken = [name for name, each in verdicts.items() if each.verdict != "held"]
+    held = plural(len(verdicts) - len(broken), "invariant")
+    if not broken:
+        return Verdict("good", "As expected", f"All {held} held.")
+    others = f"{', '.join(broken)} did not, as the author of the scenario expects"
+    return Verdict("good", "As expected", f"{held} held; {others}.")
+
+
+def _invariants(run: RunResult) -> Part:
+    rows = []
+    for name, each in run.facts.verdicts.items():
+        words, role = MARKS.get(each.verdict, (each.verdict, None))
+        rows.append(
+            (
+                name,
+                Span(words, role),
+                Span(each.expected, None if each.as_expected else "rejected"),
+                each.reason,
+            )
+        )
+    if not rows:
+        return Absent("The invariants", f"the run is {run.status}: they are reported when it stops")
+    columns = ("invariant", "status", "expected", "why")
+    return Table(columns, tuple(rows), key="invariants")
+
+
+def _run_facts(run: RunResult, charged: Sequence[ProvenFault]) -> Iterator[tuple[str, str]]:
+    facts = run.facts
+    names = dict.fromkeys(str(each.node) for each in charged)
+    yield "proven faulty", ", ".join(names) or "nobody"
+    if facts.quarantined_honest:
+        yield "quarantined without evidence", ", ".join(facts.quarantined_honest)
+    yield from measurements(replace(facts, performance=None))  # which has charts of its own
+    if run.status in frozenset(Ending) and facts.reason:
+        yield "stopped", facts.reason
+
+
+def _rule(scenario: Scenario) -> str:
+    if scenario.protocol.name == "authority":
+        return "one hospital decides"
+    if scenario.protocol.quorum is not None:
+        return f"{scenario.protocol.quorum} hospitals decide"
+    return f"rule {scenario.protocol.rule}"
+
+
+def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
+    facts = run.facts
+    mark = str if isinstance(run, LedgerBackedRun) else mark_stated
+    for name, words in (
+        (mark_stated("repeat"), facts.repeat),
+        (mark_stated("started"), facts.started),
+        (mark("chain id"), facts.chain_id),
+        (mark("chain head"), facts.chain_head),
+        (mark_stated("trace digest"), facts.trace_digest),
+    ):
+        if words is not None:
+            yield name, words
+    if facts.environment is not None:
+        yield (
+            mark("versions"),
+            ", ".join(f"{name} {each}" for name, each in facts.environment.items()),
+        )
+
+
+def _faults(scenario: Scenario) -> Scenario:
+    """The scenario with its splits expanded into faults, if they can be planned."""
+    try:
+        return expand_faults(scenario)
+    except SimulationError:
+        return scenario

@@ -1,0 +1,157 @@
+"""The scores of the final model on T with their intervals, beside the baselines."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from tclearn.formatting.humanize import percent, plural
+from tclearn.formatting.parts import Role, Table
+from tclearn.simulation.runs.reading.results import RunResult
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDED_BASELINE_NAMES
+from tclearn.simulation.runs.summary_parts.performance import (
+    SCORES_FILE,
+    SiteScore,
+    describe_cut_off,
+    describe_score,
+    name_metric,
+)
+
+from ..charts.chart import BarChart, Bars, ChartAxis
+from ..page.parts import Absent, Part
+from .curves import ROWS_MIN
+
+SITES_MAX: Final = 12
+"""The most sites in the chart; the table has all."""
+_ALL: Final = "all of T"
+_BASELINES: Final[Mapping[str, Role]] = {
+    "pooled": "series-3",
+    "local_with_global": "series-2",
+    "local": "local",
+    "global": "neutral",
+}
+
+
+def score_charts(run: RunResult) -> Iterator[Part]:
+    """Yield a chart of all metrics on T, and one of the main metric by site.
+
+    Raises:
+        ReportError: The table of predictions is needed, and is missing or damaged.
+    """
+    performance, stated = run.facts.performance, run.facts.test_score or {}
+    if performance is None:  # of an earlier release, or of a dosing policy
+        if "coalition" in stated:
+            name = run.facts.test_score_name or "score"
+            score = SiteScore(
+                site=None,
+                metric=name,
+                row_count=None,
+                score=stated["coalition"],
+                interval=None,
+                baselines=stated,
+            )
+            yield _chart(run, "test-scores", "Score on T", name, {_ALL: score})
+        return
+    scores = _list_shown(run, performance.scores)
+    pooled = {name_metric(each.metric): each for each in scores if each.site is None}
+    if not pooled:
+        yield Absent("The scores on T", f"it has fewer than {ROWS_MIN} rows")
+        return
+    name, first = next(iter(pooled.items()))
+    sites = [each for each in scores if each.site is not None and each.metric == first.metric]
+    if len(pooled) > 1 or not sites:
+        title = "Dice on T, by label" if run.scenario.task == "segmentation" else "Scores on T"
+        yield _chart(run, "test-scores", title, "score", pooled)
+    if sites:
+        largest = sorted(sites, key=lambda each: -(each.row_count or 0))[:SITES_MAX]
+        by_site = {_ALL: first} | {str(each.site): each for each in largest}
+        which = "by site" if len(sites) <= SITES_MAX else f"at {SITES_MAX} of {len(sites)} sites"
+        yield _chart(run, "site-scores", f"Score on T, {which}", name, by_site)
+
+
+def score_table(run: RunResult) -> Iterator[Table]:
+    """Yield the table of every metric, on all of T and by site."""
+    stated = run.facts.performance.scores if run.facts.performance else ()
+    if not stated:
+        return
+    metrics = list(dict.fromkeys(each.metric for each in stated))
+    shown = {(each.site, each.metric): describe_score(each) for each in _list_shown(run, stated)}
+    rows = [
+        (_ALL if site is None else site, *(shown.get((site, each), "-") for each in metrics))
+        for site in dict.fromkeys(each.site for each in stated)
+    ]
+    about = "The final model's scores, with 95 % intervals where T has enough rows."
+    if run.facts.performance and (cut_off := run.facts.performance.cut_off) is not None:
+        about += f" The cut-off is the {describe_cut_off(cut_off)}."
+    if len(shown) < len(stated):
+        about += f" Scores of fewer than {ROWS_MIN} rows are only in {SCORES_FILE}."
+    columns = ("site", *map(name_metric, metrics))
+    if len(rows) == 1:  # a row for each metric fits a phone
+        columns, rows = ("metric", _ALL), list(zip(columns[1:], rows[0][1:], strict=True))
+    yield Table(columns, rows, key="site-scores", title="The coalition on T", about=about)
+
+
+def _list_shown(run: RunResult, scores: Sequence[SiteScore]) -> list[SiteScore]:
+    """Keep the scores that rest on at least `ROWS_MIN` rows.
+
+    A run with arrivals or withdrawals states no row counts, so its predictions are counted instead.
+    """
+    counts = Counter[str | None]()
+    if any(each.row_count is None for each in scores):
+        table = run.predictions
+        counts.update(table.get("site", ()))
+        counts[None] = len(table)
+    return [
+        each
+        for each in scores
+        if (counts[each.site] if each.row_count is None else each.row_count) >= ROWS_MIN
+    ]
+
+
+def _chart(
+    run: RunResult, key: str, title: str, unit: str, rows: Mapping[str, SiteScore]
+) -> BarChart:
+    scores = rows.values()
+    coalition = Bars(
+        "coalition",
+        tuple(_fraction(each.score) for each in scores),
+        "global",
+        tuple(map(_describe, rows, scores)),
+        tuple(_fraction(each.interval[0]) if each.interval else None for each in scores),
+        tuple(_fraction(each.interval[1]) if each.interval else None for each in scores),
+    )
+    names = BASELINE_NAMES if run.facts.guide is None else GUIDED_BASELINE_NAMES
+    baselines = [
+        Bars(
+            names[name],
+            tuple(_fraction(each.baselines.get(name)) for each in scores),
+            role,
+            tuple(f"{names[name]}: {percent(each.baselines.get(name))}" for each in scores),
+        )
+        for name, role in _BASELINES.items()
+        if any(name in each.baselines for each in scores)
+    ]
+    about = "The final model."
+    if any(each.interval for each in scores):
+        about += " Lines are its 95 % intervals."
+    if baselines:
+        about += " The baselines train without a coalition; those of hospitals are averaged."
+    return BarChart(
+        key,
+        title,
+        about,
+        ChartAxis(""),
+        ChartAxis(unit, percent=True),
+        tuple(rows),
+        (coalition, *baselines),
+        horizontal=True,
+        dots=True,
+    )
+
+
+def _describe(name: str, score: SiteScore) -> str:
+    rows = "" if score.row_count is None else f", {plural(score.row_count, 'row')}"
+    return f"{name}{rows}\ncoalition: {describe_score(score)}"
+
+
+def _fraction(score_ppm: int | None) -> float | None:
+    return None if score_ppm is None else score_ppm / 1_000_000

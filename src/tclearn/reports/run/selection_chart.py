@@ -1,0 +1,77 @@
+"""The grid that shows a hospital in which rounds selection left out its update."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from tclearn.simulation.runs.reading.results import RunResult
+
+from ..charts.chart import ChartAxis, HeatMap
+from ..charts.downsampling import PLACES_MAX, label_heights, split_into_groups
+from ..page.parts import Part
+
+POISON_MARK: Final = "✕"
+
+
+def selection_charts(run: RunResult) -> Iterator[Part]:
+    """Yield a heat map of whose updates were left out in which round, if the run has selection.
+
+    Raises:
+        ReportError: The table of updates is missing or damaged.
+    """
+    if run.scenario.selection is None:
+        return
+    table = run.updates
+    ranked: dict[tuple[str, int], Any] = {
+        (str(row.hospital), int(str(row.slot))): row
+        for row in table[table["fate"] != "left-out"].itertuples()
+    }
+    if not ranked:
+        return
+    columns = split_into_groups(sorted({slot for _, slot in ranked}), PLACES_MAX)
+    hospitals = run.scenario.instances
+    cells = [
+        [[ranked[each, slot] for slot in slots if (each, slot) in ranked] for slots in columns]
+        for each in hospitals
+    ]
+    grouped = f" A cell covers {len(columns[0])} rounds." if len(columns[0]) > 1 else ""
+    yield HeatMap(
+        key="selection",
+        title="Whose updates were left out",
+        about=(
+            "A bright cell is an update that G ranked last. That is no misconduct: some update is "
+            "last in every round. A cross marks a poisoned update. A gap is an update that was "
+            f"missing, or was refused before the ranking.{grouped}"
+        ),
+        x=ChartAxis("height"),
+        y=ChartAxis(""),
+        columns=tuple(str(slots[0]) for slots in columns),
+        rows=hospitals,
+        values=tuple(tuple(map(_share_left_out, row)) for row in cells),
+        unit=ChartAxis("left out", 0.0, 1.0, percent=True),
+        marks=tuple(tuple(map(_mark, row)) for row in cells),
+        notes=tuple(
+            tuple(_note(hospital, *cell) for cell in zip(columns, row, strict=True))
+            for hospital, row in zip(hospitals, cells, strict=True)
+        ),
+    )
+
+
+def _count_left_out(updates: Sequence[Any]) -> int:
+    return sum(each.fate == "outranked" for each in updates)
+
+
+def _share_left_out(updates: Sequence[Any]) -> float | None:
+    return _count_left_out(updates) / len(updates) if updates else None
+
+
+def _mark(updates: Sequence[Any]) -> str:
+    return POISON_MARK if any(each.poisoned for each in updates) else ""
+
+
+def _note(hospital: str, slots: Sequence[int], updates: Sequence[Any]) -> str:
+    left_out = _count_left_out(updates)
+    outcome = f"{left_out} of {len(updates)} left out"
+    if len(updates) == 1:
+        outcome = "left out" if left_out else "kept"
+    poisoned = ", poisoned" if _mark(updates) else ""
+    return f"{hospital}, {label_heights(slots)}\n{outcome}{poisoned}"

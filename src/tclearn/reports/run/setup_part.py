@@ -1,0 +1,117 @@
+"""A scenario's faults as a table, and as shaded bands in charts."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from tclearn.config.faults import Crash, Fault, Partition
+from tclearn.config.scenario import Scenario
+from tclearn.formatting.humanize import abbreviate_names, join_names, seconds
+from tclearn.formatting.parts import Table
+
+from ..charts.chart import Band
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+BANDS_MAX: Final = 6
+"""The most bands in one chart: more would hide each other."""
+NAMES_MAX: Final = 6
+"""The most hospitals of a group that are named."""
+_SHOWN_ELSEWHERE: Final = frozenset(
+    {"kind", "hospital", "hospitals", "groups", "senders", "receivers", "from_round"}
+    | {"until_round", "start_us", "heal_us", "at_us", "recover_us"}
+)
+"""The fields of a fault that have columns of their own in the table of faults."""
+
+
+def faults_table(scenario: Scenario) -> Table:
+    """List the faults of a scenario."""
+    rows = tuple(
+        (each.kind, _who(each), _describe_timing(each), _describe_settings(each))
+        for each in scenario.faults
+    )
+    return Table(("fault", "hospitals", "when", "settings"), rows, key="faults", title="Faults")
+
+
+def _who(fault: Fault) -> str:
+    if isinstance(fault, Partition):
+        return " | ".join(abbreviate_names(group, NAMES_MAX) for group in fault.groups)
+    names = fault.subjects or getattr(fault, "hospitals", None) or getattr(fault, "senders", ())
+    return abbreviate_names(names, NAMES_MAX)
+
+
+def _describe_timing(fault: Fault) -> str:
+    match fault:
+        case Partition(from_round=None):
+            return _span(fault.start_us, fault.heal_us)
+        case Crash():
+            return _span(fault.at_us, fault.recover_us)
+        case _:
+            first, last = getattr(fault, "from_round", None), getattr(fault, "until_round", None)
+            if first is None:
+                return "always"
+            if first == last:
+                return f"round {first}"
+            return f"from round {first}" if last is None else f"rounds {first} to {last}"
+
+
+def _span(start_us: int, end_us: int | None) -> str:
+    return f"from {seconds(start_us)}" + ("" if end_us is None else f" to {seconds(end_us)}")
+
+
+def _describe_settings(fault: Fault) -> str:
+    settings: Mapping[str, Any] = fault.model_dump(
+        mode="json", by_alias=True, exclude_defaults=True
+    )
+    fields = type(fault).model_fields
+    shown_elsewhere = _SHOWN_ELSEWHERE | {
+        fields[name].alias for name in _SHOWN_ELSEWHERE if name in fields
+    }
+    return ", ".join(
+        f"{name.replace('_', ' ')}: {_value(value)}".removesuffix(": ")
+        for name, value in settings.items()
+        if name not in shown_elsewhere
+    )
+
+
+def _value(value: Any) -> str:
+    if value is True:
+        return ""
+    if isinstance(value, Mapping):
+        return join_names([f"{name} = {each}" for name, each in value.items()])
+    return join_names([str(each) for each in value]) if isinstance(value, list) else str(value)
+
+
+def bands(scenario: Scenario, rounds: "pd.DataFrame") -> tuple[Band, ...]:
+    """Return a scenario's partitions and crashes as shaded bands on an axis of heights."""
+    heights = [0, *(int(each) for each in rounds["height"])]
+    times = [0, *(int(each) for each in rounds["decided_us"])]
+    return tuple(
+        Band(name, _place(start, heights, times), _place(end, heights, times))
+        for name, start, end in list(_spans(scenario))[:BANDS_MAX]
+        if start < times[-1]
+    )
+
+
+def _spans(scenario: Scenario) -> Iterator[tuple[str, int, int | None]]:
+    for fault in scenario.faults:
+        match fault:
+            case Partition(from_round=None):
+                yield (
+                    f"partition into {len(fault.groups)} groups",
+                    fault.start_us,
+                    fault.heal_us,
+                )
+            case Crash():
+                yield f"{fault.hospital} down", fault.at_us, fault.recover_us
+            case _:
+                pass  # lasts for whole rounds, or for the run
+
+
+def _place(time_us: int | None, heights: Sequence[int], times: Sequence[int]) -> float:
+    """The position of a time on the axis of heights, by interpolation."""
+    if time_us is None or time_us >= times[-1]:
+        return heights[-1]
+    after = next(index for index, each in enumerate(times) if each > time_us)
+    share = (time_us - times[after - 1]) / (times[after] - times[after - 1])
+    return heights[after - 1] + share * (heights[after] - heights[after - 1])

@@ -1,0 +1,73 @@
+"""The report of a shared copy: only what its ledgers and their audit show."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from tclearn.formatting.humanize import plural
+from tclearn.ledger.audit import AuditReport, Judgement, audit_run
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.candidate import ModelCandidate
+from tclearn.ledger.format.notice import MILLION
+
+from ..audit.part import audit_section
+from ..audit.report import MEANINGS
+from ..chain.blocks import ReplicaBlocks, read_replica
+from ..chain.branches import read_tree
+from ..chain.ledger_part import ledger_section
+from ..charts.chart import ChartAxis, Line, LineChart
+from ..charts.downsampling import POINTS_MAX
+from ..page.parts import Page, PageSection, Verdict
+from .summary import describe_ledger
+
+
+def shared_page(copy: Path, name: str, progress: Callable[[str], None]) -> Page:
+    """Lay out the report of what `tclearn share` wrote.
+
+    Raises:
+        StoreError: It has no ledger that can be audited.
+    """
+    progress("auditing the ledgers")
+    audit, replica = audit_run(copy), read_replica(copy)
+    tree = None if replica is None else read_tree(copy, replica, audit)
+    return Page(
+        kicker="tclearn · report of a shared copy",
+        title=name,
+        story=describe_ledger(tree, audit),
+        description="A shared copy has no scenario, trace or tables. This page shows its ledger.",
+        verdict=_verdict(audit),
+        facts=(),
+        sections=(
+            ledger_section(copy, tree),
+            audit_section(copy, audit),
+            *(_learning(replica) if replica else ()),
+        ),
+        repeat=(("chain id", replica.blocks[0].core_hash.hex()),) if replica else (),
+        picture=tree,
+    )
+
+
+def _verdict(audit: AuditReport) -> Verdict:
+    words, meaning = f"Audit: {audit.judgement.value}", MEANINGS[audit.judgement]
+    if audit.judgement is Judgement.VALID:
+        return Verdict("good", words, meaning)
+    return Verdict("bad" if audit.judgement is Judgement.INVALID else "unsure", words, meaning)
+
+
+def _learning(replica: ReplicaBlocks) -> Iterator[PageSection]:
+    scores = {
+        core.height: core.body.global_score / MILLION
+        for core in (each.block.core for each in replica.blocks)
+        if core.type is RecordType.ACCEPTED and isinstance(core.body, ModelCandidate)
+    }
+    if scores:
+        x, y = tuple(scores), tuple(scores.values())
+        chart = LineChart(
+            "accuracy",
+            "Score of each accepted model on G",
+            "As its proposer signed it; this audit did not compute it again.",
+            ChartAxis("height", whole=True),
+            ChartAxis("score on G", percent=True),
+            (Line("accepted", x, y, "accepted", "line" if len(x) > POINTS_MAX else "line+points"),),
+        )
+        words = f"The replica of {replica.name} has {plural(len(scores), 'accepted model')}."
+        yield PageSection("learning", "Learning", words, (chart,))

@@ -1,0 +1,203 @@
+"""Summarises a run in a few sentences: its score, its faults, and the coalition's response."""
+
+from collections.abc import Iterator, Sequence
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Final
+
+from tclearn.config.faults import Crash, Partition
+from tclearn.formatting.humanize import join_names, percent, plural, seconds
+from tclearn.ledger.audit import AuditReport, Judgement
+from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.results import RunResult
+
+from ..chain.blocks import read_rounds
+from ..chain.branches import ChainTree
+from ..page.parts import mark_stated
+from .accounts_part import find_acted_faults
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+NAMES_MAX: Final = 4
+"""The most hospitals or rounds that a sentence names; more are only counted."""
+_LEDGER_STATES: Final = {
+    Judgement.VALID: "The ledger is valid",
+    Judgement.VALID_PREFIX: "The ledger is valid up to a torn write",
+    Judgement.INCOMPLETE: "The audit of the ledger is incomplete",
+    Judgement.INVALID: "The ledger is invalid",
+}
+
+
+def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | None) -> str:
+    """Summarise a run for a hospital's board: its gain, main event and the state of its ledger."""
+    if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
+        return describe_ledger(tree, audit)
+    stated = chain(_describe_violations(run), _describe_recalls(run), _describe_poisoning(run))
+    events = chain(
+        map(mark_stated, stated), map(mark_stated, _describe_outages(run)), _describe_decisions(run)
+    )
+    gain = map(mark_stated, _describe_gain(run))
+    sentences = (f"{each}." for each in (*gain, *islice(events, 1)))
+    return " ".join((*sentences, describe_ledger(tree, audit)))
+
+
+def describe_ledger(tree: ChainTree | None, audit: AuditReport | None) -> str:
+    """Describe the sides of a fork, the audit's result, and the hospitals that it convicts."""
+    if audit is None:
+        return "The ledger could not be audited."
+    convictions = _describe_convictions(list_proven_faults(audit.findings, audit.recorded))
+    verdict = "; ".join((_LEDGER_STATES[audit.judgement], *convictions))
+    return " ".join(f"{each}." for each in (*(_describe_fork(tree) if tree else ()), verdict))
+
+
+def _describe_fork(tree: ChainTree) -> Iterator[str]:
+    if not tree.forked or not tree.split_heights:
+        return
+    convicted = tree.double_signers
+    sides = ([name for name in each.holders if name not in convicted] for each in tree.branches)
+    names = ", against ".join(_name_or_count(side, "hospital") for side in sides if side)
+    yield f"The ledger forked at height {tree.split_heights[0]}{': ' if names else ''}{names}"
+    if convicted:
+        which = "both" if len(tree.branches) == 2 else "conflicting"
+        yield f"{_name_or_count(convicted, 'hospital')} signed {which} branches"
+
+
+def _describe_gain(run: RunResult) -> Iterator[str]:
+    scores = run.facts.test_score or {}
+    if "coalition" in scores:
+        name = run.facts.test_score_name
+        alone = (
+            f", a hospital alone {percent(scores['local'])} on average" if "local" in scores else ""
+        )
+        together = percent(scores["coalition"]) + (f" ({name})" if name else "")
+        yield f"In this run, the coalition scores {together} on test patients{alone}"
+
+
+def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
+    """Describe the violations, faults and decisions of a run; empty if it had none."""
+    sentences = [
+        *_describe_violations(run),
+        *_describe_recalls(run),
+        *_describe_convictions(charged),
+        *_describe_outages(run),
+    ]
+    poisoned = list(_describe_poisoning(run))
+    return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
+
+
+def _describe_outages(run: RunResult) -> Iterator[str]:
+    """Yield sentences on the partitions and crashes that took place."""
+    faults = find_acted_faults(run).values()
+    for fault in faults:
+        if isinstance(fault, Partition) and fault.from_round is None:
+            end = "on" if fault.heal_us is None else f"until {seconds(fault.heal_us)}"
+            yield f"The network was partitioned from {seconds(fault.start_us)} {end}"
+        elif isinstance(fault, Partition):
+            last = "on" if fault.until_round is None else f"to round {fault.until_round}"
+            yield f"The network was partitioned from round {fault.from_round} {last}"
+    crashed = dict.fromkeys(fault.hospital for fault in faults if isinstance(fault, Crash))
+    if crashed:
+        yield f"{_name_or_count(list(crashed), 'hospital')} crashed"
+
+
+def _describe_violations(run: RunResult) -> Iterator[str]:
+    for name, each in run.facts.verdicts.items():
+        if each.verdict == "violated":
+            yield f"{name.capitalize()} was violated: {each.reason}"
+
+
+def _describe_recalls(run: RunResult) -> Iterator[str]:
+    if recalls := run.facts.drill.recalls if run.facts.drill else ():
+        models = plural(sum(each.withdrawn for each in recalls), "model")
+        yield f"The coalition withdrew {models} in {plural(len(recalls), 'recall')}"
+
+
+def _describe_convictions(charged: Sequence[ProvenFault]) -> Iterator[str]:
+    names = list(dict.fromkeys(str(each.node) for each in charged))
+    if names:
+        verb = "is" if len(names) == 1 else "are"
+        yield f"{_name_or_count(names, 'hospital')} {verb} convicted by signed evidence"
+
+
+def _describe_poisoning(run: RunResult) -> Iterator[str]:
+    try:
+        updates, rounds = run.updates, run.rounds
+    except ReportError:
+        return  # the run was stopped before it wrote its tables
+    chosen = updates[updates["poisoned"]]
+    if chosen.empty:
+        return
+    hospitals = list(dict.fromkeys(map(str, chosen["hospital"])))
+    slots = sorted({int(each) for each in chosen["slot"]})
+    where = _name_rounds(run, slots)
+    fates = [str(each) for each in chosen["fate"]]
+    yield f"{_name_or_count(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
+
+
+def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
+    """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
+    round_of = read_rounds(run.path, max(slots))
+    unit, numbers = "slot", slots
+    if all(slot in round_of for slot in slots):
+        unit, numbers = "round", sorted({round_of[slot] for slot in slots})
+    if len(numbers) > NAMES_MAX:
+        return plural(len(numbers), unit)
+    return f"{unit}{'' if len(numbers) == 1 else 's'} {join_names([str(each) for each in numbers])}"
+
+
+def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
+    """Say how many poisoned updates were rejected, accepted or left out."""
+    rejected, accepted = fates.count("rejected"), fates.count("accepted")
+    if rejected == len(fates):
+        subject = {1: "it was", 2: "both were"}.get(rejected, f"all {rejected} were")
+        return f"{subject} rejected{_by(slots, rounds)}"
+    if accepted == len(fates):
+        subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
+        return f"{subject} part of the model"
+    left_out = len(fates) - rejected - accepted
+    if left_out == len(fates):
+        subject = {1: "it was", 2: "both were"}.get(left_out, f"all {left_out} were")
+        return f"{subject} left out"
+    counts = {"rejected": rejected, "accepted": accepted, "left out": left_out}
+    parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
+    return f"of these updates, {join_names(parts)}"
+
+
+def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
+    """Say how many hospitals rejected the models of some slots; empty if the number varies."""
+    match [*{_count_verdicts(slot, rounds) for slot in slots}]:
+        case [(rejecting, accepting)]:
+            return f" by {rejecting} of {rejecting + accepting} hospitals"
+        case _:
+            return ""
+
+
+def _count_verdicts(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
+    """Count the verdicts against and for the model that was built from a slot's updates.
+
+    If the updates were hidden, that model is decided one or two slots later.
+    """
+    chosen = rounds[rounds["height"] == slot]
+    if "collected" in set(chosen["type"]):
+        later = rounds[rounds["height"].isin([slot + 1, slot + 2]) & rounds["proposer"].notna()]
+        chosen = later[later["type"].isin(["accepted", "rejected"])]
+    for against, in_favour in zip(chosen["reject_count"], chosen["accept_count"], strict=True):
+        return int(against), int(in_favour)
+    return None
+
+
+def _describe_decisions(run: RunResult) -> Iterator[str]:
+    accepted, rejected = run.facts.accepted or 0, run.facts.rejected or 0
+    if accepted + rejected:
+        # Not "rejected": such a round may have had no candidate.
+        rest = (
+            f"; {plural(rejected, 'round')} ended without a new one"
+            if rejected
+            else " and rejected none"
+        )
+        yield f"The coalition accepted {plural(accepted, 'model')}{rest}"
+
+
+def _name_or_count(names: Sequence[str], kind: str) -> str:
+    return join_names(names) if len(names) <= NAMES_MAX else plural(len(names), kind)

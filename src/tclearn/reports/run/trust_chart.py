@@ -1,0 +1,89 @@
+"""The quorum sets of a run, with its Byzantine, convicted and excluded hospitals."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from tclearn.config.faults import Crash, Poison
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.ledger.audit.attribution import ProvenFault
+from tclearn.simulation.adversaries import lying_hospitals, stopping_hospitals
+
+from ..chain.blocks import ReplicaBlocks, find_excluded
+from ..charts.chart import ChartNode, NodeKind, QuorumChart
+
+_KINDS: Final[Mapping[str, NodeKind]] = {
+    "convicted": NodeKind("proven faulty", "rejected", "cross"),
+    "excluded": NodeKind("excluded by a quorum", "undecided", "square"),
+    "quarantined": NodeKind("quarantined", "undecided", "triangle"),
+    "lies": NodeKind("Byzantine", "rejected", "diamond"),
+    "poisons": NodeKind("poisons its updates", "local", "triangle"),
+    "stops": NodeKind("stops or crashes", "neutral", "square"),
+    "honest": NodeKind("honest", "global", "circle"),
+}
+"""The styles of hospitals; the first that applies is used."""
+
+
+def trust_chart(
+    scenario: Scenario,
+    expanded: Scenario,
+    replica: ReplicaBlocks | None,
+    charged: Sequence[ProvenFault],
+) -> QuorumChart:
+    """Draw the quorum sets of a scenario's founders.
+
+    Args:
+        expanded: The scenario with every split expanded into faults.
+        replica: The source of exclusions and quarantines; None if no replica can be read.
+        charged: The hospitals that the audit proves faulty.
+    """
+    excluded, quarantined = find_excluded(replica)
+    crashed = {fault.hospital for fault in expanded.faults if isinstance(fault, Crash)}
+    sets = {
+        "convicted": {each.node for each in charged},
+        "excluded": excluded.keys(),
+        "quarantined": quarantined.keys(),
+        "lies": lying_hospitals(expanded.faults),
+        "poisons": {fault.hospital for fault in expanded.faults if isinstance(fault, Poison)},
+        "stops": stopping_hospitals(expanded.faults) | crashed,
+    }
+    groups = {
+        hospital: value
+        for values in reversed(list(scenario.tags.values()))
+        for value, hospitals in values.items()
+        for hospital in hospitals
+    }
+    nodes = {}
+    for hospital in scenario.founders:
+        kinds = [_KINDS[name] for name, members in sets.items() if hospital in members]
+        notes = [each.name for each in kinds]
+        notes += [f"excluded for {excluded[hospital]}"] if hospital in excluded else []
+        notes += [f"quarantined: {quarantined[hospital]}"] if hospital in quarantined else []
+        notes += [f"the audit: {each.code}" for each in charged if each.node == hospital]
+        kind = kinds[0] if kinds else _KINDS["honest"]
+        nodes[hospital] = ChartNode(hospital, kind, "\n".join(notes), groups.get(hospital, ""))
+    return QuorumChart(
+        "trust",
+        "Quorum sets of the founders" if len(nodes) < len(scenario.hospitals) else "Quorum sets",
+        f"{_rule(scenario)} A box says how many of its entries must agree; a box inside it "
+        "counts as one entry.",
+        nodes,
+        declared_quorum_sets(scenario.protocol, scenario.founders),
+    )
+
+
+def _rule(scenario: Scenario) -> str:
+    protocol = scenario.protocol
+    if protocol.authority is not None:
+        return f"All hospitals trust only {protocol.authority}."
+    match protocol.rule:
+        case "majority":
+            return "Each hospital requires more than half of all hospitals."
+        case "two-thirds":
+            return "Each hospital requires more than two thirds of all hospitals."
+        case "quorum-sets":
+            return "The scenario declares them."
+        case "quorum":
+            return f"Each hospital requires any {protocol.quorum} hospitals."
+        case share:
+            return f"Each hospital requires more than {share} of all hospitals."

@@ -1,0 +1,167 @@
+"""Assigns the axes of a study to the axes and selectors of a figure."""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import product
+from types import MappingProxyType
+from typing import Final, TypeAlias, TypeVar
+
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.studies.presentation.captions import name_label, name_point
+from tclearn.studies.results_schema import CellResult, StudyFacts, StudyThresholds, ThresholdResult
+
+from ..charts.chart import Chart
+from ..page.parts import Absent, Choice, Part
+
+Value: TypeAlias = str | int | float | bool
+"""One value of an axis."""
+Axes: TypeAlias = Sequence[tuple[str, Sequence[Value]]]
+"""The name and the values of each axis, in the order of the study."""
+Where: TypeAlias = Mapping[str, Value]
+"""One value for each of some axes."""
+_Entry = TypeVar("_Entry", CellResult, ThresholdResult)
+
+FAULTY: Final = "faulty"
+"""The axis of the number of faulty hospitals."""
+HOSPITALS: Final = "hospitals"
+"""The axis of the number of hospitals."""
+LINES_MAX: Final = 8
+"""The most lines of one figure."""
+CHARTS_MAX: Final = 60
+"""The most figures in one selector."""
+
+
+def axes_of(results: StudyFacts | StudyThresholds) -> list[tuple[str, list[Value]]]:
+    """Every axis with its values."""
+    return [(each.name, list(each.values)) for each in results.axes]
+
+
+def value_words(value: object) -> str:
+    """Format the value of an axis."""
+    if isinstance(value, float):
+        return f"{value:g}"
+    return "-" if value is None else str(value)
+
+
+def is_number(value: object) -> bool:
+    """Whether the value of an axis is a number."""
+    return isinstance(value, int | float) and not isinstance(value, bool)
+
+
+def position(entry: CellResult | ThresholdResult, axis: str) -> float:
+    """The value of a numeric axis at a cell or threshold.
+
+    Raises:
+        ReportError: It is no number.
+    """
+    value = entry.axes[axis]
+    if isinstance(value, str):
+        raise ReportError(f"the results are damaged: the axis {axis} has a value that is no number")
+    return value
+
+
+def lines_axis(axes: Axes, taken: str) -> str | None:
+    """The axis whose values become the lines of a figure; None if there is none for it."""
+    for wanted in (HOSPITALS, "protocol.name"):
+        for name, values in axes:
+            if name == wanted != taken and 2 <= len(values) <= LINES_MAX:
+                return name
+    for name, values in axes:
+        if name not in (taken, FAULTY) and 2 <= len(values) <= LINES_MAX:
+            return name
+    return None
+
+
+def along_axis(axes: Axes) -> str | None:
+    """The horizontal axis of a figure: the longest numeric one, or else the first."""
+    several = [(name, values) for name, values in axes if name != FAULTY and len(values) > 1]
+    numbers = [each for each in several if all(map(is_number, each[1]))]
+    chosen = max(numbers, key=lambda each: len(each[1]), default=None)
+    if chosen is None:
+        chosen = several[0] if several else None
+    return None if chosen is None else chosen[0]
+
+
+def draw_selectable(
+    key: str,
+    axes: Axes,
+    used: Sequence[str | None],
+    make: Callable[[Mapping[str, Value]], Chart | None],
+    headings: Mapping[tuple[str, Value], str] = MappingProxyType({}),
+) -> Iterator[Part]:
+    """One selectable figure for each combination of the axes that are not in `used`.
+
+    Args:
+        key: The prefix of the figures' ids.
+        used: The axes that each figure shows itself.
+        make: Draws the figure at a point; None if there is nothing to draw.
+        headings: What the selector shows for an axis and a value; ids keep the value.
+    """
+    others = [(name, values) for name, values in axes if name not in used]
+    single = {name: values[0] for name, values in others if len(values) == 1}
+    several = [(name, values) for name, values in others if len(values) > 1]
+    charts: list[tuple[tuple[str, ...], Chart]] = []
+    left_out = 0
+    for point in product(*(values for _, values in several)):
+        if len(charts) == CHARTS_MAX:
+            left_out += 1
+            continue
+        where = {**single, **dict(zip((name for name, _ in several), point, strict=True))}
+        chart = make(where)
+        if chart is not None:
+            words = tuple(map(value_words, point))
+            shown = tuple(
+                headings.get((name, where[name]), value_words(where[name])) for name, _ in several
+            )
+            charts.append((shown, replace(chart, key=_make_key(key, words, len(charts)))))
+    if not charts:
+        return
+    if len(charts) == 1:
+        yield charts[0][1]
+    else:
+        values_seen = (dict.fromkeys(words[i] for words, _ in charts) for i in range(len(several)))
+        names = (name for name, _ in several)
+        chosen = tuple((n, tuple(v)) for n, v in zip(names, values_seen, strict=True))
+        yield Choice(key, chosen, tuple(charts))
+    if left_out:
+        yield Absent(f"{left_out} more figures", "see the table of cells for their numbers")
+
+
+def _make_key(key: str, words: Sequence[str], number: int) -> str:
+    """Make a chart's file name from its selected values, with a number that keeps it unique."""
+    plain = [re.sub(r"[^a-z0-9.]+", "-", word.lower()).strip("-.") for word in words]
+    joined = "-".join(filter(None, plain))[:80]
+    return f"{key}-{number + 1:02d}-{joined}" if joined else key
+
+
+def select_at(entries: Sequence[_Entry], where: Where) -> list[_Entry]:
+    """The entries at a point; values match only if they have the same type."""
+    return [
+        each
+        for each in entries
+        if all(
+            each.axes.get(name) == value
+            and isinstance(each.axes.get(name), bool) == isinstance(value, bool)
+            for name, value in where.items()
+        )
+    ]
+
+
+def values_of(results: StudyFacts | StudyThresholds, name: str | None) -> list[Value | None]:
+    """The values of an axis; a single None if there is no such axis."""
+    return next((list(values) for each, values in axes_of(results) if each == name), [None])
+
+
+def line_name(name: str | None, value: Value | None) -> str:
+    """The legend entry of a value; empty if there are no lines."""
+    if name is None:
+        return ""
+    return f"{value} hospitals" if name == HOSPITALS else name_label(name, value_words(value))
+
+
+def make_title(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
+    """A title with the values that the reader has chosen."""
+    several = {name for name, values in axes_of(results) if len(values) > 1}
+    chosen = name_point({name: value for name, value in where.items() if name in several})
+    return f"{title}: {chosen}" if chosen else title

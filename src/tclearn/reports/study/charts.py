@@ -1,0 +1,362 @@
+"""Charts of a study: thresholds, curves with theory, estimates along the axes, heat maps."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.measures import RATE, find_measure
+from tclearn.studies.measures.notation import format_estimate, format_value
+from tclearn.studies.presentation.captions import (
+    capitalise,
+    describe_coverage,
+    name_measure,
+    name_point,
+    name_statistic,
+)
+from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
+
+from ..charts.chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
+from ..charts.palette import series
+from ..page.parts import Part
+from .axes import (
+    FAULTY,
+    HOSPITALS,
+    Value,
+    Where,
+    along_axis,
+    axes_of,
+    draw_selectable,
+    is_number,
+    line_name,
+    lines_axis,
+    make_title,
+    position,
+    select_at,
+    value_words,
+    values_of,
+)
+from .measures import Scale, other_measures, scale_of, switch_measure
+from .thresholds import theory_name
+
+_COUNT_MAX: Final = 1000
+"""The value from which an integer axis has ticks at round numbers only."""
+_RATES: Final = Scale(RATE, ChartAxis("share of runs", -0.03, 1.05, percent=True))
+
+
+def rate_parts(results: StudyFacts) -> Iterator[Part]:
+    """Rates against the share of faulty hospitals, from cells that have such an axis."""
+    axes = axes_of(results)
+    cells = [each for each in results.cells if is_number(each.axes.get(FAULTY))]
+    question = results.question
+    if not cells or question.kind not in ("rate", "threshold") or question.margin is not None:
+        return
+    others = [each for each in axes if each[0] != FAULTY]
+    lines = lines_axis(others, FAULTY)
+    yield from draw_selectable(
+        "rates", others, (FAULTY, lines), lambda where: _draw_rates(results, cells, where, lines)
+    )
+
+
+def _draw_rates(
+    results: StudyFacts, cells: Sequence[CellResult], where: Where, lines: str | None
+) -> Chart | None:
+    drawn: list[Line] = []
+    share = all(_size(each) for each in cells)
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        on_line = sorted(select_at(cells, point), key=lambda each: position(each, FAULTY))
+        on_line = [each for each in on_line if each.estimate.value is not None]
+        if not on_line:
+            continue
+        name = line_name(lines, value) or "measured"
+        places = tuple(_share(each) if share else position(each, FAULTY) for each in on_line)
+        drawn.append(_draw_measured(name, places, on_line, _RATES, number))
+        # A deterministic prediction would be hidden under the measurement, so it is drawn as a
+        # step.
+        steps = (
+            _draw_theory_step(results, point, share, number, drawn)
+            if _is_deterministic(on_line)
+            else []
+        )
+        drawn += steps or _draw_theory(places, on_line, number, drawn)
+    if not drawn:
+        return None
+    of = results.question.of or _find_measure(cells, where)
+    return LineChart(
+        "rates",
+        make_title(capitalise(name_statistic(results, of)), where, results),
+        "Lines between points only guide the eye.",
+        ChartAxis(
+            "share of faulty hospitals" if share else "faulty hospitals",
+            percent=share,
+            whole=not share,
+        ),
+        _RATES.axis,
+        tuple(drawn),
+    )
+
+
+def _find_measure(cells: Sequence[CellResult], where: Where) -> str:
+    """The measure of the cells at a point."""
+    matching = select_at(cells, where)
+    return matching[0].estimate.of if matching else "it"
+
+
+def _draw_measured(
+    name: str, places: Sequence[float], cells: Sequence[CellResult], scale: Scale, number: int
+) -> Line:
+    estimates = [each.estimate for each in cells]
+    return Line(
+        name,
+        tuple(places),
+        tuple(scale.of(each.value) for each in estimates),
+        series(number),
+        low=tuple(scale.of(each.low) for each in estimates),
+        high=tuple(scale.of(each.high) for each in estimates),
+        notes=tuple(_describe_estimate(each, scale) for each in cells),
+    )
+
+
+def _describe_estimate(cell: CellResult, scale: Scale) -> str:
+    """The tooltip of a cell's point or bar."""
+    value = format_estimate(cell.estimate.numbers, scale.quantity)
+    theory = cell.estimate.theory
+    prediction = "" if theory is None else f"\ntheory {format_value(theory, scale.quantity)}"
+    return f"{value}\n{name_point(cell.axes)}\n{cell.replications} replications{prediction}"
+
+
+def _is_deterministic(cells: Sequence[CellResult]) -> bool:
+    """Whether every prediction of theory is deterministic."""
+    return all(each.estimate.theory in (None, 0, 1) for each in cells)
+
+
+def _draw_theory(
+    places: Sequence[float], cells: Sequence[CellResult], number: int, drawn: Sequence[Line]
+) -> list[Line]:
+    """The rates that theory predicts, if any."""
+    predictions = [
+        (place, each.estimate.theory)
+        for place, each in zip(places, cells, strict=True)
+        if each.estimate.theory is not None
+    ]
+    if not predictions:
+        return []
+    x, y = zip(*predictions, strict=True)
+    return [Line(theory_name(drawn), x, y, series(number), "theory")]
+
+
+def _draw_theory_step(
+    results: StudyFacts, where: Where, share: bool, number: int, drawn: Sequence[Line]
+) -> list[Line]:
+    """A line at the predicted threshold, between the last tolerated number and the next."""
+    lines = []
+    for each in select_at(results.thresholds, where):
+        size = each.hospitals or _size(each)
+        if each.theory is None or (share and not size):
+            continue
+        x = (each.theory + 0.5) / (size if share and size else 1)
+        lines.append(Line(theory_name(drawn), (x, x), (0.0, 1.0), series(number), "theory"))
+    return lines[:1]
+
+
+def _size(cell: CellResult | ThresholdResult) -> int | None:
+    """The number of hospitals in a cell; None if it is not an axis."""
+    count = cell.axes.get(HOSPITALS)
+    return count if isinstance(count, int) and count > 0 else None
+
+
+def _share(cell: CellResult) -> float:
+    return position(cell, FAULTY) / (_size(cell) or 1)
+
+
+def estimate_parts(results: StudyFacts) -> Iterator[Part]:
+    """The estimates along the longest numeric axis, with one line per value of another axis.
+
+    Cells that have an axis of faulty hospitals are drawn by `rate_parts`.
+    """
+    by_faulty = any(is_number(each.axes.get(FAULTY)) for each in results.cells)
+    if by_faulty and results.question.kind in ("rate", "threshold"):
+        return
+    axes = axes_of(results)
+    along = along_axis(axes) or (axes[0][0] if axes else None)
+    if along is None:  # a study of one cell
+        cells = [
+            each.model_copy(update={"axes": {"study": results.study}}) for each in results.cells
+        ]
+        axis = AxisValues(name="study", values=[results.study])
+        yield from estimate_parts(results.model_copy(update={"axes": [axis], "cells": cells}))
+        return
+    lines = lines_axis(axes, along)
+    yield from draw_selectable(
+        "estimates",
+        axes,
+        (along, lines),
+        lambda where: _draw_estimates(results, where, along, lines),
+    )
+
+
+def other_parts(results: StudyFacts, omitted: Sequence[str] = ()) -> Iterator[Part]:
+    """A choice of charts for the measures that differ between cells and were not asked for."""
+    axes = axes_of(results)
+    along = along_axis(axes)
+    measures = [each for each in other_measures(results) if each not in omitted]
+    by_measure = {measure: switch_measure(results, measure) for measure in measures}
+    if along is None or not by_measure or results.thresholds:
+        return
+    lines = lines_axis(axes, along)
+    chosen = [("measure", list[Value](by_measure)), *axes]
+
+    def draw(where: Where) -> Chart | None:
+        rest = {name: value for name, value in where.items() if name != "measure"}
+        return _draw_estimates(by_measure[str(where["measure"])], rest, along, lines)
+
+    headings: dict[tuple[str, Value], str] = {
+        ("measure", each): name_measure(results, each) for each in measures
+    }
+    yield from draw_selectable("measures", chosen, (along, lines), draw, headings)
+
+
+def _draw_estimates(
+    results: StudyFacts, where: Where, along: str, lines: str | None
+) -> Chart | None:
+    if not all(map(is_number, values_of(results, along))):
+        return _draw_estimate_bars(results, where, along, lines)
+    drawn: list[Line] = []
+    scale = None
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        cells = [
+            each for each in select_at(results.cells, point) if each.estimate.value is not None
+        ]
+        if not cells:
+            continue
+        scale = scale or scale_of(cells[0].estimate.of, results.question)
+        places = [position(each, along) for each in cells]
+        name = line_name(lines, value) or "measured"
+        drawn.append(_draw_measured(name, places, cells, scale, number))
+        drawn += _draw_theory(places, cells, number, drawn)
+    if scale is None:
+        return None
+    return LineChart(
+        "estimates",
+        make_title(_describe_question(results, where), where, results),
+        _describe_intervals(results),
+        ChartAxis(along, whole=_are_counts(results, along)),
+        scale.axis,
+        tuple(drawn),
+    )
+
+
+def _are_counts(results: StudyFacts, along: str) -> bool:
+    """Whether an axis has only integers, and few enough for a tick at each."""
+    return all(isinstance(each, int) and each < _COUNT_MAX for each in values_of(results, along))
+
+
+def _draw_estimate_bars(
+    results: StudyFacts, where: Where, along: str, lines: str | None
+) -> Chart | None:
+    """The estimates as bars, for an axis of unordered names."""
+    categories = values_of(results, along)
+    drawn: list[Bars] = []
+    scale = None
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        by_place = {value_words(each.axes[along]): each for each in select_at(results.cells, point)}
+        cells = [by_place.get(value_words(each)) for each in categories]
+        estimates = [each.estimate for each in cells if each is not None]
+        if not estimates:
+            continue
+        scale = scale or scale_of(estimates[0].of, results.question)
+        name = line_name(lines, value) or "measured"
+        drawn.append(
+            Bars(
+                name,
+                tuple(None if each is None else scale.of(each.estimate.value) for each in cells),
+                series(number),
+                tuple("" if each is None else _describe_estimate(each, scale) for each in cells),
+                tuple(None if each is None else scale.of(each.estimate.low) for each in cells),
+                tuple(None if each is None else scale.of(each.estimate.high) for each in cells),
+            )
+        )
+    if scale is None:
+        return None
+    return BarChart(
+        "estimates",
+        make_title(_describe_question(results, where), where, results),
+        _describe_intervals(results),
+        ChartAxis(along),
+        scale.axis,
+        tuple(map(value_words, categories)),
+        tuple(drawn),
+        horizontal=True,
+    )
+
+
+def _describe_intervals(results: StudyFacts) -> str:
+    question = results.question
+    sentences = (
+        find_measure(question.of).detail,
+        f"Intervals have {percent_of_one(question.confidence, 0)} confidence.",
+        "" if question.kind == "quantile" else describe_coverage(results, question.of),
+    )
+    return " ".join(filter(None, sentences))
+
+
+def _describe_question(results: StudyFacts, where: Where) -> str:
+    measures = {cell.estimate.of for cell in select_at(results.cells, where)}
+    return capitalise(name_statistic(results, measures.pop() if len(measures) == 1 else None))
+
+
+def heat_map_parts(results: StudyFacts) -> Iterator[Part]:
+    """The estimate over two axes at once, if two axes have several values."""
+    axes = axes_of(results)
+    several = [name for name, values in axes if len(values) > 1]
+    if len(several) < 2 or results.question.kind == "threshold":
+        return
+    along = along_axis([each for each in axes if each[0] in several]) or several[0]
+    along = FAULTY if FAULTY in several else along
+    down = next(name for name in several if name != along)
+    yield from draw_selectable(
+        "heat", axes, (along, down), lambda where: _draw_heat_map(results, where, along, down)
+    )
+
+
+def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> Chart | None:
+    matching = select_at(results.cells, where)
+    if not matching:
+        return None
+    scale = scale_of(matching[0].estimate.of, results.question)
+    columns, rows = values_of(results, along), values_of(results, down)
+    by_point = {
+        (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each
+        for each in matching
+    }
+    values: list[tuple[float | None, ...]] = []
+    notes: list[tuple[str, ...]] = []
+    marks: list[tuple[str, ...]] = []
+    for row in rows:
+        cells = [by_point.get((value_words(row), value_words(column))) for column in columns]
+        values.append(tuple(scale.of(c.estimate.value) if c else None for c in cells))
+        notes.append(tuple(_describe_estimate(c, scale) if c else "" for c in cells))
+        marks.append(
+            tuple(format_value(c.estimate.value, scale.quantity) if c else "" for c in cells)
+        )
+    unit = (
+        ChartAxis(scale.axis.title, scale.axis.low, min(scale.axis.high or 1.0, 1.0))
+        if (scale.axis.low is not None)
+        else scale.axis
+    )
+    unit = ChartAxis(unit.title, unit.low, unit.high, percent=scale.axis.percent)
+    return HeatMap(
+        "heat",
+        make_title(_describe_question(results, where), where, results),
+        f"The estimate of each cell, by {down} and {along}.",
+        ChartAxis(along),
+        ChartAxis(down),
+        tuple(map(value_words, columns)),
+        tuple(map(value_words, rows)),
+        tuple(values),
+        unit,
+        tuple(marks) if len(columns) <= 16 else (),
+        tuple(notes),
+    )

@@ -1,0 +1,82 @@
+"""The learning curves of a study: the score on G after each round, with its confidence band."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one
+from tclearn.studies.presentation.captions import describe_coverage
+from tclearn.studies.presentation.overview import lay_out
+from tclearn.studies.results_schema import Curve, StudyFacts
+
+from ..charts.chart import Chart, ChartAxis, Line, LineChart
+from ..charts.palette import series
+from ..page.parts import Choice, Part
+from .axes import (
+    Where,
+    axes_of,
+    draw_selectable,
+    line_name,
+    lines_axis,
+    make_title,
+    select_at,
+    values_of,
+)
+
+PANELS_MAX: Final = 4
+"""The most charts of learning curves that stand side by side; more get a selector."""
+
+
+def curve_parts(results: StudyFacts) -> Iterator[Part]:
+    """A chart for each attack, with a line for each method. All have the same vertical axis."""
+    curves = [cell.curve for cell in results.cells if cell.curve is not None]
+    if not curves:
+        return
+    axes = axes_of(results)
+    methods = lay_out(results).methods
+    lines = lines_axis([each for each in axes if each[0] in methods], "")
+    scores = [each for curve in curves for each in (*curve["mean"], *curve["low"], *curve["high"])]
+    known = [each for each in _as_shares(scores) if each is not None]
+    y = ChartAxis("score on the validation set G", min(known), max(known), percent=True)
+    for part in draw_selectable(
+        "learning", axes, (lines,), lambda where: _draw(results, where, lines, y)
+    ):
+        if isinstance(part, Choice) and len(part.charts) <= PANELS_MAX:
+            yield from (chart for _, chart in part.charts)
+        else:
+            yield part
+
+
+def _draw(results: StudyFacts, where: Where, lines: str | None, y: ChartAxis) -> Chart | None:
+    drawn = []
+    for number, value in enumerate(values_of(results, lines)):
+        point = {**where, **({} if lines is None or value is None else {lines: value})}
+        curves = [cell.curve for cell in select_at(results.cells, point) if cell.curve]
+        drawn += [_draw_line(line_name(lines, value), curve, number) for curve in curves]
+    if not drawn:
+        return None
+    confidence = percent_of_one(results.question.confidence, 0)
+    coverage = describe_coverage(results, "final_score")
+    return LineChart(
+        "learning",
+        make_title("Learning curves", where, results),
+        f"The mean over the seeds, and its {confidence} confidence band. {coverage}".rstrip(),
+        ChartAxis("round", whole=True),
+        y,
+        tuple(drawn),
+    )
+
+
+def _draw_line(name: str, curve: Curve, number: int) -> Line:
+    return Line(
+        name=name,
+        x=tuple(range(len(curve["mean"]))),
+        y=_as_shares(curve["mean"]),
+        role=series(number),
+        look="line",
+        low=_as_shares(curve["low"]),
+        high=_as_shares(curve["high"]),
+    )
+
+
+def _as_shares(scores_ppm: Sequence[float | None]) -> tuple[float | None, ...]:
+    return tuple(None if each is None else each / 1e6 for each in scores_ppm)

@@ -1,0 +1,57 @@
+"""Puts the measures of a study on the axes of charts."""
+
+from dataclasses import dataclass
+
+from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
+from tclearn.studies.presentation.captions import find_quantity
+from tclearn.studies.results_schema import QuestionAsked, StudyFacts
+
+from ..charts.chart import ChartAxis
+
+
+@dataclass(frozen=True, slots=True)
+class Scale:
+    """The axis of a measure in a chart."""
+
+    quantity: Quantity
+    axis: ChartAxis
+
+    def of(self, value: float | None) -> float | None:
+        """Convert a stored value to its place on the axis; an axis in percent takes fractions."""
+        if value is None:
+            return None
+        return value / self.quantity.most if self.axis.percent else value * self.quantity.factor
+
+
+def scale_of(of: str, question: QuestionAsked) -> Scale:
+    """The scale on which the answers to a question about a measure are drawn."""
+    measure = find_measure(of)
+    quantity = find_quantity(question, of)
+    name = f"rate of {measure.heading}" if measure.kind == "status" else measure.heading
+    if quantity == RATE:
+        return Scale(quantity, ChartAxis(name, 0.0, 1.02, percent=True))
+    if quantity.shown_unit in ("", "%"):
+        return Scale(quantity, ChartAxis(name, percent=bool(quantity.shown_unit)))
+    return Scale(quantity, ChartAxis(f"{name}, in {quantity.shown_unit}"))
+
+
+def other_measures(results: StudyFacts) -> list[str]:
+    """The measures that differ between cells, other than that of the question."""
+
+    def differs(name: str) -> bool:
+        cells = (cell for cell in results.cells if name in cell.measures)
+        return len({cell.estimate_measure(name).value for cell in cells} - {None}) > 1
+
+    return [name for name in MEASURES if name != results.question.of and differs(name)]
+
+
+def switch_measure(results: StudyFacts, measure: str) -> StudyFacts:
+    """Restate a study's results as if it had asked for the mean or rate of another measure."""
+    kind = "rate" if MEASURES[measure].kind == "status" else "mean"
+    question = results.question.model_copy(update={"kind": kind, "of": measure, "status": "held"})
+    cells = [
+        cell.model_copy(update={"estimate": cell.estimate_measure(measure)})
+        for cell in results.cells
+        if measure in cell.measures
+    ]
+    return results.model_copy(update={"question": question, "cells": cells})

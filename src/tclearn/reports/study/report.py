@@ -1,0 +1,254 @@
+"""The report of a study: thresholds and estimates, with intervals and theory."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
+from tclearn.formatting.parts import Span, Table
+from tclearn.ledger.errors import StoreError
+from tclearn.studies.measures import find_measure
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.overview import has_overview, mean_table, overview_tables
+from tclearn.studies.presentation.tables import (
+    ROW_COUNT_MAX,
+    THRESHOLD_LEGEND,
+    cell_table,
+    threshold_table,
+    worst_table,
+)
+from tclearn.studies.results import StudyResults
+from tclearn.studies.results_schema import ExpectationResult, StudyFacts
+from tclearn.studies.storage.store import SUMMARY_FILE, read_json
+
+from ..charts.chart import Chart
+from ..page.parts import Absent, Choice, Page, PageSection, Part, Verdict, unfold_charts
+from ..sequence.replications import failure_sections
+from .charts import estimate_parts, heat_map_parts, other_parts, rate_parts
+from .curves import curve_parts
+from .thresholds import threshold_parts
+
+CELLS_MAX = 2000
+"""The most cells that the page lists one by one."""
+
+_SIMULATED = {"protocol": "agreement alone", "learning": "training alone", "full": "everything"}
+"""What a study simulates, by its fidelity."""
+
+_COMPARED = (
+    "test_score",
+    "test_auroc",
+    "test_recall",
+    "trigger_rate",
+    "detection_rate",
+    "false_alarm_rate",
+    "epsilon",
+)
+"""The measures that the page of a comparison of scores shows; ``results.csv`` has all."""
+
+
+def study_page(study: StudyResults) -> Page:
+    """Lay out the report of a study.
+
+    Raises:
+        ReportError: Its results are damaged.
+    """
+    results = study.facts
+    thresholds = list(threshold_parts(results)) if results.thresholds else []
+    curves = list(rate_parts(results))
+    tables = list(overview_tables(results)) if _leads_with_table(results) else []
+    # Where scores are compared, tables say what a heat map and dozens of charts would.
+    compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
+    estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
+    picture = tables.pop(0) if tables else _take_figure(thresholds or curves or estimates)
+    if worst := worst_table(results):
+        tables.insert(0, worst)
+    sections = []
+    if compares_scores and (learning := tuple(curve_parts(results))):
+        words = (
+            "The score of the accepted model on the validation set G. Hospitals decide by G, so "
+            "it can be higher than the score on the test set T. Its metric is that of "
+            "validation, which may differ from the metric on T."
+        )
+        sections.append(PageSection("learning-curves", "Learning curves", words, learning))
+    if tables:
+        words = (
+            "These tables compare the cells with each other, or with training outside a coalition."
+        )
+        sections.append(PageSection("comparisons", "Comparisons", words, tuple(tables)))
+    if results.thresholds:
+        words = (
+            "The greatest number of faulty hospitals with which the property still holds, as "
+            "measured and as predicted by theory."
+        )
+        properties = dict.fromkeys(each.of for each in results.thresholds)
+        words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
+        parts = (*thresholds, _tabulate_thresholds(results))
+        sections.append(PageSection("thresholds", "Thresholds", words, parts))
+    if curves:
+        words = (
+            "How often the property holds as more hospitals are faulty. Dashed lines are "
+            "theory, not measurements."
+        )
+        sections.append(PageSection("curves", "Curves", words, tuple(curves)))
+    if estimates:
+        words = "The estimate for each cell, plotted along the axes of the study."
+        sections.append(PageSection("cells-drawn", "Along the axes", words, tuple(estimates)))
+    if results.expectations or results.notes:
+        sections.append(_make_expectations(results))
+    sections += failure_sections(study)
+    others = tuple(_tabulate_others(results) if compares_scores else other_parts(results))
+    if others:
+        words = "What the same runs show beside the question of the study."
+        sections.append(PageSection("measures", "Other measures", words, others))
+    sections.append(
+        PageSection(
+            "cells",
+            "Cells",
+            "A cell is one combination of the axes, and a replication is one of its runs.",
+            (_tabulate_cells(results),),
+        )
+    )
+    return Page(
+        "tclearn · report of a study",
+        results.study,
+        describe_finding(results),
+        results.description,
+        _make_verdict(results),
+        tuple(_list_facts(results)),
+        tuple(sections),
+        tuple(_read_provenance(study)),
+        picture,
+        extra_charts=_draw_extra_charts(results),
+    )
+
+
+def _draw_extra_charts(results: StudyFacts) -> tuple[Chart, ...]:
+    """The charts that ``--figures`` writes even if the page has tables in their place."""
+    # The files are numbered, and release 0.3.0 counted them without the AUROC.
+    return unfold_charts((*heat_map_parts(results), *other_parts(results, ["test_auroc"])))
+
+
+def _make_expectations(results: StudyFacts) -> PageSection:
+    words = "The expectations of the study's author, compared with the results."
+    words += "".join(f" {each}." for each in results.notes)
+    return PageSection("expectations", "Expectations", words, (_tabulate_expectations(results),))
+
+
+def _leads_with_table(results: StudyFacts) -> bool:
+    return has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
+
+
+def _tabulate_others(results: StudyFacts) -> Iterator[Part]:
+    """A table for each further measure of a comparison that has a value."""
+    for of in _COMPARED:
+        is_measured = any(cell.estimate_measure(of).value is not None for cell in results.cells)
+        if is_measured and of != results.question.of:
+            yield mean_table(results, of)
+
+
+def _take_figure(parts: list[Part]) -> Chart | Choice | None:
+    """Remove the first of some figures, for the first screen."""
+    if parts and isinstance(first := parts[0], Chart | Choice):
+        del parts[0]
+        return first
+    return None
+
+
+def _make_verdict(results: StudyFacts) -> Verdict:
+    expected = results.checked_expectations
+    skipped = len(results.expectations) - len(expected)
+    met = sum(each.met for each in expected)
+    if skipped and not expected:
+        return Verdict("unsure", "Not checked", "The study lacks the cells of its expectations.")
+    if not expected:
+        return Verdict("none", "No expectations", "The study only reports its results.")
+    if results.as_expected:
+        count = f"{met} of {plural(len(expected), 'expectation')} met"
+        first = f": {expected[0].expects} ({expected[0].found})" if met == 1 else ""
+        rest = f"; {skipped} more skipped for lack of cells" if skipped else ""
+        return Verdict("good", "As expected", f"{count}{first}{rest}.")
+    failed = [f'"{each.expects}"' for each in expected if not each.met]
+    if not results.refuted:
+        return Verdict("unsure", "Undecided", f"Too few runs to confirm {'; '.join(failed)}.")
+    count = f"{len(failed)} of {plural(len(expected), 'expectation')} not met"
+    return Verdict("bad", "Not as expected", f"{count}: {'; '.join(failed)}.")
+
+
+def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
+    question = results.question
+    yield "simulated", _SIMULATED.get(results.fidelity, results.fidelity)
+    yield "cells", str(len(results.cells))
+    yield "replications", str(sum(each.replications for each in results.cells))
+    if results.thresholds:
+        located = sum(each.located is not None for each in results.thresholds)
+        yield "thresholds located", f"{located} of {len(results.thresholds)}"
+    yield "confidence", percent_of_one(question.confidence, 0)
+    yield "seed", or_dash(results.seed)
+
+
+def _read_provenance(study: StudyResults) -> Iterator[tuple[str, str]]:
+    """The provenance in ``study.json``, as far as it can be read."""
+    try:
+        summary = read_json(study.path / SUMMARY_FILE) or {}
+    except StoreError:
+        summary = {}
+    for key in ("repeat", "started", "identity"):
+        if isinstance(summary.get(key), str):
+            yield key, summary[key]
+    environment = summary.get("environment")
+    if isinstance(environment, Mapping):
+        yield "versions", ", ".join(f"{name} {each}" for name, each in environment.items())
+
+
+def _mark_expectation(outcome: ExpectationResult) -> Span:
+    if outcome.skipped:
+        return Span("skipped")
+    if outcome.undecided:
+        return Span("undecided")
+    return Span("✓ met", "accepted") if outcome.met else Span("✕ not met", "rejected")
+
+
+def _tabulate_expectations(results: StudyFacts) -> Part:
+    rows = tuple(
+        (_mark_expectation(each), each.expects, each.found) for each in results.expectations
+    )
+    if not rows:
+        return Absent("Expectations", "the author of the study states none")
+    return Table(("", "expected", "found"), rows, key="expectations")
+
+
+def _tabulate_thresholds(results: StudyFacts) -> Part:
+    """Extend the terminal's table of thresholds by the details that a page has room for."""
+    table = threshold_table(results)
+    rows = [
+        (
+            *row,
+            Span(_format_share(each.located_fraction), number=True),
+            Span(str(each.replications), number=True),
+            each.provisional or each.note,
+        )
+        for row, each in zip(table.rows, results.thresholds, strict=True)
+    ]
+    is_provisional = any(each.provisional for each in results.thresholds)
+    about = THRESHOLD_LEGEND + " More runs may lower a number with a '?'." * is_provisional
+    columns = (*table.columns, "tolerated share", "replications", "note")
+    return Table(
+        columns,
+        rows,
+        key="thresholds",
+        title="Every threshold",
+        about=about,
+        filtered=len(rows) > 12,
+    )
+
+
+def _format_share(value: float | None) -> str:
+    return "-" if value is None else percent_of_one(value)
+
+
+def _tabulate_cells(results: StudyFacts) -> Part:
+    count = len(results.cells)
+    if not count:
+        return Absent("Cells", "none is done")
+    table = cell_table(results, CELLS_MAX)
+    limit = f" These are the first {CELLS_MAX} of {count} cells." if count > CELLS_MAX else ""
+    return replace(table, key="cells", about=(table.about + limit).strip(), filtered=True)

@@ -1,0 +1,1 @@
+"""The result of `tclearn threshold`, as text and as a page."""

@@ -1,0 +1,150 @@
+"""The evidence for the row `model` of `tclearn threshold`: each drop, who pays, and the plans."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.formatting.humanize import abbreviate_names, join_names, percent_of_one, plural
+from tclearn.studies.threshold.model_threshold import SEED_STEPS
+from tclearn.studies.threshold.result import GroupDrop, ModelScores, ScoreDrop
+
+NAMES_MAX: Final = 6
+"""The most hospitals that a line names."""
+
+_TEST_SETS: Final = {
+    "split": ", each with {patients} of the same {total} patients in T",
+    "given": ", all with the same {patients} patients in T",
+    "generated": ", each with {patients} newly generated patients in T",
+}
+
+
+def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
+    """Yield named lines on the model's scores; a line without a name continues the one before."""
+    if scores is None or scores.honest is None:
+        yield "model", "not measured: the scenario has no score on T"
+        return
+    seeds = plural(scores.seeds, "seed")
+    if (test_set := scores.test_set) is not None:
+        total = test_set.patients + test_set.other_patients
+        seeds += _TEST_SETS.get(test_set.origin, "").format(patients=test_set.patients, total=total)
+    yield "model", f"{percent_of_one(scores.honest)} on the test set T without attackers; {seeds}"
+    for drop in scores.drops:
+        yield f"with {len(drop.hospitals)}", _describe_cost(drop, scores)
+        yield from (("", line) for line in _describe_details(drop, scores))
+    if not scores.drops:  # release 0.3.0 stored only the mean scores
+        for count in sorted({count for each in scores.attacked.values() for count in each}):
+            least = min(each[count] for each in scores.attacked.values() if count in each)
+            yield f"with {count}", f"on T {percent_of_one(least)} under the worst attack"
+    yield "margin", f"the model goes bad if it loses more than {scores.margin * 100:g} points"
+    yield from _describe_limits(scores)
+
+
+def list_plans(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
+    """Yield a heading and the YAML of the plans that break the model or frame a hospital."""
+    if scores is None:
+        return
+    breaking = [each for each in scores.drops if each.value > scores.margin]
+    for drop in breaking or scores.drops[-1:]:
+        if drop.faults:
+            attackers = plural(len(drop.hospitals), "malicious hospital")
+            yield f"The worst attack found with {attackers}", _write_faults(drop.faults)
+    for drop in scores.drops:
+        if drop.quarantined_honest > scores.quarantined_honest:
+            attackers = plural(len(drop.hospitals), "hospital")
+            heading = f"The attack by {attackers} that quarantines an honest one"
+            yield heading, _write_faults(drop.quarantine_faults)
+
+
+def group_attackers(drop: ScoreDrop) -> dict[str, list[str]]:
+    """The hospitals of a plan, by the name of their attack."""
+    by_attack: dict[str, list[str]] = {}
+    for fault in drop.faults:
+        if "attack" in fault:
+            by_attack.setdefault(str(fault["attack"]), []).append(str(fault.get("hospital")))
+    return by_attack if len(by_attack) > 1 else {drop.attack: list(drop.hospitals)}
+
+
+def describe_attack(drop: ScoreDrop) -> str:
+    """Who does what: ``'scaling' by hospital-1 and 'nan' by hospital-2, hiding updates``."""
+    by_attack = group_attackers(drop)
+    roles = join_names([f"'{name}' by {list_hospitals(who)}" for name, who in by_attack.items()])
+    hides = any(fault.get("kind") == "hide" for fault in drop.faults)
+    return roles + (", hiding updates as leader" if hides else "")
+
+
+def describe_points(value: float, low: float | None, high: float | None) -> str:
+    """A difference of scores with its interval: ``0.9 points (-1.2 to 3.0)``."""
+    return f"{value * 100:z.1f} points ({_describe_interval(low, high)})"
+
+
+def list_hospitals(names: Sequence[str]) -> str:
+    """Names for a narrow cell: ``hospital-1, -2, -5``."""
+    return abbreviate_names(names, NAMES_MAX).replace(", hospital-", ", -")
+
+
+def _describe_cost(drop: ScoreDrop, scores: ModelScores) -> str:
+    cost = f"the worst attack found costs {describe_points(drop.value, *drop.first_interval)}"
+    if scores.test_set is None:
+        return cost
+    if scores.test_set.origin == "generated":
+        return f"{cost} on this generator's patients"
+    # If all seeds agree on a given T, only the interval for other patients exists.
+    is_for_others = drop.low_here is None and drop.low is not None
+    return cost + (" on these or other test patients" if is_for_others else " on these patients")
+
+
+def _describe_details(drop: ScoreDrop, scores: ModelScores) -> Iterator[str]:
+    runs = plural(scores.seeds, "run")
+    attack = describe_attack(drop)
+    if drop.runs_over_margin is not None:
+        attack += f"; over the margin in {drop.runs_over_margin} of {runs}"
+    yield attack
+    if drop.untested:
+        yield "this does not count as tolerated, because an attacker never acted"
+    if (site := drop.worst_site) is not None:
+        patients = plural(site.patients or 0, "patient")
+        yield f"worst site: {site.name} {_describe_loss(site)}, with {patients} in T"
+    if (label := drop.worst_class) is not None:
+        yield f"worst class: the recall of '{label.name}' {_describe_loss(label)}"
+    if drop.quarantined_honest:
+        plan = "this attack" if drop.quarantine_faults == drop.faults else "another attack"
+        yield (
+            f"an honest hospital is quarantined in {drop.quarantined_honest} of {runs} "
+            f"under {plan}, and in {scores.quarantined_honest} without attackers"
+        )
+
+
+def _describe_loss(group: GroupDrop) -> str:
+    return f"loses {describe_points(group.value, group.low, group.high)}"
+
+
+def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
+    """Yield what the drops do not cover: other patients, and other attacks."""
+    drops = scores.drops
+    if scores.test_set is not None and any(each.low_here is not None for each in drops):
+        intervals = join_names([_describe_interval(each.low, each.high) for each in drops])
+        subject = "the interval is" if len(drops) == 1 else "the intervals are"
+        whom = "test patients" if scores.test_set.origin == "given" else "patients"
+        seeds = "more seeds hardly narrow this"
+        if scores.seeds < SEED_STEPS[-1]:
+            seeds = f"more than {SEED_STEPS[-1]} seeds hardly narrow this"
+        yield "others", f"for other {whom}, {subject} {intervals}; {seeds}"
+    if drops:
+        counts = [f"{plural(e.plans, 'plan')} with {len(e.hospitals)}" for e in drops if e.plans]
+        tried = f"{join_names(counts)} malicious" if counts else plural(len(scores.tried), "attack")
+        yield "search", f"{tried}, on other seeds; a worse attack may exist"
+    if scores.confirmed is not None:
+        outcome = "the same score" if scores.confirmed else "another score, so do not rely on these"
+        yield "sums", f"added in plaintext; an encrypted run under the last attack gave {outcome}"
+    if scores.not_tried:
+        yield "not run", "; ".join(scores.not_tried)
+
+
+def _describe_interval(low: float | None, high: float | None) -> str:
+    if low is None or high is None:
+        return "no interval"
+    return f"{low * 100:z.1f} to {high * 100:z.1f}"
+
+
+def _write_faults(faults: Sequence[Mapping[str, Any]]) -> str:
+    return as_yaml({"faults": [dict(each) for each in faults]}, compact=True)

@@ -1,0 +1,271 @@
+"""The page of `tclearn threshold`, and the files in its folder from which it is drawn again."""
+
+import json
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
+from tclearn.formatting.parts import Table
+from tclearn.formatting.shell import command_line
+from tclearn.ledger.audit import audit_run
+from tclearn.ledger.errors import LedgerError
+from tclearn.osutil.directories import ResultDirectory
+from tclearn.osutil.files import read_input
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.results import load_run
+from tclearn.studies.storage.store import THRESHOLD_FILE
+from tclearn.studies.threshold.result import (
+    FAILURES,
+    FaultTolerance,
+    ModelScores,
+    ScoreDrop,
+    Tolerance,
+    ToleranceFacts,
+)
+
+from ..chain.blocks import read_replica
+from ..chain.branches import read_tree
+from ..chain.ledger_part import ledger_section
+from ..charts.address_space import explain_address_limit
+from ..charts.chart import BarChart, Bars, ChartAxis, Line, LineChart
+from ..charts.palette import series
+from ..drawing import PAPER_PX, svg
+from ..page.document import render
+from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
+from ..sequence.slots import draw_slots, link_slots
+from .model import describe_attack, list_plans
+from .text import (
+    PAGE_FILE,
+    PICTURE_FILE,
+    advise,
+    compare_with_third,
+    describe_evidence,
+    tolerance_table,
+)
+
+
+def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
+    """Write the result, its picture and its page into its folder; return the last two by name.
+
+    They are None if this process cannot draw: the result is too dear to be lost for that.
+    """
+    directory = ResultDirectory(result.path)
+    stated = json.dumps({**result.to_json(), "advice": advise(result)}, indent=2)
+    directory.write(THRESHOLD_FILE, f"{stated}\n".encode())
+    if explain_address_limit():
+        return {"picture": None, "page": None}
+    facts = _read_facts(result.path)
+    directory.write(PICTURE_FILE, svg(_chart_thresholds(facts), PAPER_PX, "white").encode())
+    page = render(tolerance_page(result.path))
+    directory.write(PAGE_FILE, page.encode(errors="backslashreplace"))
+    return {"picture": str(result.path / PICTURE_FILE), "page": str(result.path / PAGE_FILE)}
+
+
+def _read_facts(folder: Path) -> ToleranceFacts:
+    file = folder / THRESHOLD_FILE
+    try:
+        facts = TypeAdapter(ToleranceFacts).validate_python(json.loads(read_input(file)))
+    except ValidationError as error:
+        first = error.errors(include_url=False, include_input=False)[0]
+        place = ".".join(map(str, first["loc"])) or "the file"
+        raise ReportError(f"{file} is damaged: {place}: {first['msg']}") from None
+    except (ValueError, RecursionError):
+        raise ReportError(f"{file} is damaged: it is not JSON") from None
+    if facts.thresholds.keys() != FAILURES.keys():
+        raise ReportError(f"{file} is damaged: expected the failures {', '.join(FAILURES)}")
+    return facts
+
+
+def tolerance_page(folder: Path) -> Page:
+    """Lay out the report of a measurement.
+
+    Raises:
+        ReportError: Its result is damaged.
+        StoreError: It cannot be read.
+    """
+    facts = _read_facts(folder)
+    table = replace(
+        tolerance_table(facts.thresholds, facts.hospitals, facts.scores), key="thresholds"
+    )
+    advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
+    third = "one third", compare_with_third(facts.thresholds, facts.hospitals)
+    rows = [third, *describe_evidence(facts, folder), *advice]
+    evidence = Table(("", ""), rows, key="facts")
+    words = "The scenario's own faults are replaced by more and more malicious hospitals."
+    return Page(
+        kicker="tclearn · thresholds of a scenario",
+        title=facts.scenario,
+        story=" ".join(_describe_finding(facts)),
+        description="",
+        verdict=_verdict(facts),
+        facts=(),
+        sections=(
+            PageSection("thresholds", "Thresholds", words, (table, evidence)),
+            PageSection(
+                "model",
+                "Attacks on the model",
+                "Each of the two studies, ledger and model, has a page of its own:",
+                (_chart_scores(facts), *_show_plans(facts)),
+                command_line(["tclearn", "report", str(folder / "model")]),
+            ),
+            *_show_fork(facts, folder),
+        ),
+        repeat=(("seed", str(facts.seed)),),
+        picture=_chart_thresholds(facts),
+    )
+
+
+def _show_plans(facts: ToleranceFacts) -> Iterator[Listing]:
+    for heading, faults in list_plans(facts.scores):
+        about = "To repeat it, put these lines in place of the scenario's faults."
+        yield Listing(heading, about, faults)
+
+
+def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
+    if facts.fork_run is None or not facts.fork_run.forked:
+        return
+    run = folder / facts.fork_run.path.name
+    words = "The messages of a full run with a smallest splitting set. For its whole report:"
+    section = PageSection(
+        "fork", "The fork", words, (), command_line(["tclearn", "report", str(run)])
+    )
+    try:
+        replica = read_replica(run)
+        tree = None if replica is None else read_tree(run, replica, audit_run(run))
+        diagrams = draw_slots(load_run(run), tree, others=False)
+    except (ReportError, LedgerError) as error:
+        yield replace(section, parts=(Absent("The messages", str(error)),))
+        return
+    section = replace(section, parts=(replace(diagrams, left_out=()),))
+    yield section
+    yield ledger_section(run, link_slots(tree, section))
+
+
+def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
+    """The failures in the order in which more attackers cause them."""
+    by_count: dict[int, list[str]] = {}
+    for name, each in facts.thresholds.items():
+        if each.breaks is not None:
+            by_count.setdefault(each.breaks, []).append(_name_failure(name, each))
+    for number, (count, effects) in enumerate(sorted(by_count.items())):
+        cause = f"With {count}" if count else "Without any attacker"
+        if count and number == (0 in by_count):
+            cause += f" malicious of {plural(facts.hospitals, 'hospital')}"
+        yield f"{cause}, {join_names(effects)}."
+    if not by_count:
+        yield "No attack that was tried breaks this coalition."
+    if facts.thresholds["model"].breaks is None and _depends_on_patients(facts):
+        yield "For the model, other patients may give another result."
+
+
+def _name_failure(name: str, tolerance: Tolerance) -> str:
+    """A way to fail in words, with the doubt about its threshold."""
+    if tolerance.decided:
+        return FAILURES[name]
+    if name == "model" and tolerance.is_measured:
+        return f"{FAILURES[name]} (other patients may give another result)"
+    return f"{FAILURES[name]} (not decided)"
+
+
+def _depends_on_patients(facts: ToleranceFacts) -> bool:
+    model = facts.thresholds["model"]
+    return model.is_measured and not model.decided
+
+
+def _verdict(facts: ToleranceFacts) -> Verdict:
+    thresholds = facts.thresholds
+    if differing := [f"'{name}'" for name, each in thresholds.items() if each.agrees is False]:
+        return Verdict("bad", "Not as theory predicts", f"It differs for {join_names(differing)}.")
+    if undecided := [f"'{name}'" for name, each in thresholds.items() if not each.decided]:
+        reason = f"These runs do not decide {join_names(undecided)}."
+        if _depends_on_patients(facts):
+            reason += " For other patients, the model's drop may lie on either side of the margin."
+        return Verdict("unsure", "Undecided", reason)
+    agreeing = plural(sum(bool(each.agrees) for each in thresholds.values()), "threshold")
+    limit = "Attacks that were not tried may need fewer hospitals."
+    return Verdict("good", "Measured", f"Theory agrees with {agreeing}. {limit}")
+
+
+def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
+    """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
+    count, measured = facts.hospitals, facts.thresholds.values()
+    tolerated = tuple(each.tolerated or 0 for each in measured)
+    broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
+    notes = tuple(_describe_bar(each) for each in measured)
+    axis = f"malicious hospitals, of {count}"
+    if _depends_on_patients(facts):
+        axis += "\n(other patients may give\nthe model another result)"
+    return BarChart(
+        key="threshold",
+        title="Malicious hospitals that the coalition tolerates",
+        about="A green bar ends at the most that were tolerated.",
+        x=ChartAxis(""),
+        y=ChartAxis(axis, 0, count, whole=True),
+        categories=tuple(
+            FAILURES[name] + ("" if each.decided else "?")
+            for name, each in facts.thresholds.items()
+        ),
+        bars=(
+            Bars("tolerated", tolerated, "accepted", notes),
+            Bars("fails", broken, "rejected", notes),
+        ),
+        stacked=True,
+        horizontal=True,
+    )
+
+
+def _describe_bar(tolerance: Tolerance) -> str:
+    if not tolerance.is_measured:
+        return "not measured"
+    return "never broke" if tolerance.breaks is None else f"breaks with {tolerance.breaks}"
+
+
+def _chart_scores(facts: ToleranceFacts) -> Part:
+    scores = facts.scores
+    if scores is None or scores.honest is None:
+        return Absent("The scores", "the scenario has no score on T")
+    lines = _draw_worst(scores.honest, scores.drops) or _draw_each_attack(scores.honest, scores)
+    least = scores.honest - scores.margin
+    most = max((each.x[-1] for each in lines), default=1)
+    return LineChart(
+        "attacks",
+        "Score on T under attack",
+        f"Means of {plural(scores.seeds, 'seed')}, with the intervals for other patients.",
+        ChartAxis("malicious hospitals", whole=True),
+        ChartAxis("score on T", percent=True),
+        (*lines, Line("margin", (0, most), (least, least), "neutral", "theory")),
+    )
+
+
+def _draw_worst(honest: float, drops: Sequence[ScoreDrop]) -> list[Line]:
+    """The score under the worst attack of each number, with the interval of its drop."""
+    if not drops:
+        return []
+
+    def score(drop: float | None) -> float | None:
+        return None if drop is None else min(1.0, max(0.0, honest - drop))
+
+    notes = (f"{describe_attack(each)}: {percent_of_one(honest - each.value)}" for each in drops)
+    line = Line(
+        name="worst attack",
+        x=(0, *(len(each.hospitals) for each in drops)),
+        y=(honest, *(score(each.value) for each in drops)),
+        role=series(0),
+        low=(None, *(score(each.high) for each in drops)),
+        high=(None, *(score(each.low) for each in drops)),
+        notes=(f"no attack: {percent_of_one(honest)}", *notes),
+    )
+    return [line]
+
+
+def _draw_each_attack(honest: float, scores: ModelScores) -> list[Line]:
+    """The mean scores that release 0.3.0 stored."""
+    lines = []
+    for number, (attack, by_count) in enumerate(scores.attacked.items()):
+        x, y = zip(*sorted({0: honest, **by_count}.items()), strict=True)
+        notes = tuple(f"{attack}, {n}: {percent_of_one(s)}" for n, s in zip(x, y, strict=True))
+        lines.append(Line(attack, x, y, series(number), notes=notes))
+    return lines

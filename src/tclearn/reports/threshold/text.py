@@ -1,0 +1,236 @@
+"""The result of `tclearn threshold` as a table, with advice."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
+from tclearn.formatting.parts import Facts, Part, Span, Table, Text, bad, unsure
+from tclearn.formatting.shell import command_line, quote_word
+from tclearn.studies.threshold.result import (
+    FAILURES,
+    DefenceTrial,
+    FaultTolerance,
+    ModelScores,
+    Tolerance,
+    ToleranceFacts,
+)
+
+from ..charts.address_space import explain_address_limit
+from .model import (
+    describe_model,
+    describe_points,
+    group_attackers,
+    list_hospitals,
+    list_plans,
+)
+
+PICTURE_FILE: Final = "threshold.svg"
+PAGE_FILE: Final = "threshold.html"
+_EMPTY: Final = "\N{EN DASH}"
+
+
+def tolerance_table(
+    thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
+) -> Table:
+    """One row for each way to fail; those that are not measured yet say so."""
+    rows: list[tuple[Text, ...]] = []
+    for name in FAILURES:
+        each = thresholds.get(name)
+        if each is None:
+            rows.append((name, _EMPTY, _EMPTY, _EMPTY, unsure("not measured yet"), _EMPTY))
+            continue
+        has_theory = each.theory is not None or each.agrees is not None
+        theory = _or_never(each.theory) if has_theory else _EMPTY
+        size = _count_members(each, hospital_count)
+        breaks = "never" if each.breaks is None else f"{each.breaks}{_share(size, each.breaks)}"
+        rows.append(
+            (
+                name,
+                _describe_tolerated(each, size),
+                breaks if each.is_measured else _EMPTY,
+                bad(f"{theory}, differs") if each.agrees is False else theory,
+                (_name_attacks(each, scores) if name == "model" else each.attack) or _EMPTY,
+                list_hospitals(each.hospitals) if each.hospitals else _EMPTY,
+            )
+        )
+    return Table(["failure", "tolerated", "breaks", "theory", "attack", "by"], rows)
+
+
+def _name_attacks(model: Tolerance, scores: ModelScores | None) -> str:
+    """All attacks of the plan that broke the model, in quotes; empty if none did."""
+    drops = () if scores is None else scores.drops
+    breaking = next((each for each in drops if len(each.hospitals) == model.breaks), None)
+    names = [model.attack] if breaking is None else group_attackers(breaking)
+    return ", ".join(f"'{name}'" for name in names if name)
+
+
+def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
+    """Yield the table, the evidence, the files, the plans, and the weakest point with advice."""
+    scenario = result.scenario
+    yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
+    yield from (tolerance_table(result.thresholds, len(scenario.hospitals), result.scores), "")
+    rows = list(describe_evidence(result, result.path))
+    if scenario.faults:
+        rows.append(("faults", "the scenario's own were left out"))
+    studies = (quote_word(str(result.path / f"{name}.yaml")) for name in ("ledger", "model"))
+    rows.append(("studies", ", ".join(studies)))
+    if obstacle := explain_address_limit():
+        rows.append(("picture", obstacle))
+    else:
+        rows.append(("picture", str(result.path / PICTURE_FILE)))
+        rows.append(("page", str(result.path / PAGE_FILE)))
+    yield from (Facts(rows), "")
+    for heading, faults in list_plans(result.scores):
+        yield f"{heading}, to repeat in a scenario:"
+        yield from (Span(line, code=True) for line in faults.splitlines())
+        yield ""
+    yield compare_with_third(result.thresholds, len(scenario.hospitals))
+    yield describe_weakest(result)
+    yield from advise(result).splitlines()
+
+
+def describe_evidence(
+    result: FaultTolerance | ToleranceFacts, folder: Path
+) -> Iterator[tuple[str, str]]:
+    """Yield the scores, the limits of each threshold and the forking run, each with a name."""
+    yield from describe_model(result.scores)
+    yield from ((name, each.note) for name, each in result.thresholds.items() if each.note)
+    yield from _describe_members(result.thresholds)
+    if (count := result.revealing_colluders) is not None:
+        yield "masks", f"{plural(count, 'colluding member')} can reveal a masked update, in theory"
+    halt = result.thresholds.get("halt")
+    if halt is not None and halt.case is not None and not halt.members:
+        replay = command_line(["--termination", "--case", halt.case])
+        yield "replay", f"tclearn explore SCENARIO {replay}"
+    if (run := result.fork_run) is not None:
+        audit = command_line(["tclearn", "audit", str(folder / run.path.name)])
+        culprits = join_names(run.culprits) if run.culprits else "nobody"
+        outcome = "forks" if run.forked else "did not fork, although agreement alone does"
+        yield "fork", f"a full run {outcome}; its audit convicts {culprits}: {audit}"
+
+
+def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> str:
+    """Say whether fewer than one third of the hospitals broke anything, and at what shares."""
+    breaks = sorted(
+        (each.breaks / size, each.breaks, size, name)
+        for name, each in thresholds.items()
+        if each.breaks is not None and (size := _count_members(each, hospital_count))
+    )
+    below = [each for each in breaks if each[0] < 1 / 3]
+    rows: dict[str, list[str]] = {}
+    for _, count, size, name in below or [each for each in breaks if each[0] == breaks[0][0]]:
+        rows.setdefault(f"{count} of {size}{_share(size, count)}", []).append(f"'{name}'")
+    clauses = "; ".join(
+        f"{join_names(names)} {'breaks' if len(names) == 1 else 'break'} at {share}"
+        for share, names in rows.items()
+    )
+    answer = "The coalition fails" if below else "Nothing broke"
+    doubt = _describe_doubt(thresholds.get("model"), hospital_count)
+    return f"{answer} below one third of the hospitals{': ' if clauses else ''}{clauses}{doubt}."
+
+
+def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
+    """The clause that keeps a sentence from stating the model's row as a fact."""
+    if model is None or not model.is_measured:
+        return "; the model was not measured"
+    if model.decided:
+        return ""
+    if model.tolerated_here is not None and model.tolerated_here[0] != model.tolerated:
+        fewest = model.tolerated_here[0] + 1
+        return f", but the model may already go bad with {fewest}{_share(hospital_count, fewest)}"
+    if model.untested is not None:
+        return f", but the model was not tested with {model.untested}"
+    return ", but other patients may give the model another result"
+
+
+def describe_weakest(result: FaultTolerance) -> str:
+    """The failures that take the fewest hospitals."""
+    if not result.weakest:
+        return "No attack that was tried breaks this coalition."
+    first = result.thresholds[result.weakest[0]]
+    effects = join_names([FAILURES[each] for each in result.weakest])
+    cause = "without any attacker"
+    if first.breaks:
+        cause = f"with {plural(first.breaks, 'malicious hospital')}"
+    # Any undecided row may hide a weaker point.
+    is_certain = all(each.decided for each in result.thresholds.values())
+    doubt = "" if is_certain else ", as far as these runs tell"
+    return f"Weakest point{doubt}: {cause}, {effects}."
+
+
+def advise(result: FaultTolerance) -> str:
+    """The changes that help against the weakest point, with their effects, as lines."""
+    lines = []
+    if "model" in result.weakest:
+        lines.append(_describe_defence(result.defence))
+    if (change := result.quorum_change) is not None:
+        effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
+        lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
+    if not lines and result.weakest and (count := result.thresholds[result.weakest[0]].breaks):
+        lines.append(f"Two-thirds quorums need {3 * count + 1} members to tolerate {count}.")
+    return "\n".join(lines)
+
+
+def _describe_defence(trial: DefenceTrial | None) -> str:
+    if trial is None:
+        return "No defence was tried: the others do not fit this scenario, or would need full runs."
+    gain = describe_points(trial.after - trial.before, trial.low, trial.high)
+    tried = plural(len(trial.tried), "defence")
+    if trial.helps:
+        return (
+            f"Of {tried} tried, the best is {trial.best}. "
+            f"With it, the model scores {percent_of_one(trial.after)} under '{trial.attack}', "
+            "the worst of a few attacks. "
+            f"Without it, the attack that broke the model leaves {percent_of_one(trial.before)}, "
+            f"so the gain is {gain}.\n"
+            "The search has not attacked this defence. "
+            f"To find its threshold, repeat the command with {_as_options(trial.settings)}"
+        )
+    if trial.after <= trial.before:
+        return f"Of {tried} tried, none helped."
+    return f"Of {tried} tried, none helped clearly. The best, {trial.best}, gains {gain}."
+
+
+def _as_options(settings: Sequence[str]) -> str:
+    return command_line([word for each in settings for word in ("--set", each)])
+
+
+def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
+    """The tolerated number with its share; for the model it may be a range."""
+    if tolerance.tolerated is None:
+        return _EMPTY
+    if tolerance.tolerated_here is None:
+        doubt = "?" if tolerance.provisional else ""
+        return f"{tolerance.tolerated}{doubt}{_share(size, tolerance.tolerated)}"
+    least, most = tolerance.tolerated_here
+    if least == most:
+        return f"{least}{_share(size, least)}"
+    return f"{least} {'or' if most == least + 1 else 'to'} {most}{_share(size, least, most)}"
+
+
+def _count_members(tolerance: Tolerance, hospital_count: int) -> int | None:
+    """The hospitals among which a row was measured; None if an earlier release did not store it."""
+    return tolerance.member_count if tolerance.members else hospital_count
+
+
+def _share(size: int | None, *counts: int) -> str:
+    """One count or a range as a percentage in brackets, after a space."""
+    if not size:
+        return ""
+    percentages = "\N{EN DASH}".join(f"{100 * each / size:.0f}" for each in counts)
+    return f" ({percentages} %)"
+
+
+def _describe_members(thresholds: Mapping[str, Tolerance]) -> Iterator[tuple[str, str]]:
+    """Yield which membership is the weakest for each failure, unless there is just one of all."""
+    failures: dict[str, list[str]] = {}
+    for name, each in thresholds.items():
+        if each.members:
+            failures.setdefault(each.members, []).append(name)
+    for members, names in failures.items():
+        yield "members", f"the weakest for {join_names(names)} are the {members}"
+
+
+def _or_never(count: int | None) -> str:
+    return "never" if count is None else str(count)

@@ -1,0 +1,136 @@
+"""A family: cells that differ only in the number of faulty hospitals, with their question."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+
+from ..execution.task import Task
+from ..measures import SAFETY
+from ..statistics import decide, error_each
+from .axes import FAULTY_AXIS
+from .claims import Label
+from .schema import Replications
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """The question that a study asks of a family of cells, checked and with its defaults."""
+
+    kind: str
+    """The kind of question: `rate`, `mean`, `quantile`, `difference` or `threshold`."""
+    of: str
+    """The name of the measure."""
+    status: str
+    """The counted status, for rates and thresholds."""
+    quantile: float
+    """The probability of the quantile, such as 0.95."""
+    level: float
+    """The rate below which the measure is broken, for thresholds."""
+    confidence: float
+    """The confidence level of each interval, and of a threshold as a whole."""
+    method: str
+    """The method for the interval of a rate: `wilson` or `clopper-pearson`."""
+    search: str
+    """How a threshold is located: by `bisection`, or by trying `every` number."""
+    adversaries: tuple[str, ...] = ()
+    """The adversaries of a portfolio; none if the study specifies the fault."""
+    budget: int = 0
+    """How many attacks are tried with each number of faulty hospitals."""
+    against: Mapping[str, Label] = field(default_factory=dict)
+    """The axis values in which the reference cell of a difference differs from each cell."""
+    worst_over: str | None = None
+    """The axis over which the worst value counts, if there is one."""
+    margin_ppm: int | None = None
+    """For the threshold of a score: the tolerated drop of its mean."""
+
+    @property
+    def breaks_once(self) -> bool:
+        """Whether one failed run breaks the property: safety, and termination by default."""
+        return self.kind == "threshold" and (self.of in SAFETY or self.level == 1)
+
+    @property
+    def has_rates(self) -> bool:
+        """Whether runs estimate a failure rate. An attacker on safety chooses its schedule."""
+        return not (self.kind == "threshold" and self.of in SAFETY)
+
+    def fails(self, status: str) -> bool:
+        """Whether a run with this status failed; a missed deadline is a failure of termination."""
+        return status == "violated" if self.of in SAFETY else status != "held"
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """One point of a study's grid, with a value on every axis."""
+
+    id: str
+    """The id of the cell, which also names its file."""
+    axes: Mapping[str, Label]
+    """The cell's value on each axis; `faulty` comes last if there is such an axis."""
+    task: Task
+    """The inputs of the cell's replications."""
+    question: Question
+
+
+@dataclass(frozen=True, slots=True)
+class Family:
+    """Cells that differ in the number of faulty hospitals only."""
+
+    number: int
+    """The position of the family in the study, from 1."""
+    axes: Mapping[str, Label]
+    """The family's value on each axis except `faulty`."""
+    task: Task
+    """The inputs that the family's cells share, with no faulty hospital yet."""
+    counts: tuple[int, ...] | None
+    """The numbers of faulty hospitals, ascending; None if there is no such axis."""
+    question: Question
+    replications: Replications = 100
+    """The number of replications of each cell, or the precision at which they stop."""
+
+    def cell(self, faulty: int | None) -> Cell:
+        """Return the cell with a number of faulty hospitals."""
+        if faulty is None:
+            return Cell(f"{self.number:04d}", self.axes, self.task, self.question)
+        task = replace(self.task, faulty=faulty)
+        axes = {**self.axes, FAULTY_AXIS: faulty}
+        return Cell(f"{self.number:04d}-f{faulty:03d}", axes, task, self.question)
+
+    def cells(self) -> Iterator[Cell]:
+        """Yield the cells of the family, from the fewest faulty hospitals to the most."""
+        for faulty in self.counts or (None,):
+            yield self.cell(faulty)
+
+    @property
+    def size(self) -> int:
+        """How many hospitals there are, or groups of them if `faulty` counts groups."""
+        return len(self.task.groups)
+
+    @property
+    def error(self) -> float:
+        """The error allowed to each probe, so that the threshold has the stated confidence."""
+        count = len(self.counts or (0,))
+        if self.question.search == "every":
+            return (1 - self.question.confidence) / count
+        return error_each(self.question.confidence, 0, count - 1)
+
+    @property
+    def bisects(self) -> bool:
+        """Whether the threshold is found by bisection, with probes that stop once decided."""
+        is_status = self.question.kind == "threshold" and self.question.margin_ppm is None
+        return is_status and not (self.climbs or self._looks_at_all)
+
+    @property
+    def climbs(self) -> bool:
+        """Whether the search adds faulty hospitals step by step, until safety is violated."""
+        return self.question.breaks_once and self.question.of in SAFETY and not self._looks_at_all
+
+    @property
+    def _looks_at_all(self) -> bool:
+        return self.question.search == "every"
+
+
+def fewest(level: float, error: float) -> int:
+    """The fewest replications that can decide a probe, if all have the same result."""
+    count = 1
+    while decide(count, count, level, error) is None and decide(0, count, level, error) is None:
+        count += 1
+    return count

@@ -1,0 +1,406 @@
+"""Builds a checked family of cells from one value of each axis."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import replace
+from pathlib import Path as FilePath
+from typing import TYPE_CHECKING, Any, Final, TypeGuard
+
+from pydantic import ValidationError
+
+from tclearn.analysis.exploration.system import HOSPITALS_MAX
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.checks import Problem, suggest_known, unknown_hospital
+from tclearn.config.document import Document, anchor_paths, put, report
+from tclearn.config.error_messages import describe_errors
+from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
+from tclearn.config.fields import Section
+from tclearn.config.plugins import read_sources
+from tclearn.config.scenario import Scenario
+from tclearn.config.selectors import select_hospital
+from tclearn.config.yaml_loader import dotted
+from tclearn.fl.errors import FlError
+from tclearn.formatting.humanize import percent_of_one
+from tclearn.loading.scenario import FILES, check, read_plugin_sources
+from tclearn.loading.scenario import grammar as scenario_grammar
+
+from ..errors import StudyError
+from ..estimation.theory import family_theory, verdicts_hide_forks
+from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault
+from ..execution.task import Task, replication_seed
+from ..faults.incentives import PRICED
+from ..faults.random_faults import RandomFaultModel
+from .axes import Point, Setting, matches, name_cell
+from .claims import Label
+from .family import Family, Question, fewest
+from .questions import build_question
+from .schema import (
+    OWN_KEYS,
+    CountRange,
+    FaultySection,
+    PrecisionSection,
+    QuestionSection,
+    Replications,
+    Study,
+    VerdictsSection,
+)
+from .source import StudyFile, grammar
+
+if TYPE_CHECKING:
+    from tclearn.loading.data import Read
+
+_FILLED: Final = {"hospital": "hospital", "hospitals": "hospitals", "faulty": "faulty"}
+"""Keys of a fault that the study fills in."""
+
+
+class _Own(Section):
+    """The keys of the study itself that an axis may set."""
+
+    faulty: FaultySection | None = None
+    verdicts: VerdictsSection | None = None
+    question: QuestionSection = QuestionSection()
+
+
+class Combination:
+    """The settings that one value of each axis gives, with their places in the study file."""
+
+    def __init__(self, file: StudyFile, points: Sequence[Point], read: "Read | None") -> None:
+        self._file = file
+        self._read = read
+        self._labels = {
+            axis.name: point.label for axis, point in zip(file.axes, points, strict=True)
+        }
+        below, above = file.document, ("scenario",)
+        self._scenario = Document(
+            below.file,
+            {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
+            {path[1:]: line for path, line in below.lines.items() if path[:1] == above},
+            {path[1:]: place for path, place in below.overrides.items() if path[:1] == above},
+        )
+        self._own = Document(
+            below.file,
+            {key: deepcopy(below.tree[key]) for key in OWN_KEYS if key in below.tree},
+            dict(below.lines),
+            dict(below.overrides),
+        )
+        for setting in (each for point in points for each in point.settings):
+            self._set(setting)
+        anchor_paths(self._scenario, FILES, file.folder)
+
+    def family(self, number: int) -> Family:
+        """Check the combined settings, and return their family of cells.
+
+        Raises:
+            ScenarioError: The scenario, the question or the faults are invalid.
+        """
+        try:
+            scenario = check(self._scenario)
+            self._check_data(scenario)
+        except (ScenarioError, FlError) as error:
+            raise self._fault(str(error)) from None
+        own = self._read_own(scenario)
+        self._check_learns(scenario)
+        try:
+            question = build_question(own.question, self._file)
+        except MisfitError as misfit:
+            raise self._own_fault(*misfit.args) from None
+        faulty = own.faulty or (FaultySection() if question.adversaries else None)
+        task = self._task(scenario, own, question)
+        for path, sentence in _breaks_in_faulty(task, question):
+            raise self._own_fault(path, sentence)
+        family = Family(
+            number,
+            self._labels,
+            task,
+            None,
+            question,
+            _replications(self._file.study, self._labels),
+        )
+        if faulty is None:
+            return family
+        if task.chance is not None:
+            self._check_chance(faulty, family)
+            return family
+        if faulty.population is not None:
+            needs = "requires 'chance'; give one, or remove it"
+            raise self._own_fault(("faulty", "population"), needs)
+        family = replace(family, counts=self._counts(faulty, family))
+        self._check_faults(family)
+        if question.margin_ppm is not None:
+            family = replace(family, counts=tuple(sorted({0, *(family.counts or ())})))
+        elif question.kind == "threshold" and not question.breaks_once:
+            self._check_decides(family)
+        return family
+
+    def _read_own(self, scenario: Scenario) -> _Own:
+        """Check the study's own keys, in which a placement may give hospitals by number."""
+        faulty = self._own.tree.get("faulty")
+        if isinstance(faulty, dict) and isinstance(listed := faulty.get("placement"), list):
+            faulty["placement"] = [select_hospital(each, scenario.hospitals) for each in listed]
+        try:
+            return _Own.model_validate(self._own.tree)
+        except ValidationError as error:
+            raise self._fault(report(self._own, error, grammar())) from None
+
+    def _check_learns(self, scenario: Scenario) -> None:
+        """Refuse a scenario with features that the fidelity `learning` does not simulate."""
+        if self._file.study.fidelity != "learning":
+            return
+        from tclearn.simulation.coalition.fl_only import unsupported_reason
+
+        more = unsupported_reason(scenario)
+        if more is not None:
+            raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")
+
+    def _check_data(self, scenario: Scenario) -> None:
+        if self._read is None:
+            return
+        from tclearn.loading.data import check_data
+
+        with self._scenario.locating():
+            check_data(scenario, self._read)
+
+    def _set(self, setting: Setting) -> None:
+        is_own = setting.path.partition(".")[0] in OWN_KEYS
+        place = f"{self._file.document.place(setting.origin)}: {dotted(setting.origin)}"
+        document = self._own if is_own else self._scenario
+        schema = grammar() if is_own else scenario_grammar()
+        try:
+            put(document, setting.path, deepcopy(setting.value), place, schema)
+        except ScenarioError as error:
+            raise self._fault(str(error)) from None
+
+    def _task(self, scenario: Scenario, own: _Own, question: Question) -> Task:
+        study = self._file.study
+        section = own.verdicts or VerdictsSection()
+        good_ppm, poisoned_ppm = section.good_ppm, section.poisoned_ppm
+        if study.calibration is not None:
+            good_ppm, poisoned_ppm = _load_acceptance_rates(self._file, study.calibration)
+        faulty = own.faulty
+        stated = own.verdicts is not None or study.calibration is not None
+        count = _replications(study, self._labels)
+        most = count if isinstance(count, int) else count.at_most
+        return Task(
+            fidelity=study.fidelity,
+            scenario=scenario,
+            seed=study.seed,
+            fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
+            placement="last" if faulty is None else faulty.placement,
+            good_ppm=good_ppm,
+            poisoned_ppm=poisoned_ppm,
+            budget=(question.budget or most) if question.adversaries else 0,
+            adversaries=_able(question.adversaries, len(scenario.hospitals)),
+            judged=section.asked if stated else not verdicts_hide_forks(scenario, question.of),
+            chance=None
+            if faulty is None or faulty.chance_ppm is None
+            else RandomFaultModel(faulty.chance_ppm, faulty.population, faulty.by),
+            code=self._code(scenario, faulty, question),
+            spare_timeouts=own.question.spare_timeouts,
+            by=None if faulty is None else faulty.by,
+            corruption=None if faulty is None else faulty.corruption,
+            incentives=None if faulty is None else faulty.incentives,
+        )
+
+    def _code(
+        self, scenario: Scenario, faulty: FaultySection | None, question: Question
+    ) -> Mapping[str, bytes]:
+        """Read the users' Python files that the family's cells need, by their paths."""
+        faults = self._list_faults({} if faulty is None else faulty.fault or {})
+        attacks = [str(f[key]) for f in faults for key in ("attack", "kind", "file") if key in f]
+        try:
+            return {
+                **read_plugin_sources(scenario),
+                **read_sources([*attacks, *question.adversaries]),
+            }
+        except MisfitError as misfit:
+            path, sentence = misfit.args
+            raise self._fault(f"{self._scenario.where(path)}: {sentence}") from None
+
+    def _list_faults(self, fault: Mapping[str, object]) -> list[Mapping[str, object]]:
+        """The faults of all roles in `faulty.fault`, or that one fault."""
+        if ROLES not in fault:
+            return [fault]
+        path: YamlPath = ("faulty", "fault", ROLES)
+        if self._file.study.fidelity == "protocol":
+            raise self._own_fault(path, "needs 'fidelity: learning' or 'full'")
+        roles = fault[ROLES]
+        if (
+            len(fault) > 1
+            or not _is_list_of(roles, list)
+            or not all(_is_list_of(each, dict) for each in roles)
+        ):
+            raise self._own_fault(path, "expected a list of faults for each role, and no other key")
+        return [each for role in roles for each in role]
+
+    def _counts(self, section: FaultySection, family: Family) -> tuple[int, ...]:
+        hospitals = family.size
+        match section.count:
+            case "all":
+                return tuple(range(hospitals))
+            case "theory":
+                return self._around_theory(family)
+            case CountRange(first=first, last=last, step=step):
+                counts = tuple(range(first, last + 1, step))
+            case tuple() as counts:
+                pass
+        path: YamlPath = ("faulty", "count")
+        if not counts:
+            raise self._own_fault(path, "expected 'to' to be at least 'from'")
+        if len(set(counts)) < len(counts):
+            raise self._own_fault(path, "a number is listed twice")
+        if max(counts) > hospitals:
+            actual = f"found {max(counts)}"
+            raise self._own_fault(path, f"expected at most all {hospitals} hospitals, {actual}")
+        return tuple(sorted(counts))
+
+    def _check_chance(self, section: FaultySection, family: Family) -> None:
+        """Check the settings that draw faulty hospitals at random, and the fault that they get."""
+        path: YamlPath = ("faulty",)
+        scenario = family.task.scenario
+        if section.count != "all":
+            raise self._own_fault((*path, "count"), "cannot be combined with 'chance'; remove one")
+        if family.question.kind == "threshold":
+            wanted = "a threshold is a number of faulty hospitals; give 'count', or ask for a rate"
+            raise self._own_fault((*path, "chance"), wanted)
+        size = section.population
+        if size is not None and section.by is not None:
+            raise self._own_fault((*path, "population"), "is drawn one by one; remove it or 'by'")
+        if size is not None and size < len(scenario.hospitals):
+            problem = f"at least {len(scenario.hospitals)}, the hospitals, found {size}"
+            raise self._own_fault((*path, "population"), f"expected {problem}")
+        self._check_faults(replace(family, counts=(1,)))
+
+    def _around_theory(self, family: Family) -> tuple[int, ...]:
+        """The numbers of faulty hospitals to try: 0, and those around theory's threshold."""
+        located = family_theory(replace(family, counts=tuple(range(family.size))))
+        if located is None:
+            wanted = "expected numbers: theory has no prediction for this question"
+            raise self._own_fault(("faulty", "count"), wanted)
+        counts = {0, *(each for each in (located.held, located.broken) if each is not None)}
+        return tuple(sorted(counts))
+
+    def _check_faults(self, family: Family) -> None:
+        """Check the cells with the fewest and the most faulty hospitals."""
+        path: YamlPath = ("faulty", "fault")
+        fault = family.task.fault
+        if fault is None:
+            return  # a portfolio knows what it does
+        if not fault:
+            wanted = "missing; give the fault of each faulty hospital, such as '{kind: silence}'"
+            raise self._own_fault(path, wanted)
+        for key in _FILLED:
+            if any(key in each for each in self._list_faults(fault)):
+                raise self._own_fault((*path, key), "is filled in by the study; remove it")
+        if fault.get("kind") == SPLIT and family.task.placement != "last" and not family.task.by:
+            where: YamlPath = ("faulty", "placement")
+            raise self._own_fault(where, "a split finds its own hospitals; remove it")
+        scenario = family.task.scenario
+        for count in sorted({min(family.counts or ()), max(family.counts or ())} - {0}):
+            tree = deepcopy(self._scenario.tree)
+            before = tree.get("faults", [])
+            faults = [*before, *fill_fault(fault, scenario.hospitals[:count])]  # type: ignore[misc]  # a list, as checked
+            try:
+                Scenario.model_validate({**tree, "faults": faults})
+            except ValidationError as error:
+                raise self._fault(self._report_fault(error, len(scenario.faults))) from None
+            try:
+                self._check_trial(family, count)
+            except (SimulationError, StudyError) as error:
+                raise self._own_fault(path, str(error)) from None
+
+    def _check_trial(self, family: Family, count: int) -> None:
+        cell = family.cell(count)
+        scenario = build_scenario(cell.task, replication_seed(cell.task.seed, 0))
+        self._check_learns(scenario)
+        if cell.task.fidelity == "protocol":
+            from tclearn.simulation.consensus_only.trial import build_trial
+
+            build_trial(scenario)
+
+    def _report_fault(self, error: ValidationError, own_count: int) -> str:
+        """Describe the errors in the faults that the study fills in, without repeating any."""
+        lines: dict[str, None] = {}
+        for path, sentence in describe_errors(error, scenario_grammar()):
+            match path:
+                case ("faults", int(index), *below) if index >= own_count:
+                    where: YamlPath = ("faulty", "fault", *below)
+                    lines[f"{self._own.place(where)}: {dotted(where)}: {sentence}"] = None
+                case _:
+                    lines[f"{self._scenario.where(path)}: {sentence}"] = None
+        return "\n".join(lines)
+
+    def _check_decides(self, family: Family) -> None:
+        """Check that the family has enough replications to decide a probe of its threshold."""
+        wanted = family.replications
+        if isinstance(wanted, PrecisionSection):
+            return
+        least = fewest(family.question.level, family.error)
+        if wanted < least:
+            document = self._file.document
+            raise self._fault(
+                f"{document.place(('replications',))}: replications: expected at least {least}, "
+                f"without which no probe of a threshold is decided with a confidence of "
+                f"{percent_of_one(family.question.confidence)}, found {wanted}"
+            )
+
+    def _own_fault(self, path: YamlPath, sentence: str) -> ScenarioError:
+        return self._fault(f"{self._own.place(path)}: {dotted(path)}: {sentence}")
+
+    def _fault(self, sentences_: str) -> ScenarioError:
+        """Return an error whose every line names the cell, if the study has several."""
+        if not self._labels:
+            return StudyError(sentences_)
+        cell = f" (with {name_cell(self._labels)})"
+        return StudyError("\n".join(line + cell for line in sentences_.splitlines()))
+
+
+def _is_list_of(value: object, kind: type) -> TypeGuard[list[Any]]:
+    """Whether a value is a list of one or more items of a type."""
+    return isinstance(value, list) and bool(value) and all(isinstance(each, kind) for each in value)
+
+
+def _able(adversaries: tuple[str, ...], hospitals: int) -> tuple[str, ...]:
+    """Keep the adversaries that suit a coalition's size; `exploration` needs a small one."""
+    small = hospitals <= HOSPITALS_MAX
+    return tuple(each for each in adversaries if small or each != "exploration")
+
+
+def _replications(study: Study, labels: Mapping[str, Label]) -> Replications:
+    """The replications of a family: by the last match in `replications_where`, or the default."""
+    for each in reversed(study.replications_where):
+        if matches(labels, each.where):
+            return each.count
+    return study.replications
+
+
+def _load_acceptance_rates(study: StudyFile, file: str) -> tuple[int, int]:
+    from ..calibration.result import load_calibration
+
+    try:
+        calibration = load_calibration(FilePath(file))
+    except StudyError as error:
+        path: YamlPath = ("calibration",)
+        raise StudyError(f"{study.document.place(path)}: calibration: {error}") from None
+    return calibration.good_ppm, calibration.poisoned_ppm
+
+
+def _breaks_in_faulty(task: Task, question: Question) -> Iterator[Problem]:
+    """Yield what is wrong with named hospitals, groups, corruption and incentives."""
+    if isinstance(task.placement, tuple):
+        hospitals = frozenset(task.scenario.hospitals)
+        for index, name in enumerate(task.placement):
+            yield from unknown_hospital(("faulty", "placement", index), name, hospitals)
+    tags = task.scenario.tags
+    if task.by is not None and task.by not in tags:
+        advice = suggest_known(task.by, tags) if tags else "there are no 'tags'"
+        yield ("faulty", "by"), f"no hospital has such a tag; {advice}"
+    if question.of in PRICED and task.incentives is None:
+        yield ("question", "of"), "needs 'faulty.incentives', such as '{gain: 1000, bribe: 50}'"
+    for key in ("by", "corruption", "incentives"):
+        if task.adversaries and getattr(task, key) is not None:
+            yield ("faulty", key), "does not apply to 'adversaries'; name a 'fault' instead"
+    if task.incentives is not None and task.fidelity != "protocol":
+        yield ("faulty", "incentives"), "needs the fidelity 'protocol'"
+    is_split = (task.fault or {}).get("kind") == SPLIT
+    if task.corruption is not None and (not is_split or task.by or task.chance):
+        yield ("faulty", "corruption"), "needs 'fault: {kind: split}', without 'by' and 'chance'"

@@ -1,0 +1,152 @@
+"""From a study to its cells: every combination of the axes, each a checked scenario.
+
+Nothing runs before everything is checked. A combination of all axes but the number of faulty
+hospitals is a *family*; its cells differ in that number only.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from tclearn.config.checks import suggest_known
+from tclearn.config.yaml_loader import dotted
+
+from ..errors import StudyError
+from ..estimation.margins import group_rivals
+from .axes import FAULTY_AXIS, Axis, Setting, combinations, count_of, name_cell
+from .claims import Label
+from .expectations import check_expectations
+from .family import Family
+from .grid import Combination
+from .schema import (
+    CELLS_MAX,
+    OWN_KEYS,
+    SCENARIO_KEYS,
+    Study,
+)
+from .source import StudyFile
+
+if TYPE_CHECKING:
+    from tclearn.loading.data import Read
+
+
+@dataclass(frozen=True, slots=True)
+class StudyPlan:
+    """A study, ready to run."""
+
+    file: StudyFile
+    """The study file from which the plan was made."""
+    kind: str
+    """The kind of the study's question, such as `rate` or `threshold`."""
+    families: tuple[Family, ...]
+    """The families of the study's cells, in order."""
+    axes: tuple[tuple[str, tuple[Label, ...]], ...]
+    """The axes and their values, in the order of the file; `faulty` last if there is one."""
+
+    @property
+    def study(self) -> Study:
+        """The content of the study file."""
+        return self.file.study
+
+    @property
+    def searches(self) -> bool:
+        """Whether the study searches for thresholds."""
+        return self.kind == "threshold"
+
+
+def plan(file: StudyFile) -> StudyPlan:
+    """Build and check every cell of a study.
+
+    Raises:
+        ScenarioError: A cell is invalid; the message has one line for each problem.
+    """
+    _check_roots(file)
+    _check_size(file, count_of(file.axes), "combinations of axes")
+    read = _reader(file)
+    families = tuple(
+        Combination(file, points, read).family(number)
+        for number, points in enumerate(combinations(file.axes), 1)
+    )
+    _check_apart(file, families)
+    _check_rivals(file, families)
+    kinds = {family.question.kind for family in families}
+    if len(kinds) > 1:
+        raise StudyError(
+            f"{file.document.file}: question.kind: expected one question for all cells, "
+            f"found {' and '.join(sorted(kinds))}; write a study for each"
+        )
+    kind = kinds.pop()
+    if kind != "threshold" or families[0].question.search == "every":
+        _check_size(file, sum(len(each.counts or (0,)) for each in families), "cells")
+    axes = [(axis.name, axis.labels) for axis in file.axes]
+    counts = sorted({count for each in families for count in each.counts or ()})
+    if counts:
+        axes.append((FAULTY_AXIS, tuple(counts)))
+    check_expectations(file.study.expect, axes, file)
+    return StudyPlan(file, kind, families, tuple(axes))
+
+
+def _reader(file: StudyFile) -> "Read | None":
+    """A reader that loads each data set once for all cells; None for agreement alone."""
+    if file.study.fidelity == "protocol":
+        return None
+    from tclearn.loading.data import make_caching_reader  # loads numpy
+
+    return make_caching_reader()
+
+
+def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
+    """Check that no two combinations of axes are one and the same run."""
+    distinct: dict[str, Family] = {}
+    for family in families:
+        content = f"{family.task}{family.question}{family.counts}"
+        first = distinct.setdefault(content, family)
+        if first is not family:
+            place = file.document.place(("sweep",))
+            raise StudyError(
+                f"{place}: sweep: {name_cell(first.axes)} and {name_cell(family.axes)} "
+                "are the same cells; "
+                "remove one, or let the axis set what differs"
+            )
+
+
+def _check_rivals(file: StudyFile, families: Sequence[Family]) -> None:
+    """Check that all cells or none have a margin, and that rivals can share their control."""
+    place = file.document.place(("question",))
+    with_margin = [each for each in families if each.question.margin_ppm is not None]
+    if 0 < len(with_margin) < len(families):
+        raise StudyError(f"{place}: question.margin: expected in all cells; write a study for each")
+    for first, *others in group_rivals(with_margin):
+        for other in others:
+            control = replace(other.task, fault=first.task.fault, placement=first.task.placement)
+            if replace(control, code=first.task.code) != first.task or (
+                other.question != first.question
+            ):
+                raise StudyError(
+                    f"{place}: question.worst_over: with a margin, this axis may set only "
+                    "'faulty.fault' and 'faulty.placement'"
+                )
+
+
+def _check_size(file: StudyFile, count: int, what: str) -> None:
+    if count > CELLS_MAX:
+        place = file.document.place(("sweep",))
+        raise StudyError(
+            f"{place}: sweep: expected at most {CELLS_MAX} {what}, found {count}; "
+            "remove values or make it several studies"
+        )
+
+
+def _check_roots(file: StudyFile) -> None:
+    roots = (*SCENARIO_KEYS, *OWN_KEYS)
+    for setting in _settings(file.axes):
+        first = setting.path.partition(".")[0]
+        if first not in roots:
+            where = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
+            raise StudyError(f"{where}: unknown key '{first}'; {suggest_known(first, roots)}")
+
+
+def _settings(axes: Sequence[Axis]) -> Iterator[Setting]:
+    for axis in axes:
+        for point in axis.points:
+            yield from point.settings

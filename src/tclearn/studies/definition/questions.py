@@ -1,0 +1,156 @@
+"""Resolves and checks the question of a study file."""
+
+from typing import Final
+
+from tclearn.config.checks import Path as YamlPath
+from tclearn.config.checks import suggest_known
+from tclearn.config.errors import MisfitError
+
+from ..measures import MEASURES, SAFETY, measures_of
+from .axes import FAULTY_AXIS
+from .family import Question
+from .schema import PrecisionSection, QuestionSection
+from .source import StudyFile
+
+ATTACKED: Final = SAFETY & set(measures_of("protocol"))
+"""The properties that a portfolio of adversaries may attack."""
+
+
+def build_question(section: QuestionSection, file: StudyFile) -> Question:
+    """Check a question against what is measured, and against the axes of the study.
+
+    Raises:
+        MisfitError: It cannot be answered.
+    """
+    fidelity = file.study.fidelity
+    if section.of is None:
+        measure_names = ", ".join(measures_of(fidelity))
+        raise MisfitError(("question", "of"), f"missing; name a measure: {measure_names}")
+    measure = MEASURES.get(section.of)
+    of: YamlPath = ("question", "of")
+    if measure is None or fidelity not in measure.fidelities:
+        what = "unknown measure" if measure is None else f"no measure of fidelity '{fidelity}'"
+        near = suggest_known(section.of, measures_of(fidelity))
+        raise MisfitError(of, f"{what}: '{section.of}'; {near}")
+    wanted = "status" if section.kind in ("rate", "threshold") else "number"
+    is_score = measure.unit == "ppm" and measure.better == "higher"
+    if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
+        _check_margin(section, is_score=is_score)
+    elif measure.kind != wanted and section.kind != "difference":
+        fitting = [each for each in measures_of(fidelity) if MEASURES[each].kind == wanted]
+        raise MisfitError(
+            of,
+            f"expected a {wanted} for a {section.kind}, found '{section.of}', which is a "
+            f"{measure.kind}; known names: {', '.join(fitting)}",
+        )
+    _check_adversaries(section, fidelity)
+    if section.spare_timeouts is not None and (fidelity != "protocol" or section.adversaries):
+        needs = "needs the fidelity 'protocol' and no 'adversaries'; use 'time_limit' instead"
+        raise MisfitError(("question", "spare_timeouts"), needs)
+    compares = not _reference_was_removed(section, file)
+    if compares:
+        _check_against(section, file)
+    _check_worst(section, file)
+    return Question(
+        section.kind,
+        section.of,
+        section.status,
+        section.quantile_ppm / 1e6,
+        _level(section),
+        section.confidence_ppm / 1e6,
+        "clopper-pearson" if section.of in SAFETY or _level(section) == 1 else section.interval,
+        section.search,
+        section.adversaries,
+        section.budget or 0,
+        (section.against or {}) if compares else {},
+        section.worst_over,
+        section.margin_ppm,
+    )
+
+
+def _check_margin(section: QuestionSection, *, is_score: bool) -> None:
+    path: YamlPath = ("question", "margin")
+    if section.margin_ppm is None:
+        raise MisfitError(path, f"missing; give the tolerated drop of '{section.of}', such as 3 %")
+    if section.kind != "threshold" or not is_score:
+        actual = f"found a {section.kind} of '{section.of}'"
+        raise MisfitError(path, f"applies to the threshold of a score, {actual}")
+    if section.level_ppm is not None or section.search == "every":
+        raise MisfitError(path, "cannot be combined with 'level' or 'search'; remove them")
+
+
+def _level(section: QuestionSection) -> float:
+    if section.level_ppm is not None:
+        return section.level_ppm / 1e6
+    asked = (section.kind, section.of, section.status)
+    return 1.0 if asked == ("threshold", "termination", "held") else 0.5
+
+
+def _check_worst(section: QuestionSection, file: StudyFile) -> None:
+    """Check that `worst_over` names an axis, and that the question asks for a mean score."""
+    axis, path = section.worst_over, ("question", "worst_over")
+    if axis is None:
+        return
+    axis_names = [each.name for each in file.axes]
+    if axis not in axis_names:
+        raise MisfitError(path, f"no axis '{axis}'; {suggest_known(axis, axis_names)}")
+    is_mean = section.kind == "mean" or section.margin_ppm is not None
+    if not is_mean or MEASURES[section.of or ""].unit != "ppm":
+        actual = f"found a {section.kind} of '{section.of}'"
+        raise MisfitError(path, f"applies to the mean of a score, {actual}")
+
+
+def _reference_was_removed(section: QuestionSection, file: StudyFile) -> bool:
+    """Whether `--set` has removed the cells with which a mean is compared."""
+    labels = {each.name: each.labels for each in file.axes}
+    overridden = file.document.set_on_command_line
+    return (
+        section.kind == "mean"
+        and not overridden(("question", "against"))
+        and any(
+            overridden(("sweep", axis)) and value not in labels.get(axis, ())
+            for axis, value in (section.against or {}).items()
+            if axis != FAULTY_AXIS
+        )
+    )
+
+
+def _check_against(section: QuestionSection, file: StudyFile) -> None:
+    """Check that a difference names its reference cells in `against`, and that they exist."""
+    path: YamlPath = ("question", "against")
+    if section.against is None and section.kind != "difference":
+        return
+    if section.kind not in ("difference", "mean"):
+        raise MisfitError(path, f"applies to a difference or a mean, found a {section.kind}")
+    if section.against is None:
+        wanted = "missing; give the axis and value that each cell is compared with"
+        raise MisfitError(path, wanted)
+    if isinstance(file.study.replications, PrecisionSection):
+        wanted = "expected a number: replications are paired"
+        raise MisfitError(("replications",), wanted)
+    for axis, value in section.against.items():
+        labels = next((each.labels for each in file.axes if each.name == axis), ())
+        if axis == FAULTY_AXIS and (faulty := file.study.faulty) is not None:
+            if not isinstance(faulty.count, tuple):
+                raise MisfitError(
+                    (*path, axis), "needs 'faulty.count' as a list, such as [0, 1, 2]"
+                )
+            labels = faulty.count
+        if value not in labels:
+            has = f"it has {', '.join(map(str, labels[:8]))}" if labels else "there is no such axis"
+            raise MisfitError((*path, axis), f"no value of the axis: {value}; {has}")
+
+
+def _check_adversaries(section: QuestionSection, fidelity: str) -> None:
+    """Check that a question with adversaries asks for a threshold of safety, without training."""
+    path: YamlPath = ("question", "adversaries")
+    if not section.adversaries:
+        if section.budget is not None:
+            wanted = "applies to adversaries; name them, such as 'adversaries: portfolio'"
+            raise MisfitError(("question", "budget"), wanted)
+        return
+    if fidelity != "protocol":
+        raise MisfitError(path, "attack agreement alone: the fidelity 'protocol'")
+    if section.kind != "threshold" or section.of not in ATTACKED:
+        attackable = ", ".join(sorted(ATTACKED))
+        raise MisfitError(path, f"look for a threshold of safety: of {attackable}")

@@ -1,0 +1,1 @@
+"""From replications to estimates, ranks and findings, beside the predictions of theory."""

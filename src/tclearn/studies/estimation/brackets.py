@@ -1,0 +1,291 @@
+"""Brackets the number of faulty hospitals at which a property breaks."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from tclearn.formatting.humanize import plural
+
+from ..definition.family import Family
+from ..errors import StudyError
+from ..execution.stopping import count_successes, decision
+from ..faults.idle_faults import describe_idle
+from ..measures import IDLE, SAFETY
+from ..results_schema import AttackCounts, ProbeResult, ThresholdResult
+from ..statistics import Decision, Interval, ThresholdBracket, bracket_threshold, runs_to_show
+from .estimates import Rows, bound_failures, bound_rate, distinct_runs, stops_early
+from .theory import family_theory, predict_cell, verdicts_hide_forks
+
+TERMINATION_RATE: Final = 0.99
+"""The rate that the lower confidence limit must reach for termination to hold."""
+TERMINATION_RATE_LARGE: Final = 0.95
+"""The rate of termination that a large coalition must show; it is lower because runs are slow."""
+SMALL_SIZE_MAX: Final = 16
+"""The most hospitals for which `TERMINATION_RATE` applies."""
+LIMIT_SHOWN_MAX: Final = 0.1
+"""The highest upper limit of a failure rate that is printed; the results have all."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProbeCounts:
+    """The counts of one cell, for a threshold."""
+
+    successes: int
+    """The number of replications in which the property held, or at least did not fail."""
+    count: int
+    """The number of replications of the cell, without those that held while a fault was idle."""
+    first: int | None = None
+    """The first replication in which safety was violated."""
+    tried: Mapping[str, tuple[int, int]] = field(default_factory=dict)
+    """By adversary of a portfolio: its violations, and its attacks."""
+    distinct: int | None = None
+    """Where one failure decides: the replications that do not repeat another one."""
+    guided: Mapping[str, int] | None = None
+    """The coverage of the longest guided search among the cell's replications."""
+    interval: Interval | None = None
+    """The interval of the rate at which the property holds; None if the runs estimate no rate."""
+    at_most: float | None = None
+    """Where one failure decides: the upper limit of the failure rate, if the runs estimate one."""
+    idle: str = ""
+    """In how many replications a fault never acted, in words; empty if in none."""
+
+    @property
+    def failures(self) -> int:
+        """The number of replications that did not succeed."""
+        return self.count - self.successes
+
+
+def count_probe(family: Family, rows: Rows) -> ProbeCounts:
+    """Count the replications of a cell."""
+    question, of = family.question, family.question.of
+    idle = describe_idle(rows)
+    # A failure counts even if only some faults acted, and a success only if all did.
+    rows = [row for row in rows if IDLE not in row or not count_successes([row], question)]
+    if not rows:
+        return ProbeCounts(successes=0, count=0, idle=idle)
+    successes = count_successes(rows, question)
+    violated = [row for row in rows if question.fails(row[of])]
+    searches = [row["coverage"] for row in rows if "coverage" in row]
+    attacks = Counter(row["adversary"] for row in rows if "adversary" in row)
+    violations = Counter(row["adversary"] for row in violated if "adversary" in row)
+    return ProbeCounts(
+        successes=successes,
+        count=len(rows),
+        idle=idle,
+        first=violated[0]["replication"] if violated else None,
+        tried={name: (violations[name], count) for name, count in sorted(attacks.items())},
+        distinct=distinct_runs(rows, of) if question.breaks_once else None,
+        guided=max(searches, key=lambda each: each["runs"], default=None),
+        interval=bound_rate(of, question, rows, successes, sequential=stops_early(family)),
+        at_most=bound_failures(of, question, rows, len(violated)) if question.breaks_once else None,
+    )
+
+
+def threshold_result(
+    family: Family, probes: Mapping[int, ProbeCounts], *, tentative: bool = False
+) -> ThresholdResult:
+    """Return where a property breaks, from probes by number of faulty hospitals."""
+    counts = family.counts or ()
+    decisions: dict[int, Decision] = {}
+    undecided = []
+    for faulty, probe in sorted(probes.items()):
+        outcome = None
+        if probe.count:
+            outcome = decision(family, probe.successes, probe.count, tentative=tentative)
+        if outcome is None:
+            undecided.append(faulty)
+        else:
+            decisions[faulty] = outcome
+    bounds, note = _find_bracket(decisions, counts)
+    undecided = [each for each in undecided if _matters(each, bounds)]
+    if undecided:
+        note = f"not decided with {_join_numbers(undecided)} faulty within the replications"
+    if family.question.breaks_once:
+        note = _describe_failures(family, probes, bounds)
+    if untested := [each for each in undecided if probes[each].idle]:
+        remark = f"not tested with {untested[0]} faulty: {probes[untested[0]].idle}"
+        note = f"{remark}; {note}" if family.question.breaks_once and note else remark
+    expected = family_theory(family)
+    agrees = None
+    if expected is not None and tentative:
+        # An early pass has not tried every attack, so it can only refute theory.
+        agrees = False if _breaks_early(family, bounds, expected) else None
+    elif expected is not None and not undecided:
+        agrees = _agree(bounds, expected) or _missed_rare_failures(family, probes)
+    if (
+        agrees is False
+        and family.task.judged
+        and verdicts_hide_forks(family.task.scenario, family.question.of)
+    ):
+        note += "; verdicts count declared quorum sets only: set verdicts.asked to false"
+    decided = not undecided
+    located = bounds.held if bounds.broken is not None and decided else None
+    size, tried = family.size, _total_attacks(probes.values())
+    return ThresholdResult(
+        axes=dict(family.axes),
+        of=family.question.of,
+        hospitals=size,
+        located=located,
+        located_fraction=None if located is None else located / size,
+        interval=[bounds.held, bounds.broken],
+        theory=None if expected is None or expected.broken is None else expected.held,
+        theory_interval=None if expected is None else [expected.held, expected.broken],
+        agrees=agrees,
+        decided=decided,
+        provisional=_explain_provisional(family, probes, bounds.held),
+        note=note,
+        confidence=family.question.confidence,
+        replications=sum(probe.count for probe in probes.values()),
+        probes=[
+            _summarise_probe(family, faulty, probe, tried)
+            for faulty, probe in sorted(probes.items())
+        ],
+        tried=tried,
+    )
+
+
+def runs_for_termination(hospital_count: int, confidence: float = 0.95) -> int:
+    """The distinct runs without a failure that show termination."""
+    return runs_to_show(_required_rate(hospital_count), confidence)
+
+
+def _required_rate(hospital_count: int) -> float:
+    return TERMINATION_RATE if hospital_count <= SMALL_SIZE_MAX else TERMINATION_RATE_LARGE
+
+
+def _explain_provisional(
+    family: Family, probes: Mapping[int, ProbeCounts], held: int | None
+) -> str | None:
+    """Why termination is not shown to hold with `held` faulty hospitals, although no run failed."""
+    question = family.question
+    if not question.breaks_once or question.of in SAFETY or held is None:
+        return None
+    probe, rate = probes[held], _required_rate(len(family.task.scenario.hospitals))
+    if probe.at_most is None or probe.at_most <= 1 - rate:
+        return None
+    needed = runs_to_show(rate, question.confidence)
+    advice = "set 'replications'" if probe.count < needed else "draw latencies at random"
+    return (
+        f"not shown to hold with {held} faulty: a rate of {rate * 100:.0f} % takes {needed} "
+        f"distinct runs, found {probe.distinct}; {advice}"
+    )
+
+
+def _summarise_probe(
+    family: Family, faulty: int, counts: ProbeCounts, tried: Mapping[str, AttackCounts]
+) -> ProbeResult:
+    question = family.question
+    held = counts.successes
+    interval = counts.interval
+    probe: ProbeResult = {
+        "faulty": faulty,
+        "held": held,
+        "replications": counts.count,
+        "low": None if interval is None else interval.low,
+        "high": None if interval is None else interval.high,
+    }
+    if not question.breaks_once:
+        return probe
+    if tried:
+        potent = (count for name, (_, count) in counts.tried.items() if tried[name]["violations"])
+        probe["potent"] = sum(potent)
+    return {
+        **probe,
+        "violations": counts.failures,
+        "at_most": counts.at_most,
+        "first": counts.first,
+        "distinct": counts.distinct,
+        "guided": None if counts.guided is None else dict(counts.guided),
+    }
+
+
+def _describe_failures(
+    family: Family, probes: Mapping[int, ProbeCounts], bounds: ThresholdBracket
+) -> str:
+    """The evidence on both sides of the first violation, and the option that shows it."""
+    words = []
+    if bounds.held is not None:
+        count = sum(probe.count for faulty, probe in probes.items() if faulty <= bounds.held)
+        last = probes[bounds.held]
+        limit = limit_words(last.at_most, last.distinct)
+        words.append(f"no violation in {count} runs, {limit} with {bounds.held} faulty")
+    if bounds.broken is not None:
+        cell, first = family.cell(bounds.broken).id, probes[bounds.broken].first
+        words.append(f"first violation: --show {cell} {first}")
+    return "; ".join(words)
+
+
+def limit_words(at_most: float | None, distinct: int | None) -> str:
+    """State the upper limit of a failure rate or, if that says little, the distinct runs."""
+    if at_most is not None and (at_most <= LIMIT_SHOWN_MAX or distinct is None):
+        return f"at most {at_most * 100:.2g} %"
+    return plural(distinct or 0, "distinct run")
+
+
+def _total_attacks(probes: Iterable[ProbeCounts]) -> dict[str, AttackCounts]:
+    """Sum the attacks and the violations of each adversary over all probes."""
+    totals: dict[str, AttackCounts] = {}
+    for probe in probes:
+        for name, (violations, count) in probe.tried.items():
+            before = totals.setdefault(name, {"attacks": 0, "violations": 0})
+            before["attacks"] += count
+            before["violations"] += violations
+    return totals
+
+
+def _find_bracket(
+    decisions: Mapping[int, Decision], counts: Sequence[int]
+) -> tuple[ThresholdBracket, str]:
+    """The numbers between which the property breaks, and a note."""
+    try:
+        bounds = bracket_threshold(decisions)
+    except StudyError:
+        # With `search: every` a property may hold again; its first break counts.
+        broken = min(each for each, outcome in decisions.items() if outcome == "broken")
+        below = [each for each, outcome in decisions.items() if outcome == "held" and each < broken]
+        return ThresholdBracket(
+            max(below, default=None), broken
+        ), "broken, and held again with more"
+    if bounds.broken is None and bounds.held == max(counts):
+        return bounds, f"never broken, with up to {max(counts)} faulty"
+    if bounds.held is None and bounds.broken == min(counts):
+        return bounds, f"broken already with {min(counts)} faulty"
+    return bounds, ""
+
+
+def _matters(undecided: int, bounds: ThresholdBracket) -> bool:
+    """Whether an undecided number of faulty hospitals lies below the first one that breaks."""
+    return bounds.broken is None or undecided < bounds.broken
+
+
+def _agree(measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
+    """Whether theory's threshold lies within the measured bracket, which may span several steps."""
+    held_below = measured.held is None or (
+        expected.held is not None and measured.held <= expected.held
+    )
+    if measured.broken is None:
+        return held_below and expected.broken is None
+    return held_below and expected.broken is not None and expected.broken <= measured.broken
+
+
+def _breaks_early(family: Family, measured: ThresholdBracket, expected: ThresholdBracket) -> bool:
+    """Whether a run has failed with fewer faulty hospitals than theory needs."""
+    if not family.question.breaks_once or measured.broken is None:
+        return False
+    return expected.broken is None or measured.broken < expected.broken
+
+
+def _missed_rare_failures(family: Family, probes: Mapping[int, ProbeCounts]) -> bool:
+    """Whether each probe fits theory's rate, where only a few random placements fail."""
+    if not family.question.breaks_once:
+        return False
+    for faulty, probe in probes.items():
+        rate = predict_cell(family.cell(faulty))
+        if rate is None or (rate == 1 if probe.failures else rate**probe.count < family.error):
+            return False
+    return True
+
+
+def _join_numbers(numbers: Sequence[int]) -> str:
+    return " and ".join(map(str, numbers))

@@ -1,0 +1,242 @@
+"""Estimates with intervals, and a summary of each measure, from a cell's replications."""
+
+from collections import Counter
+from math import inf, isfinite
+
+from ..definition.family import Cell, Family, Question
+from ..definition.schema import PrecisionSection
+from ..measures import CURVE, MEASURES, METRIC, SAFETY, SAMPLING
+from ..results_schema import CellEstimate, CellResult, Curve, Estimate, MeasureSummary, Violations
+from ..statistics import (
+    Interval,
+    highest_rate,
+    paired_rates_interval,
+    quantile_interval,
+    rate_interval,
+    rate_sequence,
+)
+from .means import Rows as Rows
+from .means import estimate_difference, estimate_mean
+from .theory import predict_cell
+
+NAMED_MAX = 3
+"""The most violating replications that a cell's result names; its file has all."""
+
+
+def summarise_measures(rows: Rows, cell: Cell, *, sequential: bool) -> dict[str, MeasureSummary]:
+    """Summarise every measure over the replications of a cell.
+
+    A status gets its counts, and the interval of the rate at which it held. A number gets its mean,
+    interval and quantiles. A missing number is left out of the mean. It counts as infinite in the
+    quantiles, because an event that never happened is later than all others.
+    """
+    summaries: dict[str, MeasureSummary] = {}
+    for name in rows[0] if rows else ():
+        if name not in MEASURES:
+            continue
+        values = [row[name] for row in rows]
+        if MEASURES[name].kind == "status":
+            held = values.count("held")
+            interval = bound_rate(name, cell.question, rows, held, sequential=sequential)
+            summaries[name] = {
+                "held": held,
+                "violated": values.count("violated"),
+                "undecided": values.count("undecided"),
+                "low": None if interval is None else interval.low,
+                "high": None if interval is None else interval.high,
+            }
+        else:
+            summaries[name] = _summarise_number(name, cell, rows)
+    return summaries
+
+
+def count_violations(rows: Rows, question: Question) -> dict[str, Violations]:
+    """Count the violations of each safety property that failed or that the question names.
+
+    `at_most` is the upper limit of the violation rate (Clopper and Pearson).
+    """
+    violations: dict[str, Violations] = {}
+    for name in rows[0] if rows else ():
+        if name in SAFETY:
+            violated = [row["replication"] for row in rows if row[name] == "violated"]
+            if violated or name == question.of:
+                violations[name] = {
+                    "count": len(violated),
+                    "replications": len(rows),
+                    "at_most": bound_failures(name, question, rows, len(violated)),
+                    "first": violated[:NAMED_MAX],
+                }
+    return violations
+
+
+def distinct_runs(rows: Rows, of: str) -> int:
+    """How many runs differ in their outcomes or in their numbers of messages, bytes and events.
+
+    Times count for termination, which has a deadline, but not for safety.
+    """
+    ignored = {"replication", "seed", "adversary"}
+    ignored |= {key for row in rows[:1] for key in row if of in SAFETY and key.endswith("_us")}
+    return len({repr([row[key] for key in row if key not in ignored]) for row in rows})
+
+
+def _count_evidence(rows: Rows, of: str, failures: int) -> int:
+    """Count the runs that bound a rate; without a failure, identical runs count only once."""
+    return len(rows) if failures else distinct_runs(rows, of)
+
+
+def bound_failures(of: str, question: Question, rows: Rows, failures: int) -> float | None:
+    """The upper limit of a failure rate; None if the runs estimate no rate."""
+    if not question.has_rates:
+        return None
+    return highest_rate(failures, _count_evidence(rows, of, failures), question.confidence)
+
+
+def stops_early(family: Family) -> bool:
+    """Whether the number of replications depends on what was seen in them."""
+    sequential = family.bisects and not family.question.breaks_once
+    return sequential or isinstance(family.replications, PrecisionSection)
+
+
+def estimate(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellEstimate:
+    """Estimate the rate, mean, quantile or difference that the question asks of a cell.
+
+    Args:
+        cell: The cell to estimate.
+        family: The family of the cell.
+        rows: The replications of the cell.
+        others: For a difference, the replications of the reference cell, with the same seeds.
+    """
+    question = cell.question
+    theory = None
+    interval: Interval | None
+    match question.kind if question.margin_ppm is None else "mean":
+        case "rate" | "threshold":
+            successes = sum(row[question.of] == question.status for row in rows)
+            value: float | None = successes / len(rows) if rows else None
+            interval = bound_rate(
+                question.of, question, rows, successes, sequential=stops_early(family)
+            )
+            theory = predict_cell(cell)
+        case "mean":
+            mean = summarise_mean(question.of, cell, rows)
+            return CellEstimate(of=question.of, **mean, theory=predict_cell(cell))
+        case "difference":
+            value, interval = difference(question.of, cell, rows, others)
+        case _:
+            ordered = [inf if row[question.of] is None else row[question.of] for row in rows]
+            value, interval = quantile_interval(ordered, question.quantile, question.confidence)
+    return CellEstimate(of=question.of, **with_interval(value, interval), theory=theory)
+
+
+def summarise_mean(of: str, cell: Cell, rows: Rows) -> Estimate:
+    """Return the mean of a measure as `value`, with `low` and `high`."""
+    mean = estimate_mean(of, rows, cell.question.confidence)
+    return with_interval(mean.value, mean.interval)
+
+
+def with_interval(value: float | None, interval: Interval | None) -> Estimate:
+    """Return a value with its interval; infinite ends become None."""
+    return {
+        "value": _finite(value),
+        "low": None if interval is None else _finite(interval.low),
+        "high": None if interval is None else _finite(interval.high),
+    }
+
+
+def difference(
+    of: str, cell: Cell, rows: Rows, others: Rows
+) -> tuple[float | None, Interval | None]:
+    """A measure minus that of another cell, paired over the seeds that both cells have."""
+    question = cell.question
+    if MEASURES[of].kind == "status":
+        pairs = [(one[of], other[of]) for one, other in zip(rows, others, strict=False)]
+        table = Counter((one == question.status, other == question.status) for one, other in pairs)
+        only, missing = table[True, False], table[False, True]
+        both, neither = table[True, True], table[False, False]
+        rates_interval = paired_rates_interval(both, only, missing, neither, question.confidence)
+        return (only - missing) / len(pairs) if pairs else None, rates_interval
+    gap = estimate_difference(of, rows, others, question.confidence)
+    return gap.value, gap.interval
+
+
+def bound_rate(
+    of: str, question: Question, rows: Rows, successes: int, *, sequential: bool
+) -> Interval | None:
+    """The interval of a cell's rate; None if the runs estimate no rate."""
+    if not question.has_rates:
+        return None
+    count = len(rows)
+    if question.breaks_once and successes == count:
+        successes = count = _count_evidence(rows, of, 0)
+    return estimate_rate_interval(of, question, successes, count, sequential=sequential)
+
+
+def estimate_rate_interval(
+    of: str, question: Question, successes: int, count: int, *, sequential: bool
+) -> Interval:
+    """Return the confidence interval of a rate, by the method that fits how it was sampled.
+
+    If the replications may stop early, it is a confidence sequence, which is valid whenever they
+    stop. Otherwise a safety property gets the Clopper-Pearson interval, and any other measure gets
+    the interval that the question names.
+    """
+    if sequential:
+        return rate_sequence(successes, count, question.confidence)
+    if of in SAFETY or question.method == "clopper-pearson":
+        return rate_interval(successes, count, question.confidence, "clopper-pearson")
+    return rate_interval(successes, count, question.confidence, "wilson")
+
+
+def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> CellResult:
+    """Summarise the replications `rows` of a cell; `others` are those of its reference cell."""
+    result = CellResult(
+        id=cell.id,
+        axes=dict(cell.axes),
+        replications=len(rows),
+        estimate=estimate(cell, family, rows, others),
+        measures=summarise_measures(rows, cell, sequential=stops_early(family)),
+        violations=count_violations(rows, family.question),
+    )
+    if rows and SAMPLING in rows[0]:
+        result = result.model_copy(update={"sets": rows[0][SAMPLING]})
+    if cell.question.kind == "mean" and rows and CURVE in rows[0]:
+        details = {"metric": rows[0].get(METRIC), "curve": _estimate_curve(cell, rows)}
+        result = result.model_copy(update=details)
+    if cell.question.kind == "mean" and cell.question.against:
+        gap = with_interval(*difference(cell.question.of, cell, rows, others))
+        return result.model_copy(update={"difference": gap})
+    return result
+
+
+def _estimate_curve(cell: Cell, rows: Rows) -> Curve:
+    """The mean score on G after each round that all replications reached."""
+    means = []
+    for index in range(min(len(row[CURVE]) for row in rows)):
+        stopped = [{**row, "final_score": row[CURVE][index]} for row in rows]
+        means.append(summarise_mean("final_score", cell, stopped))
+    return {
+        "mean": [each["value"] for each in means],
+        "low": [each["low"] for each in means],
+        "high": [each["high"] for each in means],
+    }
+
+
+def _summarise_number(of: str, cell: Cell, rows: Rows) -> MeasureSummary:
+    values = [row[of] for row in rows]
+    numbers = [value for value in values if value is not None]
+    mean = summarise_mean(of, cell, rows)
+    late = sorted(inf if value is None else value for value in values)
+    return {
+        "mean": mean["value"],
+        "low": mean["low"],
+        "high": mean["high"],
+        "median": _finite(late[(len(late) + 1) // 2 - 1]),
+        "p95": _finite(late[-(-len(late) * 95 // 100) - 1]),
+        "min": min(numbers) if numbers else None,
+        "max": max(numbers) if numbers else None,
+        "count": len(numbers),
+    }
+
+
+def _finite(value: float | None) -> float | None:
+    return value if value is not None and isfinite(value) else None

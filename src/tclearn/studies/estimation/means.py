@@ -1,0 +1,164 @@
+"""The mean of a measure over seeds, with intervals that follow how its patients were chosen.
+
+Seeds that share patients give correlated scores. The variance of a mean of J scores is therefore
+s^2 / J plus the covariance of two seeds, and that depends on the origin of the set, T or G:
+
+    split      Each seed divides one data set anew. The covariance is taken to be s^2 times the
+               set's patients per other patient. Nadeau and Bengio, Inference for the
+               Generalization Error (2003).
+    given      The data name the set. A jackknife over its patients estimates the covariance, as
+               the method of Obuchowski and Rockette does for readers who rate the same cases.
+    generated  Each seed has new data, so there is no covariance.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from math import hypot, inf, sqrt
+from statistics import fmean
+from typing import Any, TypeAlias
+
+from ..measures import JACKKNIFE, MEASURES, SAMPLING, Measure, Quantity
+from ..results_schema import Origin, PatientSet
+from ..statistics import (
+    Interval,
+    bounded_mean_interval,
+    mean_interval,
+    share_difference_interval,
+    t_quantile,
+)
+
+Rows: TypeAlias = Sequence[Mapping[str, Any]]
+"""The replications of a cell, in order."""
+
+_Jackknife: TypeAlias = Sequence[Sequence[float]]
+"""For each seed, its scores without each group of patients."""
+
+
+@dataclass(frozen=True, slots=True)
+class Mean:
+    """A mean over seeds, or a mean difference of paired seeds, in the unit of the rows."""
+
+    value: float | None
+    """The estimated mean; None if no seed has a value."""
+    here: Interval | None
+    """The interval for more seeds on these patients; None if each seed has new patients."""
+    interval: Interval | None
+    """The interval for other patients; for a given set without a jackknife, it equals `here`."""
+    origin: Origin | None
+    """Where the measured patients come from; None for a measure of no patients, such as a time."""
+
+
+def describe_set(rows: Rows, name: str | None) -> PatientSet | None:
+    """Return the origin and size of the set T or G in some runs; None if they do not have it."""
+    sets: Mapping[str | None, PatientSet] = rows[0].get(SAMPLING, {}) if rows else {}
+    return sets.get(name)
+
+
+def estimate_mean(of: str, rows: Rows, confidence: float) -> Mean:
+    """Estimate the mean of a measure from the runs that have a value of it."""
+    measured = [row for row in rows if row.get(of) is not None]
+    values = [row[of] for row in measured]
+    return _estimate(of, values, [measured], confidence, _define(of).quantity)
+
+
+def estimate_difference(of: str, rows: Rows, others: Rows, confidence: float) -> Mean:
+    """Estimate a measure in `rows` minus that in `others`, over the seeds that both measured."""
+    pairs = [
+        (one, other)
+        for one, other in zip(rows, others, strict=False)
+        if one.get(of) is not None and other.get(of) is not None
+    ]
+    gaps = [one[of] - other[of] for one, other in pairs]
+    sides = list(zip(*pairs, strict=True))
+    return _estimate(of, gaps, sides, confidence, _define(of).quantity.difference)
+
+
+def _estimate(
+    of: str, values: Sequence[float], sides: Sequence[Rows], confidence: float, quantity: Quantity
+) -> Mean:
+    """Estimate the mean of values that come from one cell's runs, or from the pairs of two."""
+    set_name = _define(of).measured_on
+    sets = [each for rows in sides if (each := describe_set(rows, set_name))]
+    origin = sets[0]["origin"] if sets else None
+    if len(values) < 2:
+        return Mean(fmean(values) if values else None, None, None, origin)
+    value = fmean(values)
+    if quantity.is_rate:
+        of_share = _bound_share(values, sides, confidence)
+        return Mean(value, of_share, of_share, origin)
+    split = [each for each in sets if each["origin"] == "split"]
+    reuse = max((each["patients"] / each["other_patients"] for each in split), default=0.0)
+    most = quantity.most if quantity.least == 0 and quantity.most < inf else None
+    here = mean_interval(values, confidence, most=most)
+    interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else here
+    if radius := _bound_patient_error(of, sides, confidence):
+        interval = _widen(interval or Interval(value, value), value, radius)
+    if origin == "generated":
+        here = None
+    return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin)
+
+
+def _bound_share(
+    values: Sequence[float], sides: Sequence[Rows], confidence: float
+) -> Interval | None:
+    """The interval of a share of updates, which is too skewed for Student's t."""
+    if len(sides) == 1:
+        return bounded_mean_interval(values, confidence, most=1.0)
+    is_own_reference = sides[0] == sides[1]
+    return None if is_own_reference else share_difference_interval(values, confidence)
+
+
+def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:
+    """Half the width of the interval that the patients of a given set alone would cause."""
+    tables: list[_Jackknife] = [
+        [row[JACKKNIFE][of] for row in rows]
+        for rows in sides
+        if all(of in row.get(JACKKNIFE, {}) for row in rows)
+    ]
+    if any(None in scores for table in tables for scores in table):
+        return inf  # the score needs one particular patient, so nothing bounds its error
+    if len(tables) == 2 and len(tables[0][0]) == len(tables[1][0]):
+        tables = [_subtract(*tables)]
+    radii = (
+        t_quantile(len(table[0]) - 1, confidence) * sqrt(_estimate_covariance(table))
+        for table in tables
+    )
+    return hypot(*radii)
+
+
+def _subtract(table: _Jackknife, other: _Jackknife) -> _Jackknife:
+    seeds = zip(table, other, strict=True)
+    return [[one - two for one, two in zip(*pair, strict=True)] for pair in seeds]
+
+
+def _estimate_covariance(table: _Jackknife) -> float:
+    """The mean covariance of the scores of two seeds over samples of patients; at least 0."""
+    of_mean = _estimate_variance([fmean(scores) for scores in zip(*table, strict=True)])
+    of_one = fmean(map(_estimate_variance, table))
+    return max(0.0, (len(table) * of_mean - of_one) / (len(table) - 1))
+
+
+def _estimate_variance(scores: Sequence[float]) -> float:
+    """The jackknife's variance of a score, from its values without each group of patients."""
+    middle = fmean(scores)
+    return (len(scores) - 1) * fmean([(each - middle) ** 2 for each in scores])
+
+
+def _widen(interval: Interval, value: float, radius: float) -> Interval | None:
+    """Add an independent error to both sides of an interval; None if the error has no bound."""
+    if radius == inf:
+        return None
+    low = value - hypot(value - interval.low, radius)
+    high = value + hypot(interval.high - value, radius)
+    return Interval(low, high)
+
+
+def _clip(interval: Interval | None, quantity: Quantity) -> Interval | None:
+    if interval is None:
+        return None
+    return Interval(max(interval.low, quantity.least), min(interval.high, quantity.most))
+
+
+def _define(of: str) -> Measure:
+    """The measure of a column, which may be that of a site: `test_score.north`."""
+    return MEASURES[of.partition(".")[0]]

@@ -1,0 +1,290 @@
+"""The predictions of theory, which are drawn over a study's measurements.
+
+| fault | property | it survives as long as |
+|---|---|---|
+| split, or any adversary | agreement | the liars are fewer than it takes to split the others |
+| any adversary | accountability | always: nobody honest convicts itself |
+| silence, crash | termination, judgement | the others contain a quorum |
+| bias reject | judgement | the others convince everybody: the liars do not block |
+| bias accept | judgement | the liars do not convince anybody |
+| silence, crash, bias | agreement | always, where any two quorums meet |
+| silence, crash | validity | always |
+
+Theory makes no statement about other faults, lossy networks, random verdicts or additional faults.
+The numbers come from `bounds`, which shares no code with the protocols or the attacks.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Final, Literal
+
+from pydantic import TypeAdapter, ValidationError
+
+from tclearn.config.faults import Bias, Crash, Fault, Poison, Silence, Split
+from tclearn.config.scenario import Scenario
+from tclearn.config.units import PPM
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.simulation.consensus_only.trial import Verdicts
+
+from ..bounds.quorums import Power, Quorums, quorums_of
+from ..definition.family import Cell, Family, Question
+from ..errors import StudyError
+from ..execution.cell import SPLIT, fill_fault
+from ..execution.task import Task
+from ..faults.incentives import PRICED
+from ..faults.placement import Placement, place, place_groups, purpose_of
+from ..faults.random_faults import RandomFaultModel, survival
+from ..statistics import ThresholdBracket
+
+_FAULT: Final[TypeAdapter[Fault]] = TypeAdapter(Fault)
+
+_CERTAIN: Final = Verdicts()
+"""The verdicts of honest hospitals that accept every clean candidate and no poisoned one."""
+
+
+_Rate = Callable[[int], float | None]
+"""A function from the number of faulty hospitals to the probability that a property holds."""
+
+_Rule = Power | Literal["nothing"]
+"""Which power of the faulty hospitals breaks a property."""
+
+
+def family_theory(family: Family) -> ThresholdBracket | None:
+    """Return the threshold that theory predicts for a family; None if it predicts none."""
+    question, counts = family.question, family.counts or ()
+    rate = _predict_task(family.task, question)
+    return None if rate is None else _locate(rate, question.level, min(counts), max(counts))
+
+
+def predict_cell(cell: Cell) -> float | None:
+    """The rate of a cell's status, or the mean of a price; None where theory has none."""
+    if cell.question.of in PRICED:
+        return _predict_price(cell.task, cell.question.of)
+    rate = _predict_task(cell.task, cell.question)
+    return None if rate is None else rate(cell.task.faulty)
+
+
+def chance_theory(
+    scenario: Scenario,
+    of: str,
+    fault: Mapping[str, object],
+    chance: RandomFaultModel,
+    verdicts: Verdicts = _CERTAIN,
+) -> float | None:
+    """The exact probability that a property survives random faults; None without a theory.
+
+    `scenario` has no faulty hospitals yet. `fault` is as in a file, without a hospital's name.
+
+    Raises:
+        StudyError: The fault is invalid.
+    """
+    quorums, rule = quorums_of(scenario), _find_rule_for_given(scenario, of, fault, verdicts)
+    if rule is None:
+        return None
+    return survival(
+        chance,
+        scenario.hospitals,
+        scenario.tags,
+        lambda faulty: _survives(rule, quorums, faulty),
+        lambda count: _predict_random_placement(rule, quorums, count),
+    )
+
+
+def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
+    """Whether asking for verdicts would hide forks that SCP itself allows.
+
+    A liar can fork SCP by claiming another quorum set, but verdicts count declared sets only.
+    """
+    is_scp = scenario.protocol.name == "scp"
+    return of == "agreement" and is_scp and quorums_of(scenario).common is None
+
+
+def _heal_network(task: Task) -> Scenario:
+    """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
+    scenario = task.scenario
+    if task.spare_timeouts is None or scenario.network.gst_us is None:
+        return scenario
+    if scenario.network.gst_us >= min(
+        scenario.protocol.proposal_timeout_us, scenario.protocol.vote_timeout_us
+    ):
+        return scenario  # honest hospitals may miss the candidate, and then judge differently
+    network = scenario.network.model_copy(update={"gst_us": None})
+    return scenario.model_copy(update={"network": network})
+
+
+def _locate(rate: _Rate, level: float, first: int, last: int) -> ThresholdBracket | None:
+    held: int | None = None
+    for count in range(first, last + 1):
+        survival_rate = rate(count)
+        if survival_rate is None:
+            return None
+        if survival_rate <= level and survival_rate < 1:
+            return ThresholdBracket(held, count)
+        held = count
+    return ThresholdBracket(held, None)
+
+
+def _predict_task(task: Task, question: Question) -> _Rate | None:
+    """Return the predicted rate as a function of the number of faulty hospitals or groups."""
+    unknown = task.fault is None and not task.adversaries
+    if unknown or task.fidelity != "protocol" or question.status != "held":
+        return None
+    scenario, verdicts = _heal_network(task), Verdicts(task.good_ppm, task.poisoned_ppm)
+    if (chance := task.chance) is not None:
+        return lambda _: chance_theory(scenario, question.of, task.fault or {}, chance, verdicts)
+    if (by := task.by) is not None:
+        rule = _find_rule_for_given(scenario, question.of, task.fault or {}, verdicts)
+        if rule is None or task.placement == "random":
+            return None
+
+        def of_groups(count: int) -> float | None:
+            faulty = frozenset(place_groups(count, scenario, by, task.placement))
+            survives = _survives(rule, quorums_of(scenario), faulty)
+            return None if survives is None else float(survives)
+
+        return of_groups
+    rate = _predict_by_count(scenario, question.of, task.fault, task.placement, verdicts)
+    return None if rate is None else lambda count: rate(_in_time(task, count))
+
+
+def _in_time(task: Task, count: int) -> int:
+    return count if task.corruption is None else min(count, task.corruption.in_time)
+
+
+def _predict_price(task: Task, of: str) -> float | None:
+    """The price of a split by its closed form: m = 2T - n are bribed, and all are convicted."""
+    utilities, quorums = task.incentives, quorums_of(task.scenario)
+    is_split = (task.fault or {}).get("kind") == SPLIT and not (task.by or task.chance)
+    if utilities is None or not is_split or not _is_plain(task.scenario):
+        return None
+    if quorums.common is None or not (needed := quorums.fewest_splitting):
+        return None
+    if _in_time(task, task.faulty) < needed:
+        return None if of == "attack_cost" else 0.0
+    if of == "attack_cost":
+        return needed * (utilities.bribe + utilities.reward + utilities.deposit)
+    return max(0.0, utilities.gain / needed - utilities.bribe - utilities.reward)
+
+
+def _find_rule_for_given(
+    scenario: Scenario, of: str, fault: Mapping[str, object], verdicts: Verdicts
+) -> _Rule | None:
+    """The rule that breaks a property if a split cannot choose its own hospitals."""
+    if not _is_plain(scenario):
+        return None
+    quorums, parsed = quorums_of(scenario), _parse_fault(fault, scenario)
+    if of != "agreement":
+        return _find_rule(scenario, of, quorums, parsed, verdicts)
+    if isinstance(parsed, Split):
+        return "split"
+    return None if _predict_agreement(quorums, parsed) is None else "nothing"
+
+
+def _predict_by_count(
+    scenario: Scenario,
+    of: str,
+    fault: Mapping[str, object] | None,
+    placement: Placement,
+    verdicts: Verdicts,
+) -> _Rate | None:
+    """Return the predicted rate as a function of the number of faulty hospitals, or None."""
+    if not _is_plain(scenario):
+        return None
+    quorums = quorums_of(scenario)
+    parsed = None if fault is None else _parse_fault(fault, scenario)
+    if of == "accountability":
+        return lambda _: 1.0
+    if of == "agreement":
+        return _predict_agreement(quorums, parsed)
+    if fault is None or parsed is None:
+        return None
+    rule = _find_rule(scenario, of, quorums, parsed, verdicts)
+    if rule is None:
+        return None
+    if placement == "random":
+        return lambda count: _predict_random_placement(rule, quorums, count)
+    order = place(len(scenario.hospitals), scenario, placement, purpose_of(fault))
+    return lambda count: float(bool(_survives(rule, quorums, frozenset(order[:count]))))
+
+
+def _is_plain(scenario: Scenario) -> bool:
+    """Whether a scenario has a reliable, timely network and no faults other than poisoning."""
+    network = scenario.network
+    quiet = not network.loses and network.gst_us is None
+    return quiet and all(isinstance(each, Poison) for each in scenario.faults)
+
+
+def _parse_fault(fault: Mapping[str, object], scenario: Scenario) -> Fault:
+    """Parse a study's fault, by applying it to the first hospital.
+
+    Raises:
+        StudyError: The fault is invalid.
+    """
+    try:
+        return _FAULT.validate_python(fill_fault(fault, scenario.hospitals[:1])[0])
+    except ValidationError as error:
+        first = error.errors()[0]
+        where = ".".join(map(str, first["loc"]))
+        raise StudyError(f"faulty.fault: expected a fault, found {where}: {first['msg']}") from None
+
+
+def _predict_agreement(quorums: Quorums, fault: Fault | None) -> _Rate | None:
+    """Predict the rate of agreement, which breaks only if enough hospitals equivocate."""
+    needed = quorums.fewest_splitting
+    if needed is None:
+        return None  # it has no closed form, and searching takes too long
+    if fault is None or isinstance(fault, Split):
+        return lambda count: float(count < needed)
+    if isinstance(fault, Silence | Crash | Bias) and needed != 0:
+        return lambda _: 1.0
+    return None
+
+
+def _find_rule(
+    scenario: Scenario, of: str, quorums: Quorums, fault: Fault, verdicts: Verdicts
+) -> _Rule | None:
+    """The rule by which faulty hospitals break a property."""
+    wanted = _find_common_verdicts(scenario, verdicts)
+    if wanted is None:
+        return None  # honest hospitals judge by chance
+    stops = (isinstance(fault, Silence) and fault.from_round == 1) or (
+        isinstance(fault, Crash) and fault.at_us == 0 and fault.recover_us is None
+    )
+    if stops and of == "validity":
+        return "nothing"
+    if stops and of in ("termination", "judgement"):
+        return "halt"
+    if not isinstance(fault, Bias) or of != "judgement" or quorums.common is None:
+        return None
+    if fault.verdict == "reject":
+        return "halt" if True in wanted else "nothing"
+    return "outvote" if False in wanted else "nothing"
+
+
+def _survives(rule: _Rule, quorums: Quorums, faulty: frozenset[NodeId]) -> bool | None:
+    breaks = False if rule == "nothing" else quorums.can(rule, faulty)
+    return None if breaks is None else not breaks
+
+
+def _find_common_verdicts(scenario: Scenario, verdicts: Verdicts) -> frozenset[bool] | None:
+    """The unanimous verdicts of honest hospitals over all slots; None if they judge by chance."""
+    outcomes: set[bool] = set()
+    leaders = sorted(scenario.hospitals, key=natural_sort_key)
+    for slot in range(1, scenario.rounds + 1):
+        leader = leaders[(slot - 1) % len(leaders)]
+        poisoned = any(
+            isinstance(fault, Poison)
+            and fault.hospital == leader
+            and fault.from_round <= slot <= (fault.until_round or scenario.rounds)
+            for fault in scenario.faults
+        )
+        ppm = verdicts.poisoned_ppm if poisoned else verdicts.good_ppm
+        if ppm not in (0, PPM):
+            return None
+        outcomes.add(ppm == PPM)
+    return frozenset(outcomes)
+
+
+def _predict_random_placement(rule: _Rule, quorums: Quorums, faulty: int) -> float | None:
+    """The share of all placements under which a property holds; None if too many to count."""
+    breaking = 0.0 if rule == "nothing" else quorums.share_that_can(rule, faulty)
+    return None if breaking is None else 1 - breaking

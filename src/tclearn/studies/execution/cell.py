@@ -1,0 +1,203 @@
+"""Computes a batch of one cell's replications in a worker, as lines of JSON.
+
+A task holds all that its replications depend on, so that any process on any machine of equal
+versions gives the same bytes. Replication i of every cell has the same seed: cells are compared in
+pairs.
+"""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import cycle
+from typing import TYPE_CHECKING, Any, Final, Literal
+
+from pydantic import TypeAdapter
+
+from tclearn.config.faults import Fault
+from tclearn.config.permission import allow_code
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.osutil.engines.versions import describe_versions
+from tclearn.simulation.adversaries.fault_model import lying_hospitals
+
+from ..faults.corruption import corrupt_gradually
+from ..faults.incentives import price_fork
+from ..faults.placement import place, place_groups, purpose_of
+from ..faults.random_faults import draw_faulty
+from ..measures import Fidelity
+from .task import Task, replication_seed
+
+if TYPE_CHECKING:
+    from tclearn.simulation.consensus_only.trial import Trial
+
+_FAULTS: Final[TypeAdapter[tuple[Fault, ...]]] = TypeAdapter(tuple[Fault, ...])
+
+COLLUDE: Final = "collude"
+"""The kind of fault that names several hospitals."""
+SPLIT: Final = "split"
+"""The kind of fault that chooses its own hospitals, unless they are named."""
+ROLES: Final = "roles"
+"""The key under which each faulty hospital in turn has a list of faults of its own."""
+
+
+@dataclass(frozen=True, slots=True)
+class BatchResult:
+    """The replications of a cell that a worker has computed in one batch."""
+
+    lines: tuple[bytes, ...]
+    """One line of JSON for each replication, in order."""
+    versions: Mapping[str, str]
+    """The versions of the software that computed the batch."""
+
+
+def replications(task: Task, first: int, count: int) -> BatchResult:
+    """Compute `count` replications of a cell, from index `first`: one worker's batch.
+
+    A batch of no replications only checks that replication `first` can start.
+    """
+    if task.code:  # it was allowed where the task was made
+        allow_code(True, task.code)
+    if not count and task.fidelity != "protocol":
+        from .replication import found_coalition
+
+        found_coalition(build_scenario(task, replication_seed(task.seed, first)))
+    rows = _ROWS[task.fidelity]
+    lines = []
+    for index, (seed, row) in enumerate(rows(task, first, count), first):
+        try:
+            lines.append(encode_row({"replication": index, "seed": seed, **row}))
+        except ValueError as error:  # NaN or infinity
+            error.add_note(f"replication {index} of seed {seed}")
+            raise
+    return BatchResult(tuple(lines), versions(task.fidelity))
+
+
+def encode_row(value: Mapping[str, Any]) -> bytes:
+    """Return an object as one line of a cell's file."""
+    return (json.dumps(value, allow_nan=False, separators=(",", ":")) + "\n").encode()
+
+
+def versions(fidelity: Fidelity) -> dict[str, str]:
+    """Return the versions on which replications depend: libraries, kernels and our sources."""
+    return describe_versions(learning=fidelity != "protocol")
+
+
+def fill_fault(
+    fault: Mapping[str, Any], hospitals: tuple[NodeId, ...], *, these: bool = False
+) -> list[dict[str, Any]]:
+    """Apply a study's fault to some hospitals, and return the entries for a scenario's `faults`.
+
+    Args:
+        fault: The fault as the study gives it, without names of hospitals.
+        hospitals: The hospitals that are faulty.
+        these: Whether a split must use exactly these hospitals. Otherwise it takes only their
+            number, and chooses its own.
+    """
+    if not hospitals:
+        return []
+    if ROLES in fault:
+        cast = zip(hospitals, cycle(fault[ROLES]))
+        return [{**each, "hospital": hospital} for hospital, role in cast for each in role]
+    if fault.get("kind") == SPLIT and not these:
+        return [{**fault, "faulty": len(hospitals)}]
+    if fault.get("kind") in (COLLUDE, SPLIT):
+        return [{**fault, "hospitals": list(hospitals)}]
+    return [{**fault, "hospital": hospital} for hospital in hospitals]
+
+
+def build_scenario(task: Task, seed: int) -> Scenario:
+    """Return the scenario of a replication.
+
+    Raises:
+        StudyError: The faulty hospitals cannot be placed.
+    """
+    scenario = task.scenario.model_copy(update={"seed": seed})
+    if task.fault is None or not (task.faulty or task.chance):
+        return scenario
+    if task.chance is not None:
+        chosen = draw_faulty(task.chance, scenario, seed)
+    elif task.by is not None:
+        chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
+    else:
+        chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
+    added_faults = fill_fault(
+        task.fault, chosen, these=task.chance is not None or task.by is not None
+    )
+    faults = (*scenario.faults, *_FAULTS.validate_python(tuple(added_faults)))
+    scenario = scenario.model_copy(update={"faults": faults})
+    return scenario if task.corruption is None else corrupt_gradually(scenario, task.corruption)
+
+
+def trial_at(task: Task, scenario: Scenario) -> "Trial":
+    """Return the trial that a replication of agreement alone runs.
+
+    Raises:
+        SimulationError: A split cannot be computed.
+    """
+    from tclearn.simulation.consensus_only.trial import Verdicts, build_trial
+
+    from .deadline import deadline_us
+
+    verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
+    mode: Literal["judged", "bare"] = "judged" if task.judged else "bare"
+    trial = replace(build_trial(scenario), verdicts=verdicts, mode=mode)
+    if task.spare_timeouts is None:
+        return trial
+    return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))
+
+
+def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import protocol_row
+
+    if task.adversaries:
+        yield from _attacked_rows(task, first, count)
+        return
+
+    trial = None
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        if trial is None or task.chance is not None or task.placement == "random":
+            trial = trial_at(task, build_scenario(task, seed))
+        trial = replace(trial, seed=seed)
+        yield seed, _with_prices(task, trial, protocol_row(trial))
+
+
+def _with_prices(task: Task, trial: "Trial", row: Mapping[str, Any]) -> Mapping[str, Any]:
+    if task.incentives is None:
+        return row
+    liars = lying_hospitals(trial.faults)
+    prices = price_fork(
+        task.incentives,
+        forked=row["agreement"] == "violated",
+        bribed=sum(not liars.isdisjoint(group) for group in task.groups),
+        convicted=row["culprits"],
+    )
+    return {**row, **prices}
+
+
+def _attacked_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from ..portfolio.attacks import Portfolio
+
+    portfolio = Portfolio(task)
+    for index in range(first, first + count):
+        yield replication_seed(task.seed, index), portfolio.row(index)
+
+
+def _learning_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import learning_row
+
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        yield seed, learning_row(build_scenario(task, seed))
+
+
+def _full_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    from .replication import full_row
+
+    for index in range(first, first + count):
+        seed = replication_seed(task.seed, index)
+        yield seed, full_row(build_scenario(task, seed))
+
+
+_ROWS: Final = {"protocol": _protocol_rows, "learning": _learning_rows, "full": _full_rows}
+"""The function that computes replications, by fidelity."""

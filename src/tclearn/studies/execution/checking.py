@@ -1,0 +1,58 @@
+"""Tries every cell of a study with training before the first replication runs.
+
+Some refusals need the divided data and the model, such as a rule that needs more hospitals than
+there are sites. So the workers found the coalition of each cell once, and train nothing.
+"""
+
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import Future, wait
+
+from tclearn.osutil.engines.engine import Engine
+from tclearn.osutil.workers import POLL_S
+
+from ..definition.axes import name_cell
+from ..definition.family import Cell, Family
+from ..definition.plan import StudyPlan
+from ..errors import StudyError
+from .cell import BatchResult, replications
+
+
+def check_cells(plan: StudyPlan, engine: Engine, stopped: Callable[[], bool]) -> bool:
+    """Raise the error of the first cell that cannot start; return False if `stopped`."""
+    if plan.study.fidelity == "protocol":
+        return True  # `plan` has built these trials
+    waiting = deque(_choose_cell(family, searches=plan.searches) for family in plan.families)
+    flights: deque[tuple[Cell, Future[BatchResult]]] = deque()
+    while waiting or flights:
+        if stopped():
+            return False
+        while waiting and len(flights) < engine.capacity:
+            cell = waiting.popleft()
+            flights.append((cell, engine.submit(replications, cell.task, 0, 0)))
+        # In the order of the study, so that the same cell is named with any number of workers.
+        cell, future = flights[0]
+        if not wait([future], POLL_S).done:
+            continue
+        flights.popleft()
+        if not future.cancelled() and future.exception() is None:
+            continue
+        if engine.survives(future):
+            flights.appendleft((cell, engine.submit(replications, cell.task, 0, 0)))
+            continue
+        error = future.exception() or StudyError("a check was cancelled")
+        axes = f" ({name_cell(cell.axes)})" if cell.axes else ""
+        error.add_note(f"in cell {cell.id}{axes}; no replication was run")
+        raise error
+    return True
+
+
+def _choose_cell(family: Family, *, searches: bool) -> Cell:
+    """Choose the cell of a family to check: the one with the most faulty hospitals.
+
+    A search may never reach that cell, so it checks the first one with any faulty hospital.
+    """
+    cells = list(family.cells())
+    if searches:
+        return next((cell for cell in cells if cell.task.faulty), cells[0])
+    return cells[-1]

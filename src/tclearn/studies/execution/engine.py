@@ -1,0 +1,31 @@
+"""Opens the engine of a study, and reports its failures as those of the study."""
+
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+
+from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.osutil.engines.engine import Engine, EngineError, EngineName
+
+from ..errors import StudyError
+from ..measures import Fidelity
+
+
+@contextmanager
+def open_engine(
+    name: EngineName, workers: int | None, scheduler: str | None, fidelity: Fidelity
+) -> Iterator[Engine]:
+    """Yield a running engine for a study. `running.run_study` describes the arguments.
+
+    Raises:
+        StudyError: The engine cannot be started, or has lost too many workers.
+    """
+    try:
+        choice = EngineChoice(name, workers, scheduler)
+        with closing(choice.start(learning=fidelity != "protocol")) as engine:
+            yield engine
+    except EngineError as error:
+        # Callers of `tclearn.study` catch this class.
+        failure = StudyError(str(error))
+        for note in getattr(error, "__notes__", ()):
+            failure.add_note(note)
+        raise failure from error

@@ -1,0 +1,105 @@
+"""Runs one seeded replication of a study, and returns its row.
+
+A row contains no wall time, path or signature. With equal versions it is byte-identical in every
+process.
+"""
+
+from typing import TYPE_CHECKING
+
+from tclearn.config.scenario import Scenario
+from tclearn.simulation.consensus_only.run import TrialOutcome, run_trial
+from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.engine.directory import MemoryRun
+from tclearn.simulation.engine.protocols import protocol_kind
+
+from ..faults.idle_faults import account_for_timed, count_idle_faults
+from ..measures import MEASURES, UNTIMELY, Row
+from ..measures.trial_readings import TrialReadings
+
+if TYPE_CHECKING:
+    from tclearn.simulation.coalition.bootstrap import Coalition
+    from tclearn.simulation.coalition.outcome import Outcome
+
+
+def protocol_row(trial: Trial) -> Row:
+    """Run agreement alone, and measure it."""
+    outcome = run_trial(trial)
+    # Only declared faults can be idle. An adversary may plan more partitions than a run reaches.
+    idle = count_idle_faults([*account_for_timed(trial.faults, outcome.end_us)])
+    return {**measure_trial(trial, outcome), **idle}
+
+
+def measure_trial(trial: Trial, outcome: TrialOutcome) -> Row:
+    """The measures of a trial, in the order of `measures.MEASURES`."""
+    readings = TrialReadings(trial, outcome)
+    row = {name: each.protocol(readings) for name, each in MEASURES.items() if each.protocol}
+    return {**row, **protocol_kind(trial.protocol).properties.report(outcome.marks)}
+
+
+def full_row(scenario: Scenario) -> Row:
+    """Run a scenario with training, cryptography and ledger, and return its measures.
+
+    The run stays in memory, leaves no files, and computes in one thread.
+
+    Raises:
+        DataError: The data cannot be read or divided.
+        ScenarioError: The cost profile cannot be read.
+        SimulationError: A split cannot be computed.
+        StoreError: The directory cannot be made or written.
+    """
+    from ..measures.outcomes import measure_run
+
+    coalition = found_coalition(scenario)
+    outcome = _simulate(scenario, coalition)
+    return measure_run(scenario, outcome, coalition, "full")
+
+
+def learning_row(scenario: Scenario) -> Row:
+    """Run only the learning of a scenario, and return the measures that a full run gives of it.
+
+    Where time may change the models, this takes a full run, and the row names the setting.
+
+    Raises:
+        DataError: The data cannot be read or divided.
+        ScenarioError: The cost profile cannot be read.
+    """
+    from tclearn.simulation.coalition.fl_only import learn
+    from tclearn.simulation.coalition.timeouts import find_untimely_setting
+
+    from ..measures.outcomes import measure_run
+
+    coalition = found_coalition(scenario)
+    setting = find_untimely_setting(scenario, coalition)
+    if setting is None:
+        return measure_run(scenario, learn(scenario, coalition), coalition, "learning")
+    row = measure_run(scenario, _simulate(scenario, coalition), coalition, "learning")
+    return {**row, UNTIMELY: setting}
+
+
+def full_outcome(scenario: Scenario) -> "Outcome":
+    """Run a whole scenario in memory, and return its outcome.
+
+    Raises:
+        DataError: The data cannot be read or divided.
+        ScenarioError: The cost profile cannot be read.
+        SimulationError: A split cannot be computed.
+        StoreError: The directory cannot be made or written.
+    """
+    return _simulate(scenario, found_coalition(scenario))
+
+
+def _simulate(scenario: Scenario, coalition: "Coalition") -> "Outcome":
+    # torch takes seconds to load: replications of agreement alone do without.
+    from tclearn.simulation.coalition.run import simulate
+
+    return simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None)
+
+
+def found_coalition(scenario: Scenario) -> "Coalition":
+    """Found a coalition, and try the user's code on it."""
+    from tclearn.simulation.coalition.bootstrap import bootstrap
+    from tclearn.simulation.coalition.learning.own_code_trial import try_own_code
+
+    coalition = bootstrap(scenario)
+    try_own_code(scenario, coalition.plan, coalition.cohort)
+    return coalition

@@ -1,0 +1,65 @@
+"""The description of a cell that a worker receives, and the seeds of its replications."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from tclearn.config.rng import stream_seed
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+
+from ..faults.corruption import CorruptionSection
+from ..faults.incentives import IncentivesSection
+from ..faults.placement import Placement
+from ..faults.random_faults import RandomFaultModel, group_hospitals
+from ..measures import Fidelity
+
+
+@dataclass(frozen=True, slots=True)
+class Task:
+    """The inputs of the replications of one cell."""
+
+    fidelity: Fidelity
+    """The parts that are simulated: agreement alone, learning alone, or everything."""
+    scenario: Scenario
+    """The scenario before any hospital is made faulty; each replication replaces its seed."""
+    seed: int
+    """The seed of the study, from which the seeds of the replications derive."""
+    fault: Mapping[str, Any] | None = None
+    """The fault of each faulty hospital, without its name."""
+    faulty: int = 0
+    """The number of faulty hospitals."""
+    placement: Placement = "last"
+    """How the faulty hospitals are chosen."""
+    good_ppm: int = 1_000_000
+    """The probability that an honest hospital accepts a clean candidate, if nothing is trained."""
+    poisoned_ppm: int = 0
+    """The probability that an honest hospital accepts a poisoned candidate, without training."""
+    adversaries: tuple[str, ...] = ()
+    """The adversaries, which take turns from replication to replication."""
+    judged: bool = True
+    """Whether hospitals exchange verdicts in a run without training, or agree without them."""
+    chance: RandomFaultModel | None = None
+    """The model of random faults, if their number is not fixed."""
+    code: Mapping[str, bytes] = field(default_factory=dict)
+    """The contents of the users' Python files that the cell needs, by path."""
+    spare_timeouts: int | None = None
+    """The spare timeouts in the deadline of a slot; None if the scenario's time limit applies."""
+    by: str | None = None
+    """The tag whose groups `faulty` counts; None if it counts hospitals."""
+    corruption: CorruptionSection | None = None
+    """The pace at which the hospitals of a split are corrupted; None if all are from the start."""
+    incentives: IncentivesSection | None = None
+    """The utilities by which a fork is priced."""
+    budget: int = 0
+    """The number of attacks of the adversaries, which sizes the guided search."""
+
+    @property
+    def groups(self) -> Sequence[tuple[NodeId, ...]]:
+        """The hospitals that are faulty together; without `by`, each is a group."""
+        return group_hospitals(self.scenario.hospitals, self.scenario.tags, self.by)
+
+
+def replication_seed(seed: int, index: int) -> int:
+    """Return the seed of a replication of a study."""
+    return stream_seed(seed, "replica", index)

@@ -1,0 +1,156 @@
+"""Plans the remaining work of a study: batches of cells, and probes of thresholds.
+
+It is pure: it issues jobs and receives their results, without processes, files or clocks.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from ..definition.family import Cell, Family
+from ..estimation.margins import MarginSearch, group_rivals
+from ..estimation.theory import family_theory
+from ..statistics import Decision, Probe, next_probe
+from .job import Job
+from .stopping import CONTROL_ATTACKS, choose_stopping_rule, decision, limit_rule
+
+
+class Source(Protocol):
+    """A cell or a threshold search, which yields one job after the other."""
+
+    @property
+    def family(self) -> Family:
+        """The family to which the source's cells belong."""
+
+    def next(self) -> Cell | None:
+        """Return the next cell to compute; None when the source needs no more."""
+
+    def learn(self, job: Job) -> None:
+        """Record the result of a finished cell."""
+
+
+@dataclass(slots=True)
+class FixedCell:
+    """One cell with a fixed number of replications."""
+
+    family: Family
+    cell: Cell
+    _done: bool = False
+
+    def next(self) -> Cell | None:
+        """Return the one cell of this source; None once it is done."""
+        return None if self._done else self.cell
+
+    def learn(self, job: Job) -> None:
+        """Record that the cell is done."""
+        self._done = True
+
+
+@dataclass(slots=True)
+class Search:
+    """A search for a threshold by bisection."""
+
+    family: Family
+    """The family whose threshold is searched for."""
+    known: dict[int, Decision] = field(default_factory=dict)
+    """The decisions so far, by the index of the number of faulty hospitals."""
+    undecided: bool = False
+    """Whether a probe has used all its replications without a decision."""
+
+    def next(self) -> Cell | None:
+        """The next cell to be done; None when the threshold is located, or cannot be."""
+        counts = self.family.counts or ()
+        if self.undecided:
+            return None
+        step = next_probe(self.known, 0, len(counts) - 1)
+        return self.family.cell(counts[step.faulty]) if isinstance(step, Probe) else None
+
+    def learn(self, job: Job) -> None:
+        """Record whether the property held or broke in a finished cell, or stayed undecided."""
+        outcome = decision(self.family, job.successes, job.count)
+        if outcome is None:
+            self.undecided = True
+        else:
+            self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome
+
+
+@dataclass(slots=True)
+class SafetyThresholdSearch:
+    """A search that adds faulty hospitals step by step, until safety is violated."""
+
+    family: Family
+    """The family whose threshold is searched for."""
+    known: dict[int, Decision] = field(default_factory=dict)
+    """The decisions so far, by the index of the number of faulty hospitals."""
+
+    def next(self) -> Cell | None:
+        """The next cell to be done; None once there was a violation, or with the last number."""
+        counts = self.family.counts or ()
+        if "broken" in self.known.values() or len(self.known) == len(counts):
+            return None
+        return self.family.cell(counts[len(self.known)])
+
+    def learn(self, job: Job) -> None:
+        """Record whether a finished cell had a violation."""
+        self.known[len(self.known)] = "broken" if job.successes < job.count else "held"
+
+
+@dataclass(slots=True)
+class EarlySearch:
+    """The search of an early pass: it tries both sides of theory's threshold, and then bisects."""
+
+    family: Family
+    known: dict[int, Decision] = field(default_factory=dict)
+    """The tentative decisions, by the index of the number of faulty hospitals."""
+
+    def next(self) -> Cell | None:
+        """The next cell to be done; None when the threshold is located."""
+        counts = self.family.counts or ()
+        step = next_probe(self.known, 0, len(counts) - 1)
+        if not isinstance(step, Probe):
+            return None
+        theory = family_theory(self.family) if len(self.known) < 2 else None
+        if theory is not None and "held" not in self.known.values():
+            sides = [each for each in (theory.broken, theory.held) if each in counts]
+            untried = [each for each in sides if counts.index(each) not in self.known]
+            if untried:
+                return self.family.cell(untried[0])
+        return self.family.cell(counts[step.faulty])
+
+    def learn(self, job: Job) -> None:
+        """Record a tentative decision from the few runs of a finished cell."""
+        outcome = decision(self.family, job.successes, job.count, tentative=True)
+        assert outcome is not None  # noqa: S101 (a tentative decision is always made)
+        self.known[(self.family.counts or ()).index(job.cell.task.faulty)] = outcome
+
+
+def list_sources(families: tuple[Family, ...], *, early: bool = False) -> Iterator[Source]:
+    """Yield the cells and threshold searches, in the order of the study."""
+    if families[0].question.margin_ppm is not None:
+        yield from map(MarginSearch, group_rivals(families))
+        return
+    for family in families:
+        if early:
+            yield EarlySearch(family)
+        elif family.bisects:
+            yield Search(family)
+        elif family.climbs:
+            yield SafetyThresholdSearch(family)
+        else:
+            for cell in family.cells():
+                yield FixedCell(family, cell)
+
+
+def start_job(source: Source, cell: Cell, size: int, runs_max: int | None = None) -> Job:
+    """Begin a cell; with `runs_max`, for an early pass, which leaves out the long guided search."""
+    family, adversaries = source.family, cell.task.adversaries
+    rule = choose_stopping_rule(family)
+    if runs_max is not None:
+        is_mixed = "guided" in adversaries and len(adversaries) > 1
+        skipped = adversaries.index("guided") if is_mixed else None
+        return Job(cell, limit_rule(rule, runs_max), 1, skipped)
+    if adversaries and family.climbs and not cell.task.faulty:
+        theory = family_theory(family)
+        if theory is not None and theory.held and theory.held in (family.counts or ()):
+            rule = limit_rule(rule, CONTROL_ATTACKS)
+    return Job(cell, rule, size)

@@ -1,0 +1,1 @@
+"""Which hospitals of a replication are faulty, and whether their faults acted."""

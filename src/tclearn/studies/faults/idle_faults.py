@@ -1,0 +1,55 @@
+"""Keeps runs whose faults never acted from counting as tolerated."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from statistics import fmean
+from typing import Any, Final
+
+from tclearn.config.faults import Crash, Fault, Partition
+from tclearn.formatting.humanize import plural
+from tclearn.simulation.coalition.accounts import FaultAccount
+
+from ..measures import IDLE, Row
+
+_Rows = Sequence[Mapping[str, Any]]
+
+_LEADER_KINDS: Final = frozenset({"hide", "frame"})
+"""The faults that a team gives to all its members, for whichever of them leads."""
+
+
+def count_idle_faults(faults: Sequence[FaultAccount]) -> Row:
+    """The part of a row that counts, by kind, the faults that never acted; empty if all did."""
+    acted = {each.hospitals for each in faults if each.acted}
+    kinds = {each.kind for each in faults if each.acted}
+    counts: dict[str, int] = defaultdict(int)
+    for each in faults:
+        is_spare = each.kind in _LEADER_KINDS & kinds and each.hospitals in acted
+        if not each.acted and not is_spare:
+            counts[each.kind] += 1
+    return {IDLE: dict(counts)} if counts else {}
+
+
+def account_for_timed(faults: Sequence[Fault], end_us: int) -> Iterator[FaultAccount]:
+    """Yield the accounts of the crashes and partitions of a run of agreement alone."""
+    for fault in faults:
+        match fault:
+            case Crash(at_us=start_us) | Partition(start_us=start_us):
+                acted = start_us <= end_us
+                yield FaultAccount(kind=fault.kind, hospitals=fault.subjects, acted=acted)
+            case _:
+                pass
+
+
+def is_untested(drops: Sequence[float], rows: _Rows, margin: float) -> bool:
+    """Whether the mean drop of some runs is within a margin only thanks to idle faults."""
+    tested = [drop for drop, row in zip(drops, rows, strict=True) if IDLE not in row]
+    return fmean(drops) <= margin and (not tested or fmean(tested) > margin)
+
+
+def describe_idle(rows: _Rows) -> str:
+    """Say in how many runs faults never acted; empty if they acted in all."""
+    idle = [row[IDLE] for row in rows if IDLE in row]
+    if not idle:
+        return ""
+    kinds = ", ".join(sorted({kind for each in idle for kind in each}))
+    return f"a fault ({kinds}) never acted in {len(idle)} of {plural(len(rows), 'run')}"

@@ -1,0 +1,178 @@
+"""Chooses a given number of faulty hospitals.
+
+Placements are nested: the set for f is a subset of that for f + 1. A monotone property therefore
+has one threshold, which bisection can find.
+"""
+
+from collections import Counter
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Final, Literal
+
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.rng import stream
+from tclearn.config.scenario import Scenario
+from tclearn.consensus.protocols.scp.leaders import LeaderWeights
+from tclearn.consensus.quorums.analysis import (
+    Deadline,
+    Engine,
+    Fbas,
+    Minimum,
+    minimum_blocking_set,
+    minimum_quorum,
+)
+from tclearn.consensus.quorums.analysis.deadline import after
+from tclearn.consensus.quorums.bitsets import CompiledQuorumSets
+from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.simulation.adversaries.splitting import minimum_splitting
+from tclearn.simulation.consensus_only.wire import CHAIN_ID
+
+from ..errors import StudyError
+from .random_faults import group_hospitals
+
+Placement = Literal["last", "first", "random", "targeted", "leaders"] | tuple[NodeId, ...]
+"""The order in which hospitals become faulty.
+
+They are taken from the end or the start of their list, at random, the most harmful first, the
+leaders first, or the named ones first.
+"""
+
+Purpose = Literal["stop", "lie", "convince"]
+"""The aim of faulty hospitals: to block the others, to fork them, or to decide without them."""
+
+_STEPS_MAX: Final = 200_000
+"""The most steps of the search for a smallest set."""
+
+_LOTS: Final = 4
+"""The rounds of SCP's nomination, per hospital, that are examined to find the leaders."""
+
+_STOPPING: Final = frozenset({"silence", "crash", "delay"})
+"""The kinds of fault that withhold messages rather than falsify them."""
+
+
+def purpose_of(fault: Mapping[str, object]) -> Purpose:
+    """The aim of a fault of a scenario file; rejecting counts as blocking."""
+    kind = fault.get("kind")
+    if kind == "bias":
+        return "stop" if fault.get("verdict") == "reject" else "convince"
+    if kind == "collude":
+        return "convince"
+    return "stop" if kind in _STOPPING else "lie"
+
+
+def place(
+    count: int,
+    among: Scenario | QuorumSets,
+    how: Placement,
+    purpose: Purpose = "stop",
+    seed: int = 0,
+) -> tuple[NodeId, ...]:
+    """Choose `count` faulty hospitals, among those of a scenario or of declared quorum sets.
+
+    ``last`` and ``first`` follow the given order, and ``random`` the seed. ``targeted`` takes a
+    smallest set that achieves the `purpose`, then others. ``leaders`` takes the successive leaders
+    of the first slot. Names are taken in their order, then others. Each result begins with the
+    results for all smaller counts.
+
+    Raises:
+        StudyError: There are not so many hospitals, or a smallest set is not found in time.
+    """
+    sets = sets_of(among)
+    if not 0 <= count <= len(sets):
+        raise StudyError(f"expected 0 to {len(sets)} faulty hospitals, found {count}")
+    return _order(among, sets, how, purpose, seed)[:count]
+
+
+def place_groups(
+    count: int, scenario: Scenario, by: str, how: Placement, seed: int = 0
+) -> tuple[NodeId, ...]:
+    """Choose faulty groups of a tag, as `place` chooses hospitals; return all their members."""
+    groups = list(group_hospitals(scenario.hospitals, scenario.tags, by))
+    if how == "targeted":
+        groups.sort(key=len, reverse=True)
+    elif how == "random":
+        groups = [groups[index] for index in stream(seed, "placement").permutation(len(groups))]
+    else:
+        order = place(len(scenario.hospitals), scenario, how)
+        groups.sort(key=lambda group: min(map(order.index, group)))
+    return tuple(name for group in groups[:count] for name in group)
+
+
+def sets_of(among: Scenario | QuorumSets) -> QuorumSets:
+    """Return a scenario's quorum sets, or the given ones; all trust an authority alone."""
+    if isinstance(among, Scenario):
+        return declared_quorum_sets(among.protocol, among.hospitals)
+    return among
+
+
+def _order(
+    among: Scenario | QuorumSets, sets: QuorumSets, how: Placement, purpose: Purpose, seed: int
+) -> tuple[NodeId, ...]:
+    names = tuple(sets)
+    match how:
+        case tuple():
+            return tuple(dict.fromkeys((*how, *names)))
+        case "first":
+            return names
+        case "last":
+            return tuple(reversed(names))
+        case "random":
+            order = stream(seed, "placement").permutation(len(names))
+            return tuple(names[int(index)] for index in order)
+        case "leaders":
+            by_lot = isinstance(among, Scenario) and among.protocol.name == "scp"
+            return _list_leaders(tuple(sets.items()), by_lot=by_lot)
+        case "targeted":
+            deletion = isinstance(among, Scenario) and among.protocol.name == "scp"
+            wanted = _find_smallest(sets, purpose, deletion=deletion)
+            return tuple(sorted(names, key=lambda each: each not in wanted))
+
+
+@lru_cache(maxsize=16)  # every batch of a cell asks again
+def _list_leaders(
+    declared: tuple[tuple[NodeId, QuorumSet], ...], *, by_lot: bool
+) -> tuple[NodeId, ...]:
+    """The successive leaders of the first slot: in rotation, or by SCP's nomination.
+
+    SCP's draws are public once the slot before is decided, so an attacker can look at them first.
+    Each hospital draws for itself; most of them follow the leaders named here.
+    """
+    sets = dict(declared)
+    turns = tuple(sorted(sets, key=natural_sort_key))
+    if not by_lot:
+        return turns
+    trust = CompiledQuorumSets(sets)
+    voters = [LeaderWeights.of(node, trust) for node in turns]
+    leading = dict.fromkeys(turns[:1])  # puts the candidate forward
+    for round_number in range(1, _LOTS * len(turns) + 1):
+        drawn = Counter(
+            leader for each in voters for leader in sorted(each.leaders(1, CHAIN_ID, round_number))
+        )
+        leading.setdefault(max(drawn, key=lambda node: (drawn[node], node)))
+    return tuple(dict.fromkeys((*leading, *turns)))
+
+
+def _find_smallest(sets: QuorumSets, purpose: Purpose, *, deletion: bool) -> frozenset[NodeId]:
+    """Find a smallest set of faulty hospitals that achieves `purpose`; empty if none does.
+
+    Raises:
+        StudyError: The search for a quorum or a blocking set reached its limit.
+        SimulationError: The search for a splitting set reached its limit.
+    """
+    if purpose == "lie":
+        splitting = minimum_splitting(sets, deletion=deletion)
+        return frozenset() if splitting is None else splitting.liars
+    search = minimum_quorum if purpose == "convince" else _blocking
+    minimal = search(Fbas(sets), after(_STEPS_MAX))
+    if not minimal.proved:
+        raise StudyError(
+            f"faulty.placement: a smallest target set among {len(sets)} hospitals was not found "
+            f"within the time limit; it has at least {minimal.lower}: choose another placement"
+        )
+    return minimal.members or frozenset()
+
+
+def _blocking(fbas: Fbas, deadline: Deadline) -> Minimum:
+    # Without a solver and by steps, not seconds: the answer is the same on every machine.
+    return minimum_blocking_set(fbas, deadline, Engine.PYTHON)

@@ -1,0 +1,74 @@
+"""From the outcome of a run with training, cryptography and ledger to a row of measures."""
+
+from tclearn.config.scenario import Scenario
+from tclearn.fl.data import Cohort
+from tclearn.fl.evaluation.performance import Evaluation, Metric
+from tclearn.fl.evaluation.scoring import Score
+from tclearn.simulation.coalition.bootstrap import Coalition
+from tclearn.simulation.coalition.learning.scorable import reported_score
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.runs.measurements.performance_files import group_by_site
+
+from ..faults.idle_faults import count_idle_faults
+from . import (
+    CURVE,
+    JACKKNIFE,
+    MEASURES,
+    METRIC,
+    RECALLS,
+    SAMPLING,
+    SITE_PATIENTS,
+    Fidelity,
+    Row,
+    Value,
+)
+from .patient_sets import count_patients, describe_sets, jackknife_test_set
+from .run_readings import RunReadings
+
+
+def measure_run(
+    scenario: Scenario, outcome: Outcome, coalition: Coalition, fidelity: Fidelity
+) -> Row:
+    """The measures of a run in the order of `MEASURES`, and then its details."""
+    readings = RunReadings(outcome)
+    row = {
+        name: compute(readings)
+        for name, measure in MEASURES.items()
+        if fidelity in measure.fidelities and (compute := measure.learning or measure.full)
+    }
+    curve = [outcome.first_score, *(score for _, score in readings.scores)]
+    idle = count_idle_faults(outcome.accounts.faults)
+    return {**row, CURVE: curve, **idle, **_measure_details(scenario, outcome, coalition)}
+
+
+def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition) -> Row:
+    """The scores by class and by site, and what intervals need to know of T and G."""
+    sets = describe_sets(scenario, coalition.cohort)
+    details: dict[str, Value] = {SAMPLING: sets}
+    on_test = outcome.on_test
+    if on_test is None:
+        return details
+    details[RECALLS] = dict(on_test.recalls)
+    if on_test.rows is None:
+        return details
+    plan = coalition.plan
+    reported = reported_score(plan.model.task, plan.thresholds.score)
+    details[METRIC] = reported
+    if sets["T"]["origin"] == "given":
+        details[JACKKNIFE] = jackknife_test_set(scenario, coalition, on_test, reported)
+    return {**details, **_score_sites(on_test.rows, coalition.cohort, reported)}
+
+
+def _score_sites(evaluation: Evaluation, cohort: Cohort, reported: Score) -> Row:
+    """The scores on each site's rows of T, such as `test_auroc.north`, and each site's size."""
+    sites = {site: rows for site, rows in group_by_site(cohort) if site is not None}
+    metrics = {"test_score": Metric(reported, reported)}
+    if "auroc" in evaluation.tallies:
+        metrics["test_auroc"] = Metric("auroc", "auroc")
+    scores = {
+        f"{name}.{site}": evaluation.score(metric, rows)
+        for name, metric in metrics.items()
+        for site, rows in sites.items()
+    }
+    sizes = {site: count_patients(cohort.test_set, rows) for site, rows in sites.items()}
+    return {**scores, SITE_PATIENTS: sizes}

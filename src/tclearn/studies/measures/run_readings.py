@@ -1,0 +1,106 @@
+"""What several measures read from a run with training."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from math import isfinite
+
+import numpy as np
+
+from tclearn.fl.evaluation.performance import Metric
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.wire import Purpose
+from tclearn.simulation.coalition.evaluation import HeldOutScores
+from tclearn.simulation.coalition.learning.update_log import UpdateOutcome, UpdateRow
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.engine.payload import Work
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpdateCounts:
+    """What became of the honest updates of a run, or of the poisoned ones."""
+
+    submitted: int
+    accepted: int
+    """The number of updates in an accepted model."""
+    rejected: int
+    """The number of updates in a rejected candidate."""
+    left_out: int
+    """The number of updates that were in no candidate."""
+    over_bound: int
+    """The number of updates that were longer than the norm bound."""
+    longest: float | None
+    """The largest finite norm of an update."""
+
+    def share(self, count: int) -> float | None:
+        """A count as a fraction of the submitted updates; None without updates."""
+        return count / self.submitted if self.submitted else None
+
+
+class RunReadings:
+    """The outcome of a run, with the counts and scores that are derived from it."""
+
+    outcome: Outcome
+    on_test: HeldOutScores | None
+    statuses: Mapping[str, str]
+    """The status of each invariant, by its name."""
+    honest: UpdateCounts
+    poisoned: UpdateCounts
+    forged: Sequence[UpdateRow]
+    """The updates with a forged norm proof."""
+    scores: Sequence[tuple[int, int]]
+    """For each round, its height and the score on G of the model that was accepted last."""
+
+    def __init__(self, outcome: Outcome) -> None:
+        self.outcome = outcome
+        self.on_test = outcome.on_test
+        self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}
+        self.honest = _count_updates([row for row in outcome.updates if not row.origin.poisoned])
+        self.poisoned = _count_updates([row for row in outcome.updates if row.origin.poisoned])
+        self.forged = [row for row in outcome.updates if row.origin.forged]
+        self.scores = _list_scores_in_force(outcome)
+
+    def list_attacked_scores(self) -> list[int]:
+        """The scores on G from the round of the first poisoned update on."""
+        began = min((row.slot for row in self.outcome.updates if row.origin.poisoned), default=None)
+        return [score for height, score in self.scores if began is not None and height >= began]
+
+    def list_block_times(self) -> list[int]:
+        """The simulated microseconds from each block to the next."""
+        times = [0, *(row.decided_us for row in self.outcome.rounds)]
+        return [after - before for before, after in pairwise(times)]
+
+    def score_auroc(self) -> int | None:
+        """The AUROC of the final model on T; None if the run has no T, or the task no AUROC."""
+        rows = None if self.on_test is None else self.on_test.rows
+        if rows is None or "auroc" not in rows.tallies:
+            return None
+        return rows.score(Metric("auroc", "auroc"), np.arange(len(rows.samples)))
+
+    def sum_stage(self, stage: Work | Purpose) -> int:
+        """The total of all hospitals for a stage: microseconds, or bytes sent."""
+        rows = [row for row in self.outcome.stages if row.stage is stage]
+        return sum(row.busy_us + row.sent.size_bytes for row in rows)
+
+
+def _count_updates(rows: Sequence[UpdateRow]) -> UpdateCounts:
+    fates = [row.fate for row in rows]
+    return UpdateCounts(
+        submitted=len(rows),
+        accepted=fates.count(UpdateOutcome.ACCEPTED),
+        rejected=fates.count(UpdateOutcome.REJECTED),
+        left_out=fates.count(UpdateOutcome.LEFT_OUT) + fates.count(UpdateOutcome.OUTRANKED),
+        over_bound=sum(row.origin.over_bound for row in rows),
+        longest=max((row.origin.norm for row in rows if isfinite(row.origin.norm)), default=None),
+    )
+
+
+def _list_scores_in_force(outcome: Outcome) -> list[tuple[int, int]]:
+    score = outcome.first_score
+    scores = []
+    for row in outcome.rounds:
+        if row.type is RecordType.ACCEPTED and row.global_score is not None:
+            score = row.global_score
+        if row.type in (RecordType.ACCEPTED, RecordType.REJECTED):
+            scores.append((row.height, score))
+    return scores

@@ -1,0 +1,1 @@
+"""The results of a study as sentences, tables and files for papers."""

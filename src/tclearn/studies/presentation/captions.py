@@ -1,0 +1,118 @@
+"""Names a study's measures, statistics and cells in words that are understood alone."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.simulation.runs.summary_parts.performance import name_metric
+
+from ..definition.axes import FAULTY_AXIS, format_label, shorten_axis
+from ..measures import Quantity, find_measure
+from ..results_schema import Origin, QuestionAsked, StudyFacts
+
+_COUNTED: Final = {FAULTY_AXIS: "faulty hospital", "hospitals": "hospital", "rounds": "round"}
+"""What the values of some axes count."""
+_COVERED: Final[Mapping[Origin, str]] = {
+    "split": "The intervals are widened because all seeds share the same patients.",
+    "given": "The intervals allow for other patients in T, but not for other training data.",
+    "generated": "Each seed has newly generated patients.",
+}
+"""What the intervals of a score cover, by the origin of its set."""
+
+
+def capitalise(words: str) -> str:
+    """Capitalise the first letter, and keep other capitals such as G and AUROC."""
+    return words[:1].upper() + words[1:]
+
+
+def name_measure(results: StudyFacts, of: str | None) -> str:
+    """The heading of a measure, with the study's metric in place of the word "score"."""
+    measure = find_measure(of)
+    metrics = {cell.metric for cell in results.cells}
+    if measure.measured_on == "T" and len(metrics) == 1 and (metric := metrics.pop()):
+        return measure.heading.replace("score", name_metric(metric), 1)
+    return measure.heading
+
+
+def name_statistic(results: StudyFacts, of: str | None) -> str:
+    """What each cell estimates, such as "median latency"."""
+    question = results.question
+    name = name_measure(results, of)
+    asks_rates = question.kind in ("rate", "threshold")
+    is_status = find_measure(of).kind == "status" or (of is None and asks_rates)
+    if is_status:
+        status = "holds" if question.status == "held" else f"is {question.status}"
+        name = f"share of runs in which {name} {status}"
+    if question.kind == "difference":
+        return f"{name}, minus that with {name_point(question.against)}"
+    if question.kind == "quantile" and question.quantile is not None:
+        share = percent_of_one(question.quantile, 0)
+        return f"median {name}" if question.quantile == 0.5 else f"{share} quantile of {name}"
+    return name if is_status else f"mean {name}"
+
+
+def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
+    """The unit and range of a cell's estimate: those of its measure, or of a difference."""
+    quantity = find_measure(of).quantity
+    return quantity.difference if question.kind == "difference" else quantity
+
+
+def name_point(point: Mapping[str, object]) -> str:
+    """Name the values of some axes in a sentence: `attack 'within', 4 hospitals`."""
+    return ", ".join(_name_value(axis, value) for axis, value in point.items())
+
+
+def _name_value(axis: str, value: object) -> str:
+    if axis in _COUNTED and isinstance(value, int):
+        return plural(value, _COUNTED[axis])
+    return f"{shorten_axis(axis)} {_quote(value)}"
+
+
+def name_method(point: Mapping[str, object]) -> str:
+    """Name a method by its labels, and by their axes only where a label says nothing alone."""
+    return " with ".join(
+        _quote(value) if _is_name(format_label(value)) else _name_value(axis, value)
+        for axis, value in point.items()
+    )
+
+
+def name_label(axis: str, label: str) -> str:
+    """Name one value of an axis for a column or a legend: `median`, `no attack`, `loss 0.5`."""
+    if label == "none":
+        return f"no {shorten_axis(axis)}"
+    return label if _is_name(label) else f"{shorten_axis(axis)} {label}"
+
+
+def _is_name(label: str) -> bool:
+    """Whether a label is understood without its axis, as `none` and `0.5` are not."""
+    return label[:1].isalpha() and label not in ("true", "false", "none")
+
+
+def _quote(value: object) -> str:
+    if isinstance(value, tuple):
+        return " or ".join(map(_quote, value))
+    is_word = isinstance(value, str) and not value[:1].isdigit()
+    return f"'{value}'" if is_word else format_label(value)
+
+
+def describe_means(results: StudyFacts, of: str) -> str:
+    """Say how many seeds the means of a measure have, and what their intervals cover."""
+    counts = sorted({cell.replications for cell in results.cells})
+    seeds = plural(counts[-1], "seed")
+    if len(counts) > 1:
+        seeds = f"{counts[0]} to {seeds}"
+    if all(cell.read_mean(of)["low"] is None for cell in results.cells):
+        return f"Means of {seeds}, without intervals."
+    confidence = percent_of_one(results.question.confidence, 0)
+    means = f"Means of {seeds}, with {confidence} confidence intervals."
+    return f"{means} {describe_coverage(results, of)}".rstrip()
+
+
+def describe_coverage(results: StudyFacts, of: str | None) -> str:
+    """Say for which patients the intervals of a mean hold; empty if it scores no patients."""
+    measure = find_measure(of)
+    name = measure.measured_on or ""
+    origins = {cell.sets[name]["origin"] for cell in results.cells if name in cell.sets}
+    if "given" in origins and not measure.has_jackknife:
+        return f"The intervals hold only for the given patients of {name}."
+    return _COVERED[origins.pop()] if len(origins) == 1 else ""

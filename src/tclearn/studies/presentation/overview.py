@@ -1,0 +1,167 @@
+"""The leading table of a study of means: methods in rows, attacks in columns, mean ± interval."""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from tclearn.formatting.parts import Span, Table, Text, strip_styles
+
+from ..definition.axes import format_label, shorten_axis
+from ..estimation.ranking import find_attack_axes, is_poisoned, list_varying_axes
+from ..measures import BESIDE, Quantity, find_measure
+from ..measures.notation import format_compactly
+from ..results_schema import CellResult, Estimate, StudyFacts
+from .captions import capitalise, describe_means, name_label, name_measure, name_point
+
+TERMINAL_WIDTH: Final = 80
+"""The widest table, in characters, that is printed without splitting its columns into blocks."""
+_GAP: Final = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Layout:
+    """The assignment of a study's axes to the rows and columns of its table of means."""
+
+    methods: tuple[str, ...]
+    """The axes whose values name a row."""
+    attack: str | None
+    """The axis whose values are the columns; None if there is one column."""
+    columns: tuple[str, ...]
+    """The labels of the columns, those without an attack first."""
+
+    def row_of(self, cell: CellResult) -> tuple[str, ...]:
+        """The labels of a cell's row."""
+        return _label_cell(cell, self.methods)
+
+    def column_of(self, cell: CellResult) -> str:
+        """The label of a cell's column."""
+        return self.columns[0] if self.attack is None else format_label(cell.axes[self.attack])
+
+
+def has_overview(results: StudyFacts) -> bool:
+    """Whether the study asks all cells for the mean of one measure, and theory predicts none."""
+    question = results.question
+    is_mean = question.kind == "mean" and question.of is not None
+    has_theory = any(cell.estimate.theory is not None for cell in results.cells)
+    return is_mean and bool(results.cells) and not has_theory
+
+
+def lay_out(results: StudyFacts) -> Layout:
+    """Choose the axes of the rows and of the columns."""
+    varying = list_varying_axes(results)
+    attack = (*find_attack_axes(results), varying[-1])[0] if len(varying) > 1 else None
+    methods = tuple(name for name in varying if name != attack)
+    if attack is None:
+        return Layout(methods, None, ("mean",))
+    is_attacked: dict[str, bool] = {}
+    for cell in results.cells:
+        label = format_label(cell.axes[attack])
+        is_attacked[label] = is_attacked.get(label, False) or is_poisoned(cell)
+    return Layout(methods, attack, tuple(sorted(is_attacked, key=is_attacked.__getitem__)))
+
+
+def overview_tables(results: StudyFacts) -> Iterator[Table]:
+    """Yield the table of the means, then those of paired differences and baselines, if any."""
+    of = results.question.of or ""
+    yield mean_table(results, of)
+    if any(cell.difference for cell in results.cells):
+        quantity = find_measure(of).quantity.difference
+        differences = _tabulate(results, quantity, lambda cell: cell.difference)
+        name = (
+            f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
+        )
+        about = f"The runs are paired by seed. {describe_means(results, of)}"
+        yield replace(differences, key="differences", title=_entitle(name, quantity), about=about)
+    if baselines := _tabulate_baselines(results):
+        yield baselines
+
+
+def mean_table(results: StudyFacts, of: str) -> Table:
+    """The table of the means of one measure."""
+    measure = find_measure(of)
+    table = _tabulate(results, measure.quantity, lambda cell: cell.read_mean(of))
+    has_gaps = any(cell.read_mean(of)["value"] is None for cell in results.cells)
+    sentences = (
+        measure.detail,
+        f"{capitalise(measure.better)} is better." if measure.better else "",
+        describe_means(results, of),
+        "A dash means that no run had anything to measure." if has_gaps else "",
+    )
+    title = _entitle(name_measure(results, of), measure.quantity)
+    return replace(table, key=f"mean-{of}", title=title, about=" ".join(filter(None, sentences)))
+
+
+def _entitle(name: str, quantity: Quantity) -> str:
+    """The title of a table, with the unit that its entries leave out."""
+    has_unit = quantity.shown_unit and not quantity.is_rate
+    return capitalise(f"{name}, in {quantity.shown_unit}" if has_unit else name)
+
+
+def split_columns(table: Table) -> Iterator[Table]:
+    """Yield blocks of columns that fit a terminal; each repeats the labels of the rows."""
+    lines = [table.columns, *table.rows]
+    widths = [max(len(strip_styles(each)) for each in cells) for cells in zip(*lines, strict=True)]
+    labels = [at for at, cell in enumerate(table.rows[0]) if isinstance(cell, str)]
+    blocks: list[list[int]] = []
+    for index in range(len(labels), len(widths)):
+        if blocks and sum(widths[at] + _GAP for at in blocks[-1]) + widths[index] <= TERMINAL_WIDTH:
+            blocks[-1].append(index)
+        else:
+            blocks.append([*labels, index])
+    for block in blocks:
+        rows = [[row[at] for at in block] for row in table.rows]
+        yield Table([table.columns[at] for at in block], rows)
+
+
+def _tabulate(
+    results: StudyFacts, quantity: Quantity, read: Callable[[CellResult], Estimate | None]
+) -> Table:
+    layout = lay_out(results)
+    by_row: dict[tuple[str, ...], dict[str, Estimate | None]] = {}
+    for cell in results.cells:
+        by_row.setdefault(layout.row_of(cell), {})[layout.column_of(cell)] = read(cell)
+    rows: list[list[Text]] = [
+        [*labels, *(_format_estimate(estimates.get(column), quantity) for column in layout.columns)]
+        for labels, estimates in by_row.items()
+    ]
+    headings = [name_label(layout.attack or "", label) for label in layout.columns]
+    return Table([*map(shorten_axis, layout.methods), *headings], rows)
+
+
+def _tabulate_baselines(results: StudyFacts) -> Table | None:
+    """The baselines that were trained, with rows only for the axes on which they depend."""
+    of = results.question.of or ""
+    quantity = find_measure(of).quantity
+    headings = {
+        name: heading
+        for name, heading in BESIDE.get(of, {}).items()
+        if any(cell.read_mean(name)["value"] is not None for cell in results.cells)
+    }
+    if not headings:
+        return None
+
+    def group(axes: Sequence[str]) -> dict[tuple[str, ...], set[tuple[Span, ...]]]:
+        groups: dict[tuple[str, ...], set[tuple[Span, ...]]] = {}
+        for cell in results.cells:
+            scores = tuple(_format_estimate(cell.read_mean(name), quantity) for name in headings)
+            groups.setdefault(_label_cell(cell, axes), set()).add(scores)
+        return groups
+
+    axes = [axis.name for axis in results.axes]
+    for name in tuple(axes):
+        others = [each for each in axes if each != name]
+        if all(len(scores) == 1 for scores in group(others).values()):
+            axes = others
+    rows: list[list[Text]] = [[*labels, *scores.pop()] for labels, scores in group(axes).items()]
+    columns = [*map(shorten_axis, axes), *headings.values()]
+    title = _entitle("score of the baselines on the test set T", quantity)
+    about = "The baselines train without a coalition. G is the shared validation set."
+    return Table(columns, rows, key="baselines", title=title, about=about)
+
+
+def _label_cell(cell: CellResult, axes: Sequence[str]) -> tuple[str, ...]:
+    return tuple(format_label(cell.axes[name]) for name in axes)
+
+
+def _format_estimate(estimate: Estimate | None, quantity: Quantity) -> Span:
+    return Span("-" if estimate is None else format_compactly(estimate, quantity), number=True)

@@ -1,0 +1,330 @@
+"""The results of a study as tables and lines."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from textwrap import wrap
+
+from tclearn.config.permission import code_is_allowed
+from tclearn.formatting.humanize import or_dash, percent_of_one, plural
+from tclearn.formatting.parts import (
+    Part,
+    Span,
+    Table,
+    Text,
+    bad,
+    bold,
+    dim,
+    expectation,
+    good,
+    unsure,
+)
+from tclearn.formatting.shell import command_line, quote_word
+
+from ..definition.axes import format_label, shorten_axis
+from ..estimation.brackets import limit_words
+from ..measures import BESIDE, SAFETY, find_measure
+from ..measures.notation import format_estimate, format_value
+from ..results_schema import StudyFacts, ThresholdResult
+from ..storage.store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
+from .captions import capitalise, find_quantity, name_measure, name_point, name_statistic
+from .headline import describe_finding
+from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
+
+VIOLATION_COUNT_MAX = 8
+"""The most cells with violations that are named."""
+
+_GUIDED = {
+    "runs": "guided runs",
+    "distinct": "distinct",
+    "states": "states",
+    "last_novel": "last new state in run",
+}
+"""The headings of the guided search's coverage."""
+
+THRESHOLD_LEGEND = (
+    "'holds' is the most faulty hospitals that were tolerated, and 'breaks' the fewest that were "
+    "not. 'theory' predicts both numbers from the quorum sets."
+)
+
+ROW_COUNT_MAX = 200
+"""The most rows that are printed; the results have all."""
+
+
+def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
+    """Yield the finding, the thresholds or estimates, the expectations, and where the files are."""
+    if finding := describe_finding(results):
+        yield from (*wrap_prose(finding), "")
+    leads_with_overview = has_overview(results) and len(results.cells) <= ROW_COUNT_MAX
+    if leads_with_overview:
+        yield from _show_overview(results)
+    if worst := worst_table(results):
+        titled = *_show_caption(worst), "", worst
+        yield from ("", *titled) if leads_with_overview else (*titled, "")
+    if results.thresholds:
+        yield threshold_table(results, ROW_COUNT_MAX)
+        yield from map(dim, wrap_prose(THRESHOLD_LEGEND))
+    elif not leads_with_overview:
+        cells = cell_table(results, ROW_COUNT_MAX)
+        yield from (*_show_caption(cells), "", cells)
+    if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
+        yield dim(f"and {hidden} more in the results")
+    if results.provisional:
+        yield unsure("?"), f": provisional, with {results.provisional}; --resume goes on"
+    elif provisional := [each for each in results.thresholds if each.provisional]:
+        yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
+    bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
+    if any(each.startswith("at most") for each in bounds):
+        confidence = percent_of_one(results.question.confidence, 0)
+        yield (
+            f"at most: upper {confidence} confidence limit for the "
+            "failure rate at the largest tolerated number"
+        )
+    if any("distinct" in each for each in bounds):
+        yield "distinct runs: they bound no failure rate; an attacker chooses its own schedule"
+    if any(each.of == "termination" for each in results.thresholds):
+        yield (
+            "termination: with this study's faults; 'tclearn explore --termination' also tries "
+            "attackers that time their messages"
+        )
+    if not results.provisional:
+        yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
+    yield from ("", *_list_violations(results, directory))
+    yield from ((unsure("note   "), f"  {each}") for each in results.notes)
+    yield from _list_expectations(results)
+    replications = sum(cell.replications for cell in results.cells)
+    cell_count = plural(len(results.cells), "cell")
+    yield f"computed    {plural(replications, 'replication')} in {cell_count}"
+    yield f"results     {quote_word(str(directory / 'results.json'))}"
+    if leads_with_overview and (directory / MARKDOWN_FILE).exists():  # old studies have none
+        yield f"tables      {quote_word(str(directory / MARKDOWN_FILE))}, {LATEX_FILE}, {CSV_FILE}"
+    yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
+
+
+def _list_expectations(results: StudyFacts) -> Iterator[Text]:
+    for outcome in results.expectations:
+        if outcome.skipped:
+            mark = dim("skipped")
+        elif outcome.undecided:
+            mark = unsure("open   ")
+        else:
+            mark = good("met    ") if outcome.met else bad("not met")
+        yield mark, f"  {outcome.expects}: {outcome.found}"
+    if results.checked_expectations:
+        is_open = not (results.as_expected or results.refuted)
+        yield unsure("undecided") if is_open else expectation(results.as_expected)
+
+
+def _show_overview(results: StudyFacts) -> Iterator[Part]:
+    for number, table in enumerate(overview_tables(results)):
+        if number:
+            yield ""
+        yield from _show_caption(table)
+        for block in split_columns(table):
+            yield from ("", block)
+
+
+def _show_caption(table: Table) -> Iterator[Text]:
+    yield from map(bold, wrap_prose(table.title))
+    yield from map(dim, wrap_prose(table.about))
+
+
+def wrap_prose(text: str) -> list[str]:
+    """Break sentences into lines as wide as the tables, but never between a number and its %."""
+    glued = "\N{NO-BREAK SPACE}%"
+    lines = wrap(text.replace(" %", glued), TERMINAL_WIDTH, break_on_hyphens=False)
+    return [line.replace(glued, " %") for line in lines]
+
+
+def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
+    """Where safety was violated, and the command that shows the run."""
+    violated = [
+        (cell, of, counts)
+        for cell in results.cells
+        for of, counts in cell.violations.items()
+        if counts["count"] and counts["first"]
+    ]
+    if violated and results.thresholds:
+        yield "The search adds faulty hospitals until a run fails. To see those runs:"
+    for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
+        words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
+        often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
+        yield bad(of), f" violated in {often}: {command_line(words)}"
+    if len(violated) > VIOLATION_COUNT_MAX:
+        yield dim(f"and in {len(violated) - VIOLATION_COUNT_MAX} more cells: the results name them")
+
+
+def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
+    """Each threshold beside theory's, for the terminal and the page."""
+    names = [axis.name for axis in results.axes if axis.name != "faulty"]
+    sized = "hospitals" not in names
+    rows = [
+        (
+            *(format_label(each.axes[name]) for name in names),
+            *([or_dash(each.hospitals)] if sized else []),
+            each.of,
+            or_dash(each.held) + ("?" if each.provisional else ""),
+            or_dash(each.broken),
+            "" if each.theory_interval is None else _format_theory(*each.theory_interval),
+            _describe_agreement(each),
+        )
+        for each in results.thresholds[:rows_max]
+    ]
+    axes = [*map(shorten_axis, names), *(["hospitals"] if sized else [])]
+    return Table([*axes, "property", "holds", "breaks", "theory", "result"], rows)
+
+
+def _tabulate_attacks(results: StudyFacts) -> Iterator[Part]:
+    """The attacks on safety at the largest tolerated number, and their coverage."""
+    tried = [
+        (each.axes, probe)
+        for each in results.thresholds[:ROW_COUNT_MAX]
+        if each.of in SAFETY and (probe := each.held_probe) and probe.get("distinct")
+    ]
+    if not tried:
+        return
+    safety = [each for each in results.thresholds if each.of in SAFETY]
+    names = [name for name in tried[0][0] if len({str(each.axes[name]) for each in safety}) > 1]
+    guided = _GUIDED if any(probe.get("guided") for _, probe in tried) else {}
+    potent = ["of kinds that fork"] if any("potent" in probe for _, probe in tried) else []
+    rows = [
+        (
+            *(format_label(axes[name]) for name in names),
+            *map(str, (probe["faulty"], probe["replications"], probe["distinct"])),
+            *([or_dash(probe.get("potent"))] if potent else []),
+            *(or_dash((probe.get("guided") or {}).get(key)) for key in guided),
+        )
+        for axes, probe in tried
+    ]
+    yield from ("", "attacks on safety:")
+    yield Table(
+        [*map(shorten_axis, names), "faulty", "attacks", "distinct", *potent, *guided.values()],
+        rows,
+    )
+
+
+def _advise_on_search(results: StudyFacts, directory: Path) -> Iterator[Text]:
+    """Say that no search of a study is exhaustive, and how to go on with the smallest coalition."""
+    tolerant = [each for each in results.thresholds if each.of in SAFETY and each.held]
+    if not tolerant:
+        return
+    searches = [probe.get("guided") for each in tolerant if (probe := each.held_probe)]
+    growing = sum(bool(each and 2 * each["last_novel"] > each["runs"]) for each in searches)
+    state = f"; {growing} of the guided searches were still finding new states" if growing else ""
+    yield unsure("unfinished"), f": these attacks do not show that safety holds{state}"
+    first = min(tolerant, key=lambda each: each.hospitals or 0)
+    control = next(
+        (cell for cell in results.cells if cell.axes == {**first.axes, "faulty": 0}), None
+    )
+    if control is not None:
+        allow = ["--allow-code"] * code_is_allowed()
+        show = command_line(["tclearn", "study", str(directory), "--show", control.id, "0", *allow])
+        explore = command_line(
+            ["tclearn", "explore", "cell.yaml", "--faulty", str(first.held), *allow]
+        )
+        yield f"search on   {show} > cell.yaml"
+        yield f"and then    {explore}"
+
+
+def worst_table(results: StudyFacts) -> Table | None:
+    """The worst value on the axis `worst_over`, which an attacker would choose; None without it."""
+    axis = results.question.worst_over
+    if axis is None or not results.worst:
+        return None
+    names = [each.name for each in results.axes if each.name != axis and len(each.values) > 1]
+    rows: list[list[Text]] = [
+        [
+            *(format_label(each["axes"].get(name)) for name in (*names, axis)),
+            Span(format_estimate(each, find_measure(each["of"]).quantity), number=True),
+        ]
+        for each in results.worst[:ROW_COUNT_MAX]
+    ]
+    confidence = percent_of_one(results.question.confidence, 0)
+    has_intervals = any(each["low"] is not None for each in results.worst)
+    heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
+    return Table(
+        [*map(shorten_axis, names), f"worst {axis}", heading],
+        rows,
+        key="worst",
+        title=capitalise(f"{name_measure(results, results.question.of)}, at worst"),
+        about="Half of the seeds chose the worst case, and the other half measured it.",
+    )
+
+
+def _describe_limit(threshold: ThresholdResult) -> str:
+    """The evidence at the largest tolerated number, where one failure decides."""
+    probe = threshold.held_probe
+    if probe is None or "at_most" not in probe:
+        return ""
+    at_most = None if threshold.of in SAFETY else probe["at_most"]  # old results have one
+    return limit_words(at_most, probe.get("distinct"))
+
+
+def _describe_drops(threshold: ThresholdResult) -> str:
+    """The mean drop of a score on both sides of its threshold."""
+    quantity = find_measure(threshold.of).quantity.difference
+    drops = [
+        f"{format_value(probe['drop']['value'], quantity)} with {probe['faulty']}"
+        for probe in threshold.probes
+        if "drop" in probe and probe["faulty"] and probe["faulty"] in threshold.interval
+    ]
+    return f"drops by {', '.join(drops)}" if drops else ""
+
+
+def _format_theory(held: int | None, broken: int | None) -> str:
+    if broken is None:
+        return "never"
+    return f"{'-' if held is None else held} | {broken}"
+
+
+def _describe_agreement(threshold: ThresholdResult) -> Text:
+    bound = _describe_limit(threshold)
+    if not threshold.decided and threshold.agrees is None:
+        result = unsure(threshold.note)
+    elif threshold.agrees is None and threshold.provisional and threshold.theory_interval:
+        return unsure("search unfinished")
+    elif threshold.agrees is None:
+        return bound or _describe_drops(threshold)
+    elif not threshold.agrees:
+        return bad("differs"), f"; {threshold.note}" if threshold.note else ""
+    else:
+        result = good("agrees")
+    return result, f"; {bound}" if bound else ""
+
+
+def cell_table(results: StudyFacts, rows_max: int) -> Table:
+    """The estimate of each cell, for the terminal and the page."""
+    names = [axis.name for axis in results.axes]
+    question, cells = results.question, results.cells
+    has_theory = any(cell.estimate.theory is not None for cell in cells)
+    is_paired = any(cell.difference for cell in cells)
+    baselines = {
+        of: heading
+        for of, heading in BESIDE.get(question.of or "", {}).items()
+        if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
+        and any(cell.measures[of]["mean"] is not None for cell in cells)
+    }
+    confidence = percent_of_one(question.confidence, 0)
+    columns = [*map(shorten_axis, names), *([] if question.of else ["measure"])]
+    columns.append(f"estimate ({confidence} interval)")
+    columns += [f"minus {name_point(question.against)}, paired"] if is_paired else []
+    columns += [*baselines.values(), *(["theory"] if has_theory else []), "runs"]
+    rows: list[Sequence[Text]] = []
+    for cell in cells[:rows_max]:
+        estimate = cell.estimate
+        measure = find_measure(estimate.of)
+        quantity = find_quantity(question, estimate.of)
+        labels = [format_label(cell.axes[name]) for name in names]
+        labels += [] if question.of else [measure.heading]
+        numbers = [format_estimate(estimate.numbers, quantity)]
+        if is_paired:
+            gap = cell.difference
+            numbers.append(format_estimate(gap, quantity.difference) if gap else "")
+        numbers += [format_value(cell.measures[of]["mean"], measure.quantity) for of in baselines]
+        if has_theory:
+            numbers.append(
+                "" if estimate.theory is None else format_value(estimate.theory, quantity)
+            )
+        numbers.append(str(cell.replications))
+        rows.append([*labels, *(Span(each, number=True) for each in numbers)])
+    title = capitalise(name_statistic(results, question.of))
+    return Table(columns, rows, title=title, about=find_measure(question.of).detail)

@@ -1,0 +1,1 @@
+"""The folder of a study: its identity, its inputs and its durable results."""

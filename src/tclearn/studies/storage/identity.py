@@ -1,0 +1,157 @@
+"""The identity of a study: the settings, files and versions that determine its cells.
+
+Studies with the same identity have the same cells. Expectations and descriptions do not affect it.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import fields
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.config.document import canonical, is_file, is_folder
+from tclearn.config.models import ModuleModel
+from tclearn.config.plugin_refs import file_part
+from tclearn.config.plugins import content_digest
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.digest import digest, sha256
+from tclearn.errors import Error
+from tclearn.fl.readers.suffixes import FOLDER_SUFFIX
+from tclearn.loading.data_digest import FILE_SIZE_MAX, folder_digest, source_digest
+from tclearn.loading.scenario import FILES
+
+from ..definition.plan import StudyPlan
+from ..definition.source import CALIBRATION_SUFFIXES, resolved
+from ..execution.cell import versions
+from ..execution.task import replication_seed
+
+_LABEL: Final = "tclearn/study/v1"
+_TASK_LABEL: Final = "tclearn/study-task/v1"
+_WEIGHTS_LABEL: Final = "tclearn/study-weights/v1"
+
+_APART: Final = ("description", "expect")
+"""The keys of a study that affect no cell, and are therefore no part of its identity."""
+
+_SUFFIXES: Final = tuple(
+    {suffix for each in FILES.values() for suffix in each} | {*CALIBRATION_SUFFIXES}
+)
+
+
+def compute_identity(plan: StudyPlan) -> str:
+    """Return the identity of a study, in hexadecimal digits.
+
+    Raises:
+        ScenarioError: A file of the study cannot be read.
+    """
+    tree = {key: value for key, value in resolved(plan.file).items() if key not in _APART}
+    if any(images := _digest_images(plan)):
+        tree["images"] = images
+    if any(weights := _digest_own_models(plan)):
+        tree["weights"] = weights
+    content = canonical(_by_content(tree, cache(_digest_file)))
+    return digest(_LABEL, [content, versions(plan.study.fidelity)]).hex()
+
+
+def digest_tasks(plan: StudyPlan) -> list[str]:
+    """Return for each family a digest of all that its replications depend on.
+
+    Raises:
+        ScenarioError: A file of the study cannot be read.
+    """
+    digest_file = cache(_digest_file)
+    environment = versions(plan.study.fidelity)
+    digests = []
+    inputs = zip(plan.families, _digest_images(plan), _digest_own_models(plan), strict=True)
+    for family, images, weights in inputs:
+        task = family.task
+        settings = {field.name: getattr(task, field.name) for field in fields(task)}
+        settings["scenario"] = task.scenario.model_dump(mode="json")
+        settings["code"] = sorted(sha256(content).hex() for content in task.code.values())
+        settings["images"] = images
+        settings["weights"] = weights
+        content = repr(_by_content(settings, digest_file))
+        digests.append(digest(_TASK_LABEL, [content, environment]).hex())
+    return digests
+
+
+def differences(
+    before: Mapping[str, Any], now: Mapping[str, Any], path: str = ""
+) -> Iterator[tuple[str, Any, Any]]:
+    """Yield the path, old value and new value of each changed setting; None stands for absent."""
+    for key in dict.fromkeys([*before, *now]):
+        here = f"{path}.{key}" if path else str(key)
+        if not path and key in _APART:
+            continue
+        one, other = before.get(key), now.get(key)
+        if isinstance(one, Mapping) and isinstance(other, Mapping):
+            yield from differences(one, other, here)
+        elif one != other:
+            yield here, one, other
+
+
+def _digest_images(plan: StudyPlan) -> list[list[str]]:
+    """For each family, the digests of its tables with the images that they name.
+
+    Raises:
+        DataError: A table names a missing image.
+    """
+    sections = [family.task.scenario.data for family in plan.families]
+    distinct = {repr(data): data for data in sections if data.image is not None}
+    digests = {
+        key: [source_digest(data, file).hex() for file in data.files.values()]
+        for key, data in distinct.items()
+    }
+    return [digests.get(repr(data), []) for data in sections]
+
+
+def _digest_own_models(plan: StudyPlan) -> list[str]:
+    """For each family, the digest of the weights that a user's code loads; empty without any."""
+    known: dict[str, str] = {}
+    digests = []
+    for family in plan.families:
+        scenario = family.task.scenario
+        key = repr((scenario.model, scenario.data, scenario.task))
+        is_trained = isinstance(scenario.model, ModuleModel) and plan.study.fidelity != "protocol"
+        if is_trained and key not in known:
+            with suppress(Error):  # `check_cells` reports it, with the name of the cell
+                known[key] = _digest_weights(scenario, replication_seed(family.task.seed, 0))
+        digests.append(known.get(key, ""))
+    return digests
+
+
+def _digest_weights(scenario: Scenario, seed: int) -> str:
+    """The digest of a model's first and frozen weights; only its code knows their files."""
+    from tclearn.fl.models.frozen import frozen_digest  # loads torch
+    from tclearn.fl.models.model import initial_weights, to_bytes
+    from tclearn.fl.training.numerics import pin
+    from tclearn.loading.data import split_cohort
+    from tclearn.simulation.coalition.learning.architecture import build_architecture
+
+    pin()
+    cohort = split_cohort(scenario.model_copy(update={"seed": seed}))
+    model = build_architecture(scenario, cohort)
+    first = sha256(to_bytes(initial_weights(model, 0)))
+    return digest(_WEIGHTS_LABEL, [first, frozen_digest(model) or b""]).hex()
+
+
+def _by_content(value: Any, digest_file: Callable[[str], bytes | None]) -> Any:
+    """Replace the paths of files in some settings by the digests of their contents."""
+    if isinstance(value, Mapping):
+        return {str(key): _by_content(each, digest_file) for key, each in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_by_content(each, digest_file) for each in value]
+    path, name = file_part(value) if isinstance(value, str) else ("", "")
+    if path.lower().endswith(_SUFFIXES) and (file_digest := digest_file(path)) is not None:
+        return ["sha256", file_digest, name[1:]] if name else ["sha256", file_digest]
+    return value
+
+
+def _digest_file(path: str) -> bytes | None:
+    """The digest of a file or a folder; None if the text is not the absolute path of one."""
+    file = Path(path)
+    if not file.is_absolute():
+        return None
+    if path.endswith(FOLDER_SUFFIX) and is_folder(file):
+        return folder_digest(file)
+    return content_digest(file, FILE_SIZE_MAX) if is_file(file) else None

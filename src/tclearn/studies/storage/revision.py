@@ -1,0 +1,90 @@
+"""Continues in the directory of a study whose file was corrected.
+
+The former study moves to ``earlier/N``, where it still opens. A replication depends only on the
+task of its cell and on its number, so those of unchanged tasks start the cells of the new study.
+"""
+
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from typing import Any, Final
+
+from ..definition.plan import StudyPlan
+from ..papers.appendix import APPENDIX_FOLDER
+from .store import (
+    CELLS_FOLDER,
+    CSV_FILE,
+    INPUTS_FOLDER,
+    LATEX_FILE,
+    MARKDOWN_FILE,
+    PARTS_FOLDER,
+    RESULTS_FILE,
+    STUDY_FILE,
+    SUMMARY_FILE,
+    StudyDirectory,
+)
+
+EARLIER_FOLDER: Final = "earlier"
+"""The folder with the versions of a study before its corrections, numbered from 1."""
+
+_MOVED: Final = (
+    RESULTS_FILE,
+    CSV_FILE,
+    MARKDOWN_FILE,
+    LATEX_FILE,
+    STUDY_FILE,
+    CELLS_FOLDER,
+    PARTS_FOLDER,
+    INPUTS_FOLDER,
+    APPENDIX_FOLDER,
+)
+
+
+def read_task_digests(summary: Mapping[str, Any]) -> list[str]:
+    """The digests of a stored study's tasks, by family; none if an old version stored it."""
+    digests = summary.get("tasks")
+    return [str(each) for each in digests] if isinstance(digests, list) else []
+
+
+def revise(
+    directory: StudyDirectory, plan: StudyPlan, identity: str, task_digests: Sequence[str]
+) -> None:
+    """Set the stored study aside, and keep the replications that `plan` shares with any before it.
+
+    ``study.json`` is left for the caller to replace. Until then, a crash only repeats these steps.
+
+    Raises:
+        StoreError: Something cannot be read or written.
+    """
+    _set_aside(directory)
+    for earlier, summary in _list_earlier(directory):
+        numbers = {digest: number for number, digest in enumerate(read_task_digests(summary), 1)}
+        for family, digest in zip(plan.families, task_digests, strict=True):
+            if digest not in numbers:
+                continue
+            former = replace(family, number=numbers[digest])
+            for cell, former_cell in zip(family.cells(), former.cells(), strict=True):
+                lines = earlier.saved(former_cell, str(summary.get("identity")))
+                if lines:
+                    directory.keep(cell, identity, lines)
+
+
+def _set_aside(directory: StudyDirectory) -> None:
+    folders = (directory.path / EARLIER_FOLDER / str(number) for number in count(1))
+    folder = next(each for each in folders if not each.exists())
+    with directory.writing():
+        folder.mkdir(parents=True)
+        shutil.copy(directory.path / SUMMARY_FILE, folder)
+        for name in _MOVED:
+            if (directory.path / name).exists():
+                (directory.path / name).rename(folder / name)
+        directory.cells.mkdir()
+        directory.parts.mkdir()
+
+
+def _list_earlier(directory: StudyDirectory) -> Iterator[tuple[StudyDirectory, Mapping[str, Any]]]:
+    for file in sorted(Path(directory.path, EARLIER_FOLDER).glob(f"*/{SUMMARY_FILE}")):
+        earlier = StudyDirectory(file.parent)
+        yield earlier, earlier.summary() or {}

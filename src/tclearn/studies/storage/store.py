@@ -1,0 +1,289 @@
+"""The directory of one study: results are durable, and only one process writes at a time.
+
+    study.json  study.yaml  inputs/  cells/<id>.jsonl  parts/<id>.jsonl  results.json  lock
+    results.csv  table.md  table.tex  earlier/
+
+A cell's file is written atomically when the cell is done. Results of an unfinished cell are
+appended to its part, and a torn last line is dropped. The bytes of a cell depend only on the study
+and the versions. Only ``study.json`` records when and how they were computed.
+"""
+
+import json
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import takewhile
+from pathlib import Path
+from typing import Any, Final, Self
+
+from tclearn import system
+from tclearn.ledger.errors import StoreError
+from tclearn.ledger.storage.durability import FILE_MODE, open_regular, read_up_to
+from tclearn.osutil.directories import REMEDY, ResultDirectory, iter_numbered_paths
+from tclearn.osutil.portable_names import default_path
+
+from ..definition.family import Cell
+from ..errors import StudyError
+from ..execution.cell import encode_row
+from ..execution.task import replication_seed
+
+SUMMARY_FILE: Final = "study.json"
+"""The study's status, during and after its run."""
+THRESHOLD_FILE: Final = "threshold.json"
+"""The result of `tclearn threshold`, beside the folders of its two studies."""
+STUDY_FILE: Final = "study.yaml"
+"""The effective study, every default spelled out."""
+RESULTS_FILE: Final = "results.json"
+"""The summary of all cells, written after each pass."""
+CSV_FILE: Final = "results.csv"
+"""One row for each replication of a finished study."""
+MARKDOWN_FILE: Final = "table.md"
+"""The file with the tables of a study of means, in Markdown."""
+LATEX_FILE: Final = "table.tex"
+"""The file with the tables of a study of means, in LaTeX."""
+CELLS_FOLDER: Final = "cells"
+"""The folder with a file for each finished cell."""
+PARTS_FOLDER: Final = "parts"
+"""The finished replications of unfinished cells."""
+INPUTS_FOLDER: Final = "inputs"
+"""The copies of the input files other than data."""
+LOCK_FILE: Final = "lock"
+"""The file that the process which writes a study keeps locked."""
+CELL_SIZE_MAX: Final = 2**30
+"""The largest file of a cell, in bytes."""
+SUMMARY_SIZE_MAX: Final = 2**26
+"""The largest ``study.json`` or ``results.json`` that is read, in bytes."""
+
+
+class StudyDirectory(ResultDirectory):
+    """The directory of a study, which reads and writes its cells and holds its lock."""
+
+    kind = "study"
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(path)
+        self.cells = path / CELLS_FOLDER
+        """The folder of the finished cells."""
+        self.parts = path / PARTS_FOLDER
+        """The folder with the replications of unfinished cells."""
+        self._lock = -1
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+    def take(self) -> None:
+        """Create the directory if necessary, and lock it against other processes.
+
+        Raises:
+            StoreError: Another process holds it, or it cannot be made.
+        """
+        with self.writing():
+            self.cells.mkdir(parents=True, exist_ok=True)
+            self.parts.mkdir(exist_ok=True)
+            file = self.path / LOCK_FILE
+            self._lock = system.open_descriptor(file, os.O_RDWR | os.O_CREAT, FILE_MODE)
+            try:
+                is_ours = system.try_lock(self._lock)
+            except OSError:
+                self.release()
+                raise
+            if not is_ours:
+                self.release()
+                raise StoreError(
+                    f"{self.path} is being written by another process; wait for it, or {REMEDY}"
+                )
+
+    def release(self) -> None:
+        """Unlock the directory; calling this again has no effect."""
+        if self._lock >= 0:
+            os.close(self._lock)
+            self._lock = -1
+
+    def occupied(self, entry: str) -> Exception:
+        """Return the error for a directory that is not empty."""
+        if (self.path / SUMMARY_FILE).exists():
+            return StudyError(
+                f"{self.path} contains a study; continue it with --resume, or {REMEDY}"
+            )
+        return StudyError(f"{self.path} contains other files ({entry}); {REMEDY}")
+
+    def summary(self) -> dict[str, Any] | None:
+        """The study's status; None if the folder holds no study.
+
+        Raises:
+            StoreError: It cannot be read.
+        """
+        return read_json(self.path / SUMMARY_FILE)
+
+    def finish(self, cell: Cell, identity: str, lines: Sequence[bytes]) -> None:
+        """Write the file of a finished cell, and remove its file in ``parts``.
+
+        Raises:
+            StoreError: It cannot be written.
+        """
+        self.write(f"{CELLS_FOLDER}/{cell.id}.jsonl", header(cell, identity) + b"".join(lines))
+        with suppress(OSError):
+            self._part(cell).unlink(missing_ok=True)
+
+    def keep(self, cell: Cell, identity: str, lines: Sequence[bytes]) -> None:
+        """Append replications to the file of an unfinished cell in ``parts``.
+
+        Raises:
+            StoreError: They cannot be written.
+        """
+        with self.writing(), self._part(cell).open("ab") as file:
+            first = b"" if file.tell() else header(cell, identity)
+            file.write(first + b"".join(lines))
+
+    def done(self, cell: Cell, identity: str) -> tuple[bytes, ...] | None:
+        """The lines of a cell that is done; None if it is not.
+
+        Raises:
+            StoreError: Its file is damaged.
+        """
+        path = self.cells / f"{cell.id}.jsonl"
+        data = _read(path)
+        if data is None:
+            return None
+        first, *lines = data.splitlines(keepends=True) or [b""]
+        sound = first == header(cell, identity)
+        if not sound or not all(_is_replica(cell, at, line) for at, line in enumerate(lines)):
+            raise StoreError(f"{path} is damaged; remove it, and --resume computes it again")
+        return tuple(lines)
+
+    def part(self, cell: Cell, identity: str) -> dict[int, bytes]:
+        """The finished lines of an unfinished cell, by replication.
+
+        A torn last line is removed from the file, so that nothing is appended to half a line.
+
+        Raises:
+            StoreError: It cannot be read or rewritten.
+        """
+        path = self._part(cell)
+        data = _read(path)
+        if data is None:
+            return {}
+        first, *rest = data.splitlines(keepends=True) or [b""]
+        lines_by_index: dict[int, bytes] = {}
+        if first == header(cell, identity):
+            for line in rest:
+                index = _index(line)
+                if index is not None and _is_replica(cell, index, line):
+                    lines_by_index[index] = line
+        whole = header(cell, identity) + b"".join(lines_by_index.values())
+        if whole != data:
+            self.write(f"{PARTS_FOLDER}/{path.name}", whole)
+        return lines_by_index
+
+    def saved(self, cell: Cell, identity: str) -> list[bytes]:
+        """The sound lines of a cell, whether it is done or not; no file is changed.
+
+        Raises:
+            StoreError: It cannot be read.
+        """
+        data = _read(self.cells / f"{cell.id}.jsonl") or _read(self._part(cell)) or b""
+        first, *lines = data.splitlines(keepends=True) or [b""]
+        if (_row(first) or {}).get("identity") != identity:
+            return []
+        return [line for line in lines if _index(line) is not None]
+
+    def tidy(self) -> None:
+        """Remove the parts of a finished study: early passes may have probed other cells."""
+        with suppress(OSError):
+            for path in self.parts.glob("*.jsonl"):
+                path.unlink()
+            self.parts.rmdir()
+
+    def _part(self, cell: Cell) -> Path:
+        return self.parts / f"{cell.id}.jsonl"
+
+
+def header(cell: Cell, identity: str) -> bytes:
+    """Return the first line of a cell's file."""
+    return encode_row(
+        {
+            "cell": cell.id,
+            "axes": dict(cell.axes),
+            "fidelity": cell.task.fidelity,
+            "identity": identity,
+        }
+    )
+
+
+def new_directory(out: Path | None, parent: Path, study: str) -> StudyDirectory:
+    """Create and lock the directory of a study: `out`, or the next free one in `parent`."""
+    directory = (
+        StudyDirectory(out) if out else StudyDirectory.next_free(default_path(parent, study))
+    )
+    directory.check_free()
+    directory.take()
+    return directory
+
+
+def find_study_directories(out: Path | None, parent: Path, study: str) -> Iterator[StudyDirectory]:
+    """Yield the directories in which a study may be resumed, the highest number first."""
+    numbered = iter_numbered_paths(default_path(parent, study))
+    paths = [out] if out else list(takewhile(Path.exists, numbered))
+    return map(StudyDirectory, reversed(paths))
+
+
+def read_json(path: Path) -> dict[str, Any] | None:
+    """Return an object from a file; None if there is no such file.
+
+    Raises:
+        StoreError: It cannot be read, or is not a JSON object.
+    """
+    data = _read(path, SUMMARY_SIZE_MAX)
+    if data is None:
+        return None
+    try:
+        content = json.loads(data)
+    except (ValueError, RecursionError):
+        content = None
+    if not isinstance(content, dict):
+        raise StoreError(f"{path} is damaged: it is not a JSON object")
+    return content
+
+
+def as_json(value: Mapping[str, Any]) -> bytes:
+    """Encode an object as indented JSON for a file."""
+    return (json.dumps(value, indent=2, allow_nan=False) + "\n").encode()
+
+
+def _read(path: Path, size_max: int = CELL_SIZE_MAX) -> bytes | None:
+    try:
+        with open_regular(path) as file:
+            data = read_up_to(file, size_max + 1)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise StoreError(f"cannot read {path}: {error.strerror}") from None
+    if len(data) > size_max:
+        raise StoreError(f"{path}: expected at most {size_max} bytes, found more")
+    return data
+
+
+def _index(line: bytes) -> int | None:
+    row = _row(line)
+    index = None if row is None else row.get("replication")
+    return index if isinstance(index, int) and not isinstance(index, bool) else None
+
+
+def _is_replica(cell: Cell, index: int, line: bytes) -> bool:
+    row = _row(line)
+    if row is None or index < 0 or row.get("replication") != index:
+        return False
+    return row.get("seed") == replication_seed(cell.task.seed, index)
+
+
+def _row(line: bytes) -> dict[str, Any] | None:
+    if not line.endswith(b"\n"):
+        return None
+    try:
+        row = json.loads(line)
+    except (ValueError, RecursionError):
+        return None
+    return row if isinstance(row, dict) else None

@@ -1,0 +1,194 @@
+"""The attacks on the model that `tclearn threshold` tries, and the hospitals that it suspects."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final, Literal, Self
+
+from pydantic import ValidationError
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.format.versions import CURRENT
+from tclearn.loading.scenario import resolve_scenario
+
+from ..execution.cell import ROLES, fill_fault
+from ..execution.task import Task
+
+ADAPTIVE: Final[Mapping[str, Mapping[str, Any]]] = {
+    "within": {"attack": "within"},
+    "just-kept": {"attack": "just-kept"},
+    "evades direction": {"attack": "sign-flip", "factor": 20, "evades": "direction"},
+    "evades groups": {"attack": "sign-flip", "factor": 20, "evades": "groups"},
+    "evades search": {"attack": "sign-flip", "factor": 20, "evades": "search"},
+}
+"""The attacks that know the scenario's defence."""
+
+POISONINGS: Final[Mapping[str, Mapping[str, Any]]] = {
+    "sign-flip x20": {"attack": "sign-flip", "factor": 20},
+    "sign-flip": {"attack": "sign-flip"},
+    **ADAPTIVE,
+    "label-flip": {"attack": "label-flip"},
+    "gaussian": {"attack": "gaussian"},
+    "scaling": {"attack": "scaling"},
+    "a-little": {"attack": "a-little"},
+    "inner-product": {"attack": "inner-product"},
+    "min-max": {"attack": "min-max"},
+    "mimic": {"attack": "mimic"},
+    "stale-model": {"attack": "stale-model"},
+    "nan": {"attack": "nan"},
+}
+"""The attacks on the model's score, the usually strongest first.
+
+Left out are those that aim at one class or trigger, and the accidents that are weaker forms of
+these: a noisy scanner, flipped bits and features of the wrong scale.
+"""
+
+STRENGTH_KEYS: Final = {
+    "sign-flip": "factor",
+    "scaling": "factor",
+    "gaussian": "sigma",
+    "inner-product": "factor",
+    "a-little": "deviations",
+}
+"""The attacks that have a strength, with its key in their fault."""
+
+ADAPTIVE_COST: Final = 5
+"""Adaptive attackers search in every round, so their run takes about so many plain ones."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hiding:
+    """The honest updates that a malicious leader shows, by the keys of the fault `hide`."""
+
+    shows: int = 0
+    prefers: str = "adaptive"
+
+
+@dataclass(frozen=True, slots=True)
+class Role:
+    """What one attacker does."""
+
+    name: str
+    """The name of the attack, a key of `POISONINGS`."""
+    strength: float | None = None
+    """The value of the attack's key in `STRENGTH_KEYS`; None for the default."""
+    first_round: int = 1
+    """The first round in which the attacker poisons its update."""
+    verdict: Literal["accept", "honest", "reject"] = "accept"
+    """The attacker's verdict on every candidate."""
+    hiding: Hiding | None = None
+    """Which updates the attacker hides when it leads; None if it shows all."""
+
+    @property
+    def faults(self) -> list[dict[str, Any]]:
+        """The attacker's faults as in a scenario file, without its name."""
+        poison = {"kind": "poison", **POISONINGS[self.name]}
+        faults = [poison]
+        if self.strength is not None:
+            poison[STRENGTH_KEYS[self.name]] = self.strength
+        if self.first_round > 1:
+            poison["from_round"] = self.first_round
+        if self.verdict == "accept":
+            poison["accepts"] = True
+        if self.verdict == "reject":
+            faults.append({"kind": "bias", "verdict": "reject"})
+        if (hiding := self.hiding) is not None:
+            faults.append({"kind": "hide", "shows": hiding.shows, "prefers": hiding.prefers})
+        return faults
+
+
+@dataclass(frozen=True, slots=True)
+class Attack:
+    """A plan: the malicious hospitals, and the role of each."""
+
+    hospitals: tuple[NodeId, ...]
+    roles: tuple[Role, ...]
+
+    @classmethod
+    def assign(cls, hospitals: Sequence[NodeId], roles: Sequence[Role]) -> Self:
+        """Give each hospital its role, sorted so that equal plans compare equal."""
+        by_hospital = dict(zip(hospitals, roles, strict=True))
+        in_order = tuple(sorted(hospitals, key=natural_sort_key))
+        return cls(in_order, tuple(by_hospital[each] for each in in_order))
+
+    @classmethod
+    def alike(cls, role: Role, hospitals: Sequence[NodeId]) -> Self:
+        """Give all hospitals the same role."""
+        return cls.assign(hospitals, [role] * len(hospitals))
+
+    @property
+    def name(self) -> str:
+        """The attack of the first hospital."""
+        return self.roles[0].name
+
+    @property
+    def adapts(self) -> bool:
+        """Whether any attacker knows the defence."""
+        return any(each.name in ADAPTIVE for each in self.roles)
+
+    @property
+    def cost(self) -> int:
+        """The rough time of a run under this plan, in plain runs."""
+        if not self.adapts:
+            return 1
+        # They search again for each set of updates that their leader might show.
+        return ADAPTIVE_COST * (1 + sum(each.hiding == Hiding() for each in self.roles))
+
+    @property
+    def complexity(self) -> int:
+        """The number of distinct roles, and of their choices beside the attack."""
+        return sum(
+            1 + (role.first_round > 1) + (role.verdict != "accept") + (role.hiding is not None)
+            for role in set(self.roles)
+        )
+
+    @property
+    def fault(self) -> dict[str, Any]:
+        """The plan as `faulty.fault` of a study."""
+        if len(set(self.roles)) == 1 and len(faults := self.roles[0].faults) == 1:
+            return faults[0]
+        return {ROLES: [each.faults for each in self.roles]}
+
+    @property
+    def faults(self) -> tuple[dict[str, Any], ...]:
+        """The plan as `faults` of a scenario."""
+        filled = fill_fault(self.fault, self.hospitals)
+        return tuple({"kind": f["kind"], "hospital": f["hospital"], **f} for f in filled)
+
+    def apply_to(self, control: Task) -> Task:
+        """The task of the same runs under this plan."""
+        count = len(self.hospitals)
+        return replace(control, fault=self.fault, faulty=count, placement=self.hospitals)
+
+
+NO_ATTACK: Final = Attack((), ())
+
+
+def fits(attack: Attack, honest: Scenario) -> bool:
+    """Whether a scenario allows the faults of a plan."""
+    try:
+        Scenario.model_validate({**resolve_scenario(honest), "faults": list(attack.faults)})
+    except ValidationError:
+        return False
+    return True
+
+
+def list_fitting_attacks(honest: Scenario) -> tuple[str, ...]:
+    """The names of the attacks that a scenario allows."""
+    last = honest.hospitals[-1:]
+    return tuple(name for name in POISONINGS if fits(Attack.alike(Role(name), last), honest))
+
+
+def list_leaders(scenario: Scenario) -> tuple[NodeId, ...]:
+    """The leader of each round, if every block is a round."""
+    return tuple(CURRENT.leader(slot, scenario.founders) for slot in range(1, scenario.rounds + 1))
+
+
+def list_suspects(scenario: Scenario) -> tuple[NodeId, ...]:
+    """The largest hospital, the leaders of the first and last round, and the last of the list."""
+    from tclearn.loading.data import split_cohort  # loads numpy
+
+    sizes = [len(share.train) for share in split_cohort(scenario).shares]
+    largest = scenario.hospitals[sizes.index(max(sizes))]
+    leaders = list_leaders(scenario)
+    return tuple(dict.fromkeys((largest, leaders[0], leaders[-1], scenario.hospitals[-1])))

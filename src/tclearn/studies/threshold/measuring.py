@@ -1,0 +1,210 @@
+"""Runs the two studies and the forking run of `tclearn threshold` in one folder.
+
+ledger.yaml  ledger/    halt, reject, accept and fork: the study file and its results
+model.yaml   model/     the score on T under the worst attacks that the search has found
+fork/                   the full run with a smallest splitting set
+"""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+from tclearn.config.errors import sanitise_input
+from tclearn.config.scenario import Scenario
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.ledger.audit import audit_run
+from tclearn.osutil.directories import ResultDirectory
+from tclearn.osutil.engines.engine import Engine
+
+from ..definition.family import Cell
+from ..definition.plan import StudyPlan
+from ..errors import StudyError
+from ..execution.engine import open_engine
+from ..execution.scheduler import Progress
+from ..execution.stopping import choose_stopping_rule
+from ..results_schema import StudyFacts
+from ..running import STUDIES_FOLDER, run_study, study_command
+from ..statistics import probes_max
+from .defences import try_defences
+from .designs import (
+    design_fork,
+    design_honest,
+    design_ledger_study,
+    design_model_study,
+    plan_control,
+    plan_study,
+)
+from .failed_changes import describe_untried
+from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
+from .list_search import SEEDS_MAX
+from .memberships import Members, count_revealing, list_memberships
+from .model_threshold import estimate_cost, find_model_threshold
+from .progress import ToleranceProgress, WorkMeter
+from .result import FaultTolerance, ForkRun
+from .scoring import RememberingEngine, Scorer
+
+_AGREEMENT_COST: Final = 0.002
+"""About what one slot of agreement costs for each pair of hospitals, in plain training runs."""
+
+
+class _LedgerProgress(Progress):
+    """Passes on the current attack, and the thresholds of each early pass."""
+
+    def __init__(
+        self, progress: ToleranceProgress, meter: WorkMeter, plan: StudyPlan, empty: FaultTolerance
+    ) -> None:
+        self._meter = meter
+        self._progress = progress
+        self._plan = plan
+        self._empty = empty
+
+    def replications(self, cell: Cell, count: int) -> None:
+        faulty = cell.task.faulty
+        attack = f"{cell.axes['failure']} with {faulty} malicious"
+        self._progress.working(attack if faulty else "no attack")
+        self._meter.advance(count * _AGREEMENT_COST * len(cell.task.scenario.hospitals) ** 2)
+
+    def provisional(self, facts: StudyFacts) -> None:
+        thresholds = read_ledger_thresholds(self._plan, facts)
+        self._progress.measured(replace(self._empty, thresholds=thresholds))
+
+
+@dataclass(frozen=True, slots=True)
+class _Folder:
+    """Runs studies in the folder of a measurement."""
+
+    directory: ResultDirectory
+    stopped: Callable[[], bool]
+
+    def run_study(
+        self, tree: Mapping[str, Any], planned: StudyPlan, engine: Engine, progress: Progress
+    ) -> StudyFacts:
+        """Write a study's file, and its results beside it."""
+        name = planned.study.name
+        self.directory.write(f"{name}.yaml", as_yaml(tree).encode())
+        results = run_study(
+            planned,
+            self.directory.path / name,
+            engine=engine,
+            progress=progress,
+            stopped=self.stopped,
+            repeat=study_command(str(self.directory.path / f"{name}.yaml"), (), None),
+        )
+        return results.facts
+
+
+def measure_tolerance(
+    scenario: Scenario,
+    out: Path | None = None,
+    *,
+    margin: str | float,
+    seeds: int | None = None,
+    workers: int | None = None,
+    progress: ToleranceProgress | None = None,
+    stopped: Callable[[], bool] = lambda: False,
+) -> FaultTolerance:
+    """Find how many malicious hospitals a scenario tolerates; its own faults are left out.
+
+    Raises:
+        StudyInterruptedError: `stopped` returned True. The ledger's finished runs are kept.
+        ScenarioError: The scenario cannot be studied.
+        StoreError: The directory holds something, or cannot be written.
+    """
+    progress = progress or ToleranceProgress()
+    if seeds is not None and not 1 <= seeds <= SEEDS_MAX:
+        raise StudyError(f"--seeds: expected 1 to {SEEDS_MAX}, found {seeds}")
+    margin = _parse_margin(margin)
+    control = plan_control(scenario, margin)
+    place = STUDIES_FOLDER / f"{scenario.name}-threshold"
+    directory = ResultDirectory(out) if out else ResultDirectory.next_free(place)
+    directory.check_free()
+    progress.working("the members of each round")
+    memberships = list_memberships(design_honest(scenario))
+    ledger_tree = design_ledger_study(scenario, memberships)
+    ledger = plan_study(ledger_tree)
+    meter = WorkMeter(progress)
+    meter.begin_step(_estimate_ledger_cost(ledger), sum(estimate_cost(control.task, 1)))
+    with open_engine("local", workers, None, control.task.fidelity) as engine:
+        with directory.writing():
+            directory.path.mkdir(parents=True, exist_ok=True)
+        folder = _Folder(directory, stopped)
+        result = FaultTolerance(scenario=scenario, path=directory.path)
+        early = _LedgerProgress(progress, meter, ledger, result)
+        facts = folder.run_study(ledger_tree, ledger, engine, early)
+        progress.working("a halt by hospitals that keep lying")
+        measured = read_ledger_thresholds(ledger, facts, stopped)
+        untried = describe_untried(scenario)
+        sizes = {each.name: len(each.keys["hospitals"]) for each in memberships}
+        thresholds = {
+            name: replace(each.with_note(untried), member_count=sizes.get(each.members))
+            for name, each in measured.items()
+        }
+        revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
+        result = replace(result, thresholds=thresholds, revealing_colluders=revealing)
+        progress.measured(result)
+        scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
+        result = _add_model(result, folder, scorer, margin, seeds, progress)
+    if of_ledger := [each for each in result.weakest if each != "model"]:
+        progress.working("other quorums")
+        change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
+        result = replace(result, quorum_change=change)
+    fork = result.thresholds["fork"]
+    if not fork.breaks:
+        return result
+    progress.working("a full run that forks")
+    members = next((each for each in memberships if each.name == fork.members), memberships[0])
+    return replace(result, fork_run=_run_fork(scenario, members, directory.path / "fork"))
+
+
+def _estimate_ledger_cost(ledger: StudyPlan) -> float:
+    """The rough cost of the ledger's study, in plain training runs."""
+    return _AGREEMENT_COST * sum(
+        choose_stopping_rule(each).most * probes_max(0, each.size - 1) * each.size**2
+        for each in ledger.families
+    )
+
+
+def _add_model(
+    result: FaultTolerance,
+    folder: _Folder,
+    scorer: Scorer,
+    margin: str,
+    seeds: int | None,
+    progress: ToleranceProgress,
+) -> FaultTolerance:
+    """Add the row `model` and, if it is the weakest point, the best defence."""
+    model = find_model_threshold(scorer, seeds)
+    # The engine remembers these runs; the study stores them, for its page and for repeating them.
+    tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
+    folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
+    thresholds = {**result.thresholds, "model": model.tolerance}
+    result = replace(result, thresholds=thresholds, scores=model.scores)
+    progress.measured(result)
+    if "model" not in result.weakest:
+        return result
+    defence = try_defences(scorer, model.attacks[-1], model.scores.seeds)
+    return replace(result, defence=defence)
+
+
+def _parse_margin(margin: str | float) -> str:
+    """Read points such as ``3``, ``2,5`` or ``3 %``, and return them as a study file has them."""
+    typed = re.fullmatch(r"\s*(\d{1,2}(?:[.,]\d{1,4})?)\s*(?:%|points?)?\s*", str(margin), re.ASCII)
+    if typed is None:
+        actual = sanitise_input(str(margin))
+        raise StudyError(f"--margin: expected points from 0 to 99, such as 3, found '{actual}'")
+    return f"{typed[1].replace(',', '.')} %"
+
+
+def _run_fork(scenario: Scenario, members: Members, path: Path) -> ForkRun:
+    from tclearn.simulation.runs.writing.running import run  # loads torch
+
+    run(design_fork(scenario, members), path)
+    findings = audit_run(path).findings
+    culprits = {name for finding in findings for name in finding.culprits}
+    return ForkRun(
+        path=path,
+        forked=any(finding.code == "FORK" for finding in findings),
+        culprits=tuple(each for each in scenario.hospitals if each in culprits),
+    )

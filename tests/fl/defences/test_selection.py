@@ -1,0 +1,53 @@
+"""The cost of an update on G."""
+
+import pytest
+import torch
+
+from tclearn.fl.defences.clipping import find_radius
+from tclearn.fl.defences.selection import COST_MAX, compute_costs
+from tclearn.fl.evaluation.scoring import loss
+from tclearn.fl.models.model import unflatten
+from tests.support.learning import COHORT, SPEC, honest
+
+
+def costs_of(base, updates, decay=0.0):
+    return compute_costs(SPEC, base, torch.stack(updates), COHORT.global_set, decay)
+
+
+@pytest.mark.parametrize("decay", [0.0, 0.5])
+def test_a_cost_is_the_penalised_loss_of_the_mean_with_the_update_twice(decay):
+    base, updates = honest()
+    for update, cost in zip(updates, costs_of(base, updates, decay), strict=True):
+        model = base + torch.stack([*updates, update]).mean(0)
+        plain = loss(SPEC, unflatten(SPEC, model), COHORT.global_set)
+        assert cost == pytest.approx(1e6 * (plain + decay / 2 * float(model @ model)), abs=5)
+
+
+def test_a_flipped_update_is_the_costliest():
+    base, updates = honest()
+    *others, flipped = costs_of(base, [*updates[1:], -updates[0]])
+    assert flipped > max(others)
+
+
+@pytest.mark.parametrize("factor", [1e10, 1e38])
+def test_an_update_that_overflows_every_cost_is_still_the_costliest(factor):
+    base, updates = honest()
+    *others, huge = costs_of(base, [*updates, torch.full_like(base, factor)], decay=0.1)
+    assert COST_MAX <= min(others) <= max(others) < huge < 2**53
+
+
+def test_counted_from_zero_only_a_harmful_update_has_a_positive_cost():
+    base, updates = honest()
+    rows = torch.stack([*updates, 0 * updates[0], -updates[0]])
+    useful, *_, zero, flipped = compute_costs(
+        SPEC, base, rows, COHORT.global_set, 0.0, from_zero=True
+    )
+    assert useful < zero == 0 < flipped
+
+
+@pytest.mark.parametrize(
+    ("norms", "radius"),
+    [([4, 1, 3, 2], 2), ([0, 0, 6, 8], 3), ([0, 0, 0, 8], 0), ([1, 100], 1), ([5], 5)],
+)
+def test_the_radius_is_the_lower_median_or_half_of_the_second_largest_norm(norms, radius):
+    assert find_radius(norms, 1) == radius

@@ -1,0 +1,26 @@
+"""What a report says of a run in a sentence."""
+
+from pathlib import Path
+
+import pytest
+
+import tclearn
+from tclearn.loading.scenario import parse
+from tclearn.reports.run.setup_part import faults_table
+from tclearn.reports.run.summary import summarise_run
+
+pytestmark = pytest.mark.slow
+
+
+def test_hidden_updates_are_refused_by_who_votes_on_their_model(tmp_path: Path) -> None:
+    """And not on their collection, which all accept."""
+    found = tclearn.run("hidden-poisoner", tmp_path / "run", settings=["rounds=3"])
+    assert (
+        summarise_run(found, ())
+        == "hospital-4 poisoned round 3; it was rejected by 5 of 5 hospitals."
+    )
+
+
+def test_a_split_that_names_no_hospital_is_listed() -> None:
+    scenario = parse("scenario: x\nfaults: [{kind: split}]", "x")
+    assert list(faults_table(scenario).rows) == [("split", "", "always", "")]

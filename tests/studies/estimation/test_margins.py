@@ -1,0 +1,90 @@
+"""The threshold of a score: a drop of its mean against the same seeds without attackers."""
+
+from statistics import fmean
+
+import pytest
+
+from tclearn.config.errors import ScenarioError
+from tclearn.studies.execution.cell import build_scenario
+from tclearn.studies.results import StudyResults
+from tests.support.studies import Here, planned, run
+
+MARGIN = """
+study: margin
+fidelity: learning
+scenario:
+  rounds: 2
+  hospitals: 5
+  model: {kind: logistic}
+  training: {scheme: fedavg, epochs: 1, baselines: none}
+  validation: {checks: []}
+sweep:
+  attack:
+    harmless: {faulty.fault: {kind: poison, attack: scaling, factor: 1}}
+    flip: {faulty.fault: {kind: poison, attack: sign-flip, factor: 2}}
+faulty: {count: all}
+question: {kind: threshold, of: test_score, margin: 20 %, worst_over: attack}
+replications: 2
+"""
+
+
+def test_the_first_attack_to_break_the_margin_ends_the_search(tmp_path):
+    results = StudyResults(tmp_path, run(planned(MARGIN), Here(), tmp_path))
+    harmless, flip = results.facts.thresholds
+    assert (harmless.interval, flip.interval) == ([2, None], [1, 2])
+    assert "another attack breaks it first" in harmless.note
+    scores = results.replications.groupby(["attack", "faulty"])["test_score"].agg(fmean)
+    assert ("flip", 0) not in scores  # one control serves both
+    drops = [scores["harmless", 0] - scores["flip", count] for count in (1, 2)]
+    assert [probe["drop"]["value"] for probe in flip.probes[1:]] == drops
+    assert drops[0] <= 200_000 < drops[1]
+    assert "drops by" in repr(results)
+
+
+@pytest.mark.parametrize(
+    ("setting", "message"),
+    [
+        ("question={kind: threshold, of: test_score}", "margin: missing; give the tolerated drop"),
+        ("question.of=rejected", "applies to the threshold of a score"),
+        ("question.level=90 %", "cannot be combined with 'level'"),
+        ("sweep.attack.flip.rounds=3", "this axis may set only 'faulty.fault'"),
+    ],
+)
+def test_a_margin_that_cannot_be_measured_is_refused(setting, message):
+    with pytest.raises(ScenarioError, match=message):
+        planned(MARGIN, setting)
+
+
+def test_named_hospitals_are_faulty_first_and_must_exist():
+    family = planned(MARGIN, "faulty.placement=[hospital-4, hospital-2]").families[0]
+    faults = build_scenario(family.cell(3).task, 1).faults
+    assert [each.hospital for each in faults] == ["hospital-4", "hospital-2", "hospital-1"]
+    with pytest.raises(ScenarioError, match=r"placement\.0: unknown hospital 'hospital-9'"):
+        planned(MARGIN, "faulty.placement=[hospital-9]")
+
+
+def with_roles(roles):
+    return planned(MARGIN.replace("{kind: poison, attack: scaling, factor: 1}", roles))
+
+
+def test_faulty_hospitals_take_their_roles_in_turn():
+    study = with_roles("{roles: [[{kind: poison, attack: nan}, {kind: hide}], [{kind: hide}]]}")
+    faults = build_scenario(study.families[0].cell(3).task, 1).faults
+    taken = [f"{each.kind} {each.hospital[-1]}" for each in faults]
+    assert taken == ["poison 5", "hide 5", "hide 4", "poison 3", "hide 3"]
+
+
+@pytest.mark.parametrize(
+    ("roles", "message"),
+    [
+        ("{roles: []}", "expected a list of faults for each role"),
+        ("{roles: [{kind: hide}]}", "expected a list of faults for each role"),
+        ("{roles: [[{kind: hide}]], kind: hide}", "and no other key"),
+        ("{roles: [[{kind: hide, hospital: hospital-1}]]}", "is filled in by the study"),
+        ("{roles: [[{kind: hide}], [{kind: hide, shows: -1}]]}", "shows"),
+        ("{roles: [[{kind: hide}], [{kind: silence}]]}", "a fault of messages"),
+    ],
+)
+def test_bad_roles_are_refused(roles, message):
+    with pytest.raises(ScenarioError, match=message):
+        with_roles(roles)

@@ -1,0 +1,127 @@
+"""The intervals of a mean follow the real test set of its runs."""
+
+import numpy as np
+import pytest
+
+from tclearn.config.scenario import Scenario
+from tclearn.studies.estimation.means import describe_set, estimate_difference, estimate_mean
+from tclearn.studies.execution.replication import learning_row
+from tclearn.studies.measures.patient_sets import leave_out_groups
+
+FOLD = {"test": {"fold": "test"}}
+
+
+@pytest.fixture(scope="module")
+def table(tmp_path_factory):
+    rng = np.random.default_rng(0)
+    lines = ["a,b,fold,outcome"]
+    for row in range(600):
+        a, b = rng.normal(row % 2, 1.5, 2)
+        lines.append(f"{a:.4f},{b:.4f},{'test' if row < 200 else 'train'},{row % 2}")
+    path = tmp_path_factory.mktemp("fold") / "table.csv"
+    path.write_text("\n".join(lines), encoding="utf-8")
+    return {"source": str(path), "label": "outcome"}
+
+
+def train(data, seeds=3):
+    settings = {"scenario": "s", "rounds": 1, "hospitals": 3, "model": {"kind": "logistic"}}
+    return [
+        learning_row(Scenario.model_validate({**settings, "data": data, "seed": seed}))
+        for seed in range(seeds)
+    ]
+
+
+@pytest.fixture(scope="module")
+def given(table):
+    return train(table | FOLD)
+
+
+def rows_of(origin, scores):
+    sampling = {"T": {"origin": origin, "patients": 20, "other_patients": 80}}
+    return [{"test_score": each, "sampling": sampling} for each in scores]
+
+
+def test_an_unused_test_fraction_changes_no_interval(table, given):
+    other = train(table | FOLD | {"test_fraction": "0 %"})
+    assert estimate_mean("test_score", other, 0.95) == estimate_mean("test_score", given, 0.95)
+
+
+def test_cached_baselines_give_the_same_rows(table, given):
+    assert train(table | FOLD) == given
+
+
+def test_a_given_fold_is_counted(given):
+    assert describe_set(given, "T") == {"origin": "given", "patients": 200, "other_patients": 400}
+
+
+def test_g_is_split_beside_a_given_fold(given):
+    assert estimate_mean("final_score", given, 0.95).origin == "split"
+
+
+def test_a_split_is_counted():
+    counted = describe_set(train({}, seeds=1), "T")
+    assert counted == {"origin": "split", "patients": 113, "other_patients": 456}
+
+
+def test_redrawn_data_are_generated():
+    rows = train({"source": "low-dose", "redraw": True}, seeds=1)
+    assert describe_set(rows, "T")["origin"] == "generated"
+
+
+@pytest.mark.parametrize(
+    "of", ["test_score", "test_auroc", "test_recall", "test_pooled", "test_gain"]
+)
+def test_more_seeds_do_not_remove_the_error_of_a_given_fold(given, of):
+    mean = estimate_mean(of, given * 300, 0.95)
+    assert mean.interval.width > 3 * mean.here.width
+
+
+def test_one_model_on_a_given_fold_has_the_binomial_error(given):
+    mean = estimate_mean("test_score", given[:1] * 1000, 0.95)
+    accuracy = mean.value / 1e6
+    binomial = 2 * 1.96 * (accuracy * (1 - accuracy) / 200) ** 0.5
+    assert mean.interval.width / 1e6 == pytest.approx(binomial, rel=0.25)
+
+
+def test_the_same_patients_cancel_in_a_difference(given):
+    assert estimate_difference("test_score", given, given, 0.95).interval is None
+
+
+def test_a_score_that_needs_one_patient_has_no_interval():
+    rows = [row | {"jackknife": {"test_score": [5, None]}} for row in rows_of("given", [5, 6])]
+    assert estimate_mean("test_score", rows, 0.95).interval is None
+
+
+def test_a_patient_is_left_out_with_all_rows():
+    subsets = leave_out_groups(np.array([7, 3, 7, 3, 3]))
+    assert sorted(each.tolist() for each in subsets) == [[0, 2], [1, 3, 4]]
+
+
+def test_splits_of_one_data_set_widen_the_interval():
+    mean = estimate_mean("test_score", rows_of("split", [800_000, 820_000] * 6), 0.95)
+    # sqrt((1/12 + 20/80) / (1/12)) = 2
+    assert mean.interval.width == pytest.approx(2 * mean.here.width)
+
+
+def test_generated_data_have_no_interval_for_these_patients():
+    assert estimate_mean("test_score", rows_of("generated", [1, 2, 3]), 0.95).here is None
+
+
+def shares(*values):
+    return [{"detection_rate": each} for each in values]
+
+
+def test_shares_of_all_or_nothing_get_the_interval_of_clopper_and_pearson():
+    found = estimate_mean("detection_rate", shares(1, 0, 0, 0, 0), 0.95).interval
+    assert (found.low, found.high) == pytest.approx((0.00505, 0.71642), abs=1e-5)
+
+
+def test_one_event_does_not_lower_the_upper_limit_of_a_share():
+    never = estimate_mean("detection_rate", shares(0, 0, 0, 0, 0), 0.95)
+    once = estimate_mean("detection_rate", shares(0, 0, 0, 0, 0.05), 0.95)
+    assert once.interval.high > never.interval.high
+
+
+def test_a_defence_that_always_detects_beats_one_that_never_does():
+    gap = estimate_difference("detection_rate", shares(1) * 10, shares(0) * 10, 0.95)
+    assert gap.interval.low > 0

@@ -1,0 +1,84 @@
+"""A study names its best method only if the runs show it."""
+
+import numpy as np
+import pytest
+
+from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.presentation.headline import describe_finding
+from tests.support.studies import planned
+
+STUDY = """
+study: methods
+fidelity: learning
+scenario: {hospitals: 3}
+sweep:
+  defence: {a: {rounds: 1}, b: {rounds: 2}}
+  attack: {x: {hospitals: 3}, y: {hospitals: 4}, z: {hospitals: 5}}
+question: {kind: mean, of: test_score}
+"""
+PLAN = planned(STUDY)
+CANNOT_TELL = "The runs cannot tell which of "
+
+
+def summarise(means, plan=PLAN, shared=0.0, seed=0, seeds=6):
+    """The results of cells with these means in percent, and noise that the cells partly share."""
+    rng = np.random.default_rng(seed)
+    scores = rng.normal(means, 0.5, (seeds, len(means))).T + rng.normal(0, shared, seeds)
+    cells = [family.cell(None) for family in plan.families]
+    rows = {
+        cell.id: [{cell.question.of: round(each * 1e4)} for each in own]
+        for cell, own in zip(cells, scores, strict=True)
+    }
+    return summarise_rows(plan, lambda cell: rows[cell.id])
+
+
+def test_the_worst_attack_decides_and_not_the_average():
+    finding = describe_finding(summarise([95, 95, 70, 85, 80, 85]))
+    assert finding.startswith("Of 2 methods, 'b' did best under its worst attack.")
+
+
+def test_the_worst_attack_is_named():
+    assert "for 'b' with attack 'y'" in describe_finding(summarise([95, 95, 70, 85, 80, 85]))
+
+
+def test_paired_seeds_tell_methods_apart_whose_intervals_overlap():
+    assert "'a' did best" in describe_finding(summarise([53] * 3 + [50] * 3, shared=15))
+
+
+@pytest.mark.parametrize(("shared", "start"), [(15, CANNOT_TELL), (0, "Of 2 methods, 'a'")])
+def test_results_without_pairs_are_ranked_by_their_intervals(shared, start):
+    stored = summarise([53] * 3 + [50] * 3, shared=shared).model_copy(update={"outranked": None})
+    assert describe_finding(stored).startswith(start)
+
+
+def test_an_axis_that_sets_only_faults_holds_attacks_whatever_its_name():
+    knows = (
+        "sweep.knows={little: {faults: [{kind: poison, hospital: last, attack: sign-flip}]},"
+        " much: {faults: [{kind: poison, hospital: last, attack: within}]}}"
+    )
+    results = summarise([95, 40] * 3 + [80, 70] * 3, planned(STUDY, knows))
+    assert describe_finding(results).startswith("Of 2 methods, 'b'")
+
+
+def test_one_seed_ranks_nothing():
+    assert describe_finding(summarise([90] * 3 + [50] * 3, seeds=1)).startswith(CANNOT_TELL)
+
+
+def test_equal_worst_cases_seldom_get_a_winner():
+    # The hardest case: only b has several worst attacks, so its lowest mean is too low.
+    wins = [bool(summarise([90, 90, 70, 70, 70, 70], seed=seed).outranked) for seed in range(300)]
+    assert np.mean(wins) <= 0.05
+
+
+@pytest.fixture(scope="module")
+def backdoors():
+    plan = planned(STUDY, "question.of=trigger_rate", "question.worst_over=attack")
+    return summarise([5, 5, 90, 20, 30, 20], plan)
+
+
+def test_the_best_method_has_the_lowest_success_of_a_backdoor(backdoors):
+    assert describe_finding(backdoors).startswith("Of 2 methods, 'b'")
+
+
+def test_the_worst_backdoor_is_the_most_successful(backdoors):
+    assert [each["axes"]["attack"] for each in backdoors.worst] == ["y", "z"]

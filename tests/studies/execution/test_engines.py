@@ -1,0 +1,354 @@
+"""Whoever computes a study, in whatever order, and however often it is interrupted: the same bytes.
+
+The cluster is a real scheduler with two worker processes, over TCP.
+"""
+
+import os
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from pathlib import Path
+from random import Random
+from types import SimpleNamespace
+
+import pytest
+
+from tclearn.crypto.digest import sha256
+from tclearn.ledger.errors import StoreError
+from tclearn.osutil.engines.choice import EngineChoice
+from tclearn.osutil.engines.engine import EngineError, WorkersLost
+from tclearn.osutil.engines.local import RESTARTS_MAX, LocalEngine
+from tclearn.studies.definition.family import Cell
+from tclearn.studies.errors import StudyError
+from tclearn.studies.execution.cell import BatchResult, replications, versions
+from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.execution.scheduler import execute_plan
+from tclearn.studies.execution.task import Task
+from tclearn.studies.storage.identity import compute_identity
+from tclearn.studies.storage.store import StudyDirectory
+from tclearn.system import WORKERS_MAX
+from tests.support.program import environment
+from tests.support.studies import RATES, SMALL, Nobody, files, planned, run
+from tests.support.systems import needs_signals
+
+pytestmark = pytest.mark.slow
+
+TIME_LIMIT_S = 60
+
+
+class Shuffled:
+    """Computes in one thread of this process, in an order by chance."""
+
+    def __init__(self, capacity: int, seed: int) -> None:
+        self.capacity = capacity
+        self.computed = 0
+        self._random = Random(seed)
+        self._waiting: list[tuple[Future[BatchResult], Task, int, int]] = []
+        self._thread = ThreadPoolExecutor(1)
+
+    def submit(self, _, task: Task, first: int, count: int) -> Future[BatchResult]:
+        future: Future[BatchResult] = Future()
+        self._waiting.append((future, task, first, count))
+        self._thread.submit(self._compute)
+        return future
+
+    def _compute(self) -> None:
+        future, task, first, count = self._waiting.pop(self._random.randrange(len(self._waiting)))
+        self.computed += count
+        future.set_result(self.answer(task, first, count))
+
+    def answer(self, task: Task, first: int, count: int) -> BatchResult:
+        return replications(task, first, count)
+
+    def survives(self, failed: Future[BatchResult]) -> bool:
+        return False
+
+    def close(self) -> None:
+        self._thread.shutdown(cancel_futures=True)
+
+
+@pytest.fixture(scope="module")
+def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, bytes]]:
+    """The files of two studies, by one worker."""
+    found = {}
+    for name, text in (("small", SMALL), ("rates", RATES)):
+        path = tmp_path_factory.mktemp("expected") / name
+        with closing(LocalEngine(1)) as engine:
+            run(planned(text), engine, path)
+        found[name] = files(path)
+    return found
+
+
+@pytest.mark.parametrize("workers", [2, 8])
+def test_the_number_of_workers_changes_no_byte(
+    workers: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    with closing(LocalEngine(workers)) as engine:
+        for name, text in (("small", SMALL), ("rates", RATES)):
+            run(planned(text), engine, tmp_path / name)
+            assert files(tmp_path / name) == expected[name]
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_the_order_in_which_batches_end_changes_no_byte(
+    seed: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    for name, text in (("small", SMALL), ("rates", RATES)):
+        with closing(Shuffled(1 + seed * 3, seed)) as engine:
+            run(planned(text), engine, tmp_path / name)
+        assert files(tmp_path / name) == expected[name]
+
+
+@pytest.mark.parametrize("after", [1, 4, 9])
+def test_a_study_that_was_stopped_goes_on_with_what_it_has(
+    after: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    study = planned(RATES)
+    identity = compute_identity(study)
+    with closing(Shuffled(1, 0)) as first, StudyDirectory(tmp_path) as directory:
+        directory.take()
+        stopped = not execute_plan(
+            study, directory, identity, first, Nobody(), lambda: first.computed >= 4 * after
+        )
+    assert stopped
+    with closing(Shuffled(1, 0)) as second:
+        run(study, second, tmp_path)
+    assert files(tmp_path) == expected["rates"]
+    assert second.computed <= 50 - 4 * (after - 1)
+
+
+@needs_signals
+def test_a_worker_that_is_killed_is_replaced(
+    tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    with closing(LocalEngine(2)) as engine:
+        killed = kill_one(engine)
+        run(planned(), engine, tmp_path)
+    assert killed
+    assert files(tmp_path) == expected["small"]
+
+
+def test_a_pool_that_breaks_while_it_starts_a_worker_is_replaced(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def closed(*_: object) -> None:
+        raise ValueError("bad value(s) in fds_to_keep")
+
+    with closing(LocalEngine(1)) as engine:
+        monkeypatch.setattr(engine._pool, "submit", closed)
+        answer = engine.submit(replications, planned().families[0].task, 0, 1)
+        assert answer.exception(TIME_LIMIT_S) is None
+
+
+def kill_one(engine: LocalEngine) -> int:
+    """Let a pool start its workers, and kill one."""
+    engine.submit(replications, planned().families[0].task, 0, 1).result(TIME_LIMIT_S)
+    first, *_ = engine._pool._processes
+    os.kill(first, signal.SIGKILL)
+    return first
+
+
+def test_workers_that_are_lost_again_and_again_are_a_sentence() -> None:
+    with closing(LocalEngine(1)) as engine:
+        for _ in range(RESTARTS_MAX):
+            assert engine.survives(lost(engine))
+        failed = lost(engine)
+        with pytest.raises(WorkersLost, match=f"were lost {RESTARTS_MAX + 1} times"):
+            engine.survives(failed)
+
+
+def lost(engine: LocalEngine) -> Future[BatchResult]:
+    """A task whose worker ends under it."""
+    future: Future[BatchResult] = engine._pool.submit(os._exit, 1)
+    engine._pools[future] = engine._pool
+    future.exception(TIME_LIMIT_S)
+    return future
+
+
+def test_two_processes_never_write_one_study(tmp_path: Path) -> None:
+    with StudyDirectory(tmp_path) as first:
+        first.take()
+        with pytest.raises(StoreError, match="is being written by another process; wait for it"):
+            StudyDirectory(tmp_path).take()
+    StudyDirectory(tmp_path).take()
+
+
+@pytest.mark.parametrize(
+    ("given", "sentence"),
+    [
+        (("local", 0, None), f"--workers: expected 1 to {WORKERS_MAX}, found 0"),
+        (("local", None, "tcp://x:1"), "--scheduler: requires --engine dask"),
+        (("dask", 2, "tcp://x:1"), "--workers: a scheduler has workers of its own"),
+        (("dask", None, "tcp://127.0.0.1:1"), "the scheduler tcp://127.0.0.1:1 does not answer"),
+        (("dask", None, "nonsense"), "the scheduler nonsense does not answer"),
+    ],
+)
+def test_an_engine_that_cannot_be_had_is_a_sentence(
+    given: tuple[str, int | None, str | None], sentence: str
+) -> None:
+    with pytest.raises(StudyError) as raised, open_engine(*given, "protocol"):
+        pass
+    assert str(raised.value).startswith(sentence)
+    assert "\n" not in str(raised.value)
+
+
+def test_a_missing_library_is_a_sentence_with_the_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "distributed", None)
+    with pytest.raises(EngineError, match=r"install it with: .* -m pip install distributed"):
+        EngineChoice("dask", 1).start(learning=False)
+
+
+# Dask
+
+
+def test_a_loop_of_the_library_that_starts_late_is_tried_again(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    from tclearn.osutil.engines import cluster as engine
+
+    tried: list[str] = []
+
+    def late(address: str, **_: object) -> str:
+        tried.append(address)
+        if len(tried) < engine.STARTS_MAX:
+            raise AssertionError
+        return "a client"
+
+    library = SimpleNamespace(Client=late)
+    assert engine.connect_client(library, "tcp://x:1") == "a client"
+    tried.clear()
+    monkeypatch.setattr(engine, "STARTS_MAX", 0)
+    with pytest.raises(EngineError, match="overloaded"):
+        engine.connect_client(library, "tcp://x:1")
+
+
+@contextmanager
+def started(*words: str, until: str) -> Iterator[tuple[subprocess.Popen[str], str]]:
+    """Start a program of Dask; the line in which it says where it is."""
+    process = subprocess.Popen(
+        [sys.executable, "-m", *words],
+        env=environment(PYTHONWARNINGS="ignore", DASK_DISTRIBUTED__LOGGING__DISTRIBUTED="info"),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+    assert process.stderr is not None
+    reader: threading.Thread | None = None
+    try:
+        line = next(line for line in process.stderr if until in line)
+        # What it says afterwards is read, so that it never waits.
+        reader = threading.Thread(target=process.stderr.read, daemon=True)
+        reader.start()
+        yield process, line
+    finally:
+        process.kill()
+        process.wait(TIME_LIMIT_S)
+        if reader is not None:
+            reader.join(TIME_LIMIT_S)
+        process.stderr.close()
+
+
+@contextmanager
+def cluster() -> Iterator[tuple[str, list[subprocess.Popen[str]]]]:
+    """A scheduler with two workers: its address, and the processes, the scheduler first."""
+    scheduler = ("distributed.cli.dask_scheduler", "--host", "127.0.0.1", "--port", "0")
+    with started(*scheduler, "--no-dashboard", until="Scheduler at:") as (boss, line):
+        address = line.split()[-1]
+        worker = ("distributed.cli.dask_worker", address, "--host", "127.0.0.1", "--no-nanny")
+        alone = ("--nthreads", "1", "--no-dashboard")
+        with (
+            started(*worker, *alone, until="Registered to:") as (first, _),
+            started(*worker, *alone, until="Registered to:") as (second, _),
+        ):
+            yield address, [boss, first, second]
+
+
+DASK_WARNINGS = pytest.mark.filterwarnings(
+    # Sockets and loops that distributed leaves to the collector when a peer dies.
+    "ignore:unclosed:ResourceWarning",
+    "ignore::pytest.PytestUnraisableExceptionWarning",
+)
+
+
+@DASK_WARNINGS
+@needs_signals
+def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
+    tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    study = planned()
+    with (
+        cluster() as (address, (_, _, worker)),
+        open_engine("dask", None, address, "protocol") as engine,
+    ):
+        assert engine.capacity == 4
+        with StudyDirectory(tmp_path) as directory:
+            directory.take()
+            killer = Killer(worker)
+            identity = compute_identity(study)
+            assert execute_plan(study, directory, identity, engine, killer, lambda: False)
+        assert worker.wait(TIME_LIMIT_S) == -signal.SIGKILL
+    assert files(tmp_path) == expected["small"]
+
+
+@DASK_WARNINGS
+def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
+    tmp_path: Path, expected: dict[str, dict[str, bytes]]
+) -> None:
+    study = planned()
+    with (
+        cluster() as (address, (scheduler, *_)),
+        open_engine("dask", None, address, "protocol") as engine,
+        StudyDirectory(tmp_path) as directory,
+    ):
+        directory.take()
+        with pytest.raises(WorkersLost, match=f"^the scheduler {address} was lost"):
+            execute_plan(
+                study, directory, compute_identity(study), engine, Killer(scheduler), lambda: False
+            )
+    assert list(files(tmp_path))
+    with closing(LocalEngine(1)) as local:
+        run(study, local, tmp_path)
+    assert files(tmp_path) == expected["small"]
+
+
+class Killer(Nobody):
+    """Kills a process once the first batch is there."""
+
+    def __init__(self, process: subprocess.Popen[str]) -> None:
+        self.process = process
+
+    def replications(self, cell: Cell, count: int) -> None:
+        if count:
+            self.process.kill()
+
+
+@DASK_WARNINGS
+def test_workers_of_another_version_or_with_other_sources_are_refused(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with cluster() as (address, _):
+        for name, ours, differing in (
+            ("sources", lambda: sha256(b"after a commit"), "sources"),
+            ("environment", lambda learning: {"numpy": f"0.{learning}"}, "numpy"),
+        ):
+            monkeypatch.setattr(f"tclearn.osutil.engines.versions.{name}", ours)
+            with pytest.raises(EngineError, match=rf"the worker tcp:.* has {differing} "):
+                EngineChoice("dask", scheduler=address).start(learning=False)
+            monkeypatch.undo()
+
+
+def test_a_worker_that_joined_with_another_version_is_refused(tmp_path: Path) -> None:
+    class Old(Shuffled):
+        def answer(self, task: Task, first: int, count: int) -> BatchResult:
+            return BatchResult((), {**versions("protocol"), "scipy": "1"})
+
+    with (
+        closing(Old(1, 0)) as engine,
+        pytest.raises(EngineError, match="a worker has scipy 1, and"),
+    ):
+        run(planned(), engine, tmp_path)

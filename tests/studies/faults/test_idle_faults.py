@@ -1,0 +1,88 @@
+"""A run in which a fault never acted does not count as tolerated."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tclearn.simulation.coalition.accounts import FaultAccount
+from tclearn.studies.faults.idle_faults import count_idle_faults, is_untested
+from tclearn.studies.measures import IDLE
+from tests.support.program import called
+
+STUDY = Path(__file__).parents[2] / "cases" / "accounts" / "idle-attackers-in-study.yaml"
+
+
+def study(folder, *settings):
+    options = [f"--set={each}" for each in ("replications=2", *settings)]
+    status, said, *_ = called("study", STUDY, "--out", folder / "out", "--workers", "1", *options)
+    results = json.loads((folder / "out" / "results.json").read_text("utf-8"))
+    return status, " ".join(said.split()), results
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "settings",
+    [
+        [],
+        ["question={kind: threshold, of: containment}", "replications=8"],
+        [
+            "fidelity=protocol",
+            "scenario={hospitals: 12}",
+            "question={kind: threshold, of: termination}",
+            "faulty.fault={kind: crash, at: 50 min}",
+        ],
+    ],
+)
+def test_idle_attackers_leave_a_threshold_undecided(tmp_path, settings):
+    status, said, results = study(tmp_path, *settings)
+    (threshold,) = results["thresholds"]
+    assert not threshold["interval"][0]
+    assert (status, threshold["decided"]) == (3, False)
+    assert "never acted" in threshold["note"]
+    assert "never acted" in said
+    assert called("report", tmp_path / "out")[0] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("advice", ["faulty.placement=first", "scenario.rounds=12"])
+def test_the_advice_lets_the_attackers_act(tmp_path, advice):
+    _, said, results = study(tmp_path, advice, "faulty.count=[0, 2]")
+    assert results["thresholds"][0]["decided"]
+    assert "never acted" not in said
+
+
+@pytest.mark.slow
+def test_a_mean_gets_a_note(tmp_path):
+    _, said, _ = study(tmp_path, "question={kind: mean, of: test_score}")
+    assert "Not every fault was tested" in said
+
+
+@pytest.mark.slow
+def test_threshold_tolerates_no_more_attackers_than_have_a_turn(tmp_path):
+    file = tmp_path / "one.yaml"
+    file.write_text(
+        "{scenario: one, hospitals: 3, rounds: 1, model: logistic, training: {steps: 1}}", "utf-8"
+    )
+    options = ["--seeds", "1", "--margin", "99 %", "--workers", "1", "--json"]
+    said = called("threshold", file, "--out", tmp_path / "out", *options)[1]
+    model = json.loads(said)["thresholds"]["model"]
+    assert (model["tolerated"], model["decided"]) == (1, False)
+    assert "not tested with 2 malicious" in model["note"]
+
+
+@pytest.mark.parametrize(("drop", "untested"), [(1, False), (5, True), (50, False)])
+def test_idle_runs_do_not_dilute_a_drop_into_the_margin(drop, untested):
+    assert is_untested([0, drop], [{IDLE: {"poison": 1}}, {}], margin=3) is untested
+
+
+@pytest.mark.parametrize(("has_led", "idle"), [(True, {}), (False, {IDLE: {"hide": 2}})])
+def test_one_hiding_leader_suffices_for_a_team_of_poisoners(has_led, idle):
+    acts = [
+        ("poison", "a", True),
+        ("hide", "a", has_led),
+        ("poison", "b", True),
+        ("hide", "b", False),
+    ]
+    faults = [FaultAccount(kind=kind, hospitals=(name,), acted=acted) for kind, name, acted in acts]
+    assert count_idle_faults(faults) == idle

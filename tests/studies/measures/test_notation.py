@@ -1,0 +1,150 @@
+"""People can read the measures of a study: on its page, in its CSV file and in LaTeX."""
+
+import csv
+import io
+import shutil
+import subprocess
+
+import pytest
+
+from tclearn.fl.readers.text import csv_text
+from tclearn.formatting.latex import latex_table
+from tclearn.formatting.parts import Table
+from tclearn.reports.page.document import render
+from tclearn.reports.study.report import study_page
+from tclearn.studies.estimation.means import estimate_mean
+from tclearn.studies.measures import MEASURES, SCORE, convert_units
+from tclearn.studies.measures.notation import format_compactly, format_estimate
+from tclearn.studies.running import run_study
+from tests.support.studies import SMALL, Here, planned
+
+STUDY = """
+study: rates
+fidelity: learning
+scenario: {rounds: 2, hospitals: 4, model: {kind: logistic}, selection: {},
+  training: {scheme: fedavg, steps: 5, baselines: none}}
+sweep:
+  sampling:
+    "Adam β₁=0.9": {faults: []}
+    "FedAvg \N{MINUS SIGN} clipping": {faults: [{kind: poison, hospital: last, attack: sign-flip}]}
+question: {kind: mean, of: test_score}
+replications: 5
+"""
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory):
+    return run_study(planned(STUDY), tmp_path_factory.mktemp("rates") / "out", engine=Here())
+
+
+@pytest.fixture(scope="module")
+def false_alarms(results):
+    parts = (part for each in study_page(results).sections for part in each.parts)
+    return next(part for part in parts if part.key == "mean-false_alarm_rate")
+
+
+@pytest.fixture(scope="module")
+def first_row(results):
+    with (results.path / "results.csv").open(encoding="utf-8") as file:
+        return next(csv.DictReader(file))
+
+
+@pytest.mark.parametrize(
+    ("of", "numbers", "text"),
+    [
+        ("detection_rate", (1, 0.478, 1), "100 % (48 to 100)"),
+        ("termination", (0.9998, 0.991, 0.99999), "99.98 % (99.1 to 99.999)"),
+        ("false_alarm_rate", (0.004, 0, 0.15), "0.4 % (0 to 15)"),
+        ("test_score", (971_000, 952_000, 998_000), "97.1 % (95.2 to 99.8)"),
+        ("test_gain", (-100, -12_000, 11_800), "0.0 points (-1.2 to 1.2)"),
+        ("latency_us", (412_345, 400_000, None), "412.3 ms (400.0 to ∞)"),
+        ("messages", (1200, None, None), "1,200"),
+        ("rejected", (0.2, 0, 0.7553), "0.20 (0.00 to 0.76)"),
+    ],
+)
+def test_an_estimate_has_its_unit_and_the_digits_that_it_deserves(of, numbers, text):
+    estimate = dict(zip(("value", "low", "high"), numbers, strict=True))
+    assert format_estimate(estimate, MEASURES[of].quantity) == text
+
+
+def test_no_two_measures_share_a_heading():
+    assert len({each.heading for each in MEASURES.values()}) == len(MEASURES)
+
+
+def test_the_interval_of_a_count_is_not_negative():
+    assert estimate_mean("rejected", [{"rejected": 0}, {"rejected": 1}], 0.95).interval.low == 0
+
+
+def test_a_table_of_rates_has_a_heading_that_stands_alone(false_alarms):
+    assert false_alarms.title == "Share of honest updates in rejected candidates"
+
+
+def test_a_rate_of_zero_on_five_seeds_shows_where_its_interval_ends(false_alarms):
+    assert false_alarms.rows[0][1].text == "0 % (0 to 52)"
+
+
+@pytest.mark.slow
+def test_a_page_without_expectations_does_not_mention_them(results):
+    assert "expectations" not in render(study_page(results)).lower()
+
+
+def test_the_finding_is_printed_first_and_ranks_no_attacks(results):
+    assert repr(results).startswith("The mean accuracy of the final model on the test set T ")
+
+
+def test_the_csv_has_scores_as_fractions_too(first_row):
+    assert float(first_row["test_score_fraction"]) == int(first_row["test_score"]) / 1e6
+
+
+def test_the_csv_has_the_columns_of_the_data_frame(results, first_row):
+    assert list(first_row) == list(results.replications.columns)
+
+
+def test_an_axis_keeps_its_column_if_a_row_has_details_of_that_name(first_row):
+    assert first_row["sampling"] == "Adam β₁=0.9"
+
+
+def test_the_replications_of_a_quick_study_can_be_read(tmp_path):
+    plan = planned(SMALL, "sweep.hospitals=[4]")
+    quick = run_study(plan, tmp_path / "out", quick=True, engine=Here())
+    assert len(quick.replications) == sum(cell.replications for cell in quick.facts.cells)
+
+
+def test_sites_and_times_get_their_usual_units():
+    converted = convert_units({"test_auroc.st. mary": 500_000, "latency_us": None, "bytes": 3})
+    assert converted == {"test_auroc_fraction.st. mary": 0.5, "latency_s": None}
+
+
+def test_a_carriage_return_stays_in_its_cell():
+    rows = [["a\rb", "c\r\n"], ["d", "e"]]
+    assert list(csv.reader(io.StringIO(csv_text(rows), newline=""))) == rows
+
+
+@pytest.mark.parametrize("label", [r"Adam $\beta$\textsubscript{1}=0.9", "FedAvg $-$ clipping"])
+def test_subscripts_and_signs_become_commands_of_latex(results, label):
+    assert label in (results.path / "table.tex").read_text("utf-8")
+
+
+def test_latex_names_the_engine_for_another_script():
+    assert "XeLaTeX or LuaLaTeX with a font that has 中央" in latex_table(Table(["a"], [["中央"]]))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(shutil.which("pdflatex") is None, reason="needs pdfLaTeX")
+def test_pdflatex_compiles_every_character_for_which_no_other_engine_is_named(results, tmp_path):
+    cells = [each for each in map(chr, range(0x3000)) if each.isprintable()]
+    rows = [[each] for each in cells if "XeLaTeX" not in latex_table(Table([each], []))]
+    lines = [
+        r"\documentclass{article}\usepackage{booktabs}\usepackage[T1]{fontenc}\begin{document}",
+        (results.path / "table.tex").read_text("utf-8"),
+        latex_table(Table(["character"], rows)),
+        r"\end{document}",
+    ]
+    (tmp_path / "paper.tex").write_text("\n".join(lines), "utf-8")
+    words = ["pdflatex", "-interaction=nonstopmode", "paper.tex"]
+    done = subprocess.run(words, cwd=tmp_path, capture_output=True, check=False)
+    assert done.returncode == 0, [each for each in done.stdout.splitlines() if each[:1] == b"!"]
+
+
+def test_a_score_at_the_end_of_its_range_shows_both_limits():
+    assert format_compactly({"value": 0, "low": 0, "high": 708_000}, SCORE) == "0.0 (0.0 to 70.8)"

@@ -1,0 +1,355 @@
+"""The model's threshold: the worst hospitals and attacks, its uncertainty, and the advice."""
+
+import json
+import random
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from tclearn.loading.data import split_cohort
+from tclearn.loading.scenario import parse
+from tclearn.reports.threshold.model import describe_model
+from tclearn.reports.threshold.text import (
+    advise,
+    compare_with_third,
+    describe_weakest,
+    tolerance_table,
+)
+from tclearn.studies.execution.cell import replications
+from tclearn.studies.threshold.attacks import Attack, Role, list_fitting_attacks, list_suspects
+from tclearn.studies.threshold.defences import list_defences, try_defences
+from tclearn.studies.threshold.designs import change_scenario
+from tclearn.studies.threshold.list_search import SEEDS_MAX, ListSearch
+from tclearn.studies.threshold.model_threshold import SEED_STEPS, find_model_threshold
+from tclearn.studies.threshold.probes import Probe
+from tclearn.studies.threshold.progress import ToleranceProgress
+from tclearn.studies.threshold.result import (
+    DefenceTrial,
+    FaultTolerance,
+    ModelScores,
+    ScoreDrop,
+    Tolerance,
+)
+from tclearn.studies.threshold.scoring import Scorer, compare_scores, mean_score
+from tests.support.campaign import tries
+from tests.support.studies import Here
+from tests.support.thresholds import TURNS, UNPROTECTED, scorer_of
+
+
+class Recording(Here):
+    """Notes the attackers and the seed of each run."""
+
+    def __init__(self):
+        self.runs = []
+        self.probed = set()
+
+    def submit(self, function, task, first, *rest):
+        attackers = task.placement if task.faulty else ()
+        if function is replications:
+            self.runs.append((attackers, first, str(task.fault)))
+        else:
+            self.probed.add(first)
+        return super().submit(function, task, first, *rest)
+
+
+@pytest.mark.slow
+def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
+    engine = Recording()
+    model = find_model_threshold(scorer_of(UNPROTECTED, engine=engine), None)
+    tolerance = model.tolerance
+    assert (tolerance.tolerated, tolerance.hospitals) == (0, ("hospital-1",))
+    (drop,) = model.scores.drops
+    assert tolerance.decided
+    assert drop.low > 0.5  # no strength of the list does that
+    choosing = {seed for attackers, seed, _ in engine.runs if attackers == ("hospital-2",)}
+    assert choosing
+    assert choosing.isdisjoint(range(model.scores.seeds))
+    assert min(engine.probed) >= model.scores.seeds
+    assert len(set(engine.runs)) == len(engine.runs)
+
+
+@pytest.mark.slow
+def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided():
+    scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="55 %")
+    model = find_model_threshold(scorer, None)
+    (drop,) = model.scores.drops
+    assert drop.low < 0.55 < drop.high
+    assert model.scores.seeds == SEED_STEPS[-1]
+    assert (model.tolerance.decided, model.tolerance.provisional) == (False, True)
+
+
+def row_losing(points, **more):
+    split = {"T": {"origin": "split", "patients": 100, "other_patients": 400}}
+    score = 900_000 - 10_000 * points
+    return {"test_score": score, "quarantined_honest": 0, "sampling": split, **more}
+
+
+class GivenDrops(Scorer):
+    """Every attack costs the same points, which repeat after five seeds."""
+
+    points = ()
+
+    def honest(self, seeds):
+        return [row_losing(0) for _ in seeds]
+
+    def attacked(self, attacks, seeds):
+        rows = [row_losing(self.points[seed % 5]) for seed in seeds]
+        return [rows for _ in attacks]
+
+    def probe(self, attacks, seed, *, is_screen=False):
+        return [Probe(0.9, 0.1, 0, 0) for _ in attacks]
+
+
+def given(kind, *settings):
+    real = scorer_of(*settings)
+    return kind(real.control, real.engine)
+
+
+@pytest.mark.parametrize(
+    ("points", "printed", "tolerated", "is_decided"),
+    [
+        ((0, 0, 0, 0, 1), "1 (50 %)", 1, True),
+        ((0, 1, 2, 3, 4), "1 (50 %)", 1, False),
+        ((0, 2, 3, 4, 5), "0 or 1 (0\N{EN DASH}50 %)", 1, False),
+        ((1, 2, 3, 4, 6), "0 or 1 (0\N{EN DASH}50 %)", 0, False),
+        ((2, 3, 4, 5, 6), "0 (0 %)", 0, False),
+    ],
+)
+def test_these_patients_give_the_printed_number_and_others_decide(
+    points, printed, tolerated, is_decided, monkeypatch
+):
+    monkeypatch.setattr(GivenDrops, "points", points)
+    row = find_model_threshold(given(GivenDrops, "hospitals=2"), 20).tolerance
+    assert tolerance_table({"model": row}, 2).rows[0][1] == printed
+    assert row.tolerated == tolerated
+    assert row.decided == is_decided
+
+
+@pytest.mark.parametrize(("hospitals", "points", "tried"), [(6, 9, 1), (7, 9, 2), (7, 80, 1)])
+def test_a_team_below_one_third_is_tried_unless_fewer_ruin_the_model(
+    hospitals, points, tried, monkeypatch
+):
+    monkeypatch.setattr(GivenDrops, "points", [points] * 5)
+    model = find_model_threshold(given(GivenDrops, f"hospitals={hospitals}"), 2)
+    assert model.tolerance.breaks == 1
+    assert len(model.scores.drops) == tried
+
+
+class ChangingVictims(GivenDrops):
+    """North and the ill lose most on the seeds of the search, and the others on the fresh ones."""
+
+    def honest(self, seeds):
+        return [self.row(0, 0) for _ in seeds]
+
+    def attacked(self, attacks, seeds):
+        rows = [self.row(9, 1) if seed >= SEEDS_MAX else self.row(2, 7) for seed in seeds]
+        return [rows for _ in attacks]
+
+    def row(self, *points):
+        one, other = (900_000 - 10_000 * each for each in points)
+        sites = {"test_score.south": other, "test_score.north": one, "test_score.tiny": None}
+        patients = {"tiny": 1, "south": 83, "north": 16}
+        return row_losing(0, recalls={"well": other, "ill": one}, site_patients=patients, **sites)
+
+
+def test_who_pays_is_chosen_on_the_seeds_of_the_search_and_measured_on_others():
+    scores = find_model_threshold(given(ChangingVictims, "hospitals=2"), 3).scores
+    lines = [line for _, line in describe_model(scores)]
+    assert "worst site: north loses 2.0 points (no interval), with 16 patients in T" in lines
+    assert "worst class: the recall of 'ill' loses 2.0 points (no interval)" in lines
+
+
+@pytest.mark.parametrize(
+    ("halt", "opening", "ending"),
+    [
+        ({"breaks": 2}, "The coalition fails below", "'halt' breaks at 2 of 9 (22 %)."),
+        ({"breaks": 3}, "Nothing broke below", "'halt' breaks at 3 of 9 (33 %)."),
+        ({"breaks": 2, "members": "five", "member_count": 5}, "Nothing", "at 2 of 5 (40 %)."),
+    ],
+)
+def test_one_sentence_relates_the_rows_to_one_third(halt, opening, ending):
+    rows = {"model": Tolerance(tolerated=3, breaks=4), "halt": Tolerance(tolerated=1, **halt)}
+    assert compare_with_third(rows, 9).startswith(opening)
+    assert compare_with_third(rows, 9).endswith(ending)
+
+
+def test_progress_counts_each_run_once_and_its_total_stays_ahead():
+    progress, seen = ToleranceProgress(), []
+    progress.advanced = lambda done, total: seen.append((done, total))
+    scorer = scorer_of("rounds=1", progress=progress)
+    scorer.meter.begin_step(2)
+    scorer.honest(range(2))
+    scorer.honest(range(3))
+    assert [done for done, _ in seen] == [0, 1, 2, 3]
+    assert all(done < total for done, total in seen)
+
+
+@pytest.mark.parametrize(("least", "seeds"), [(3, 20), (5, 10), (8, 5)])
+def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkeypatch):
+    monkeypatch.setattr(GivenDrops, "points", range(least, least + 5))
+    real = scorer_of("hospitals=2")
+    scorer = GivenDrops(real.control, real.engine)
+    first = range(SEED_STEPS[0])
+    if least == 5:  # the printed interval alone would have ended it here
+        assert compare_scores(scorer.honest(first), *scorer.attacked([None], first)).low > 0.03
+    model = find_model_threshold(scorer, None)
+    assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
+
+
+class LuckyFirstAttack(GivenDrops):
+    """The first attack is ruinous only on the seeds of the search; a later one always harms."""
+
+    def attacked(self, attacks, seeds):
+        points = {"sign-flip x20": 20 if seeds[0] >= SEEDS_MAX else 0, "label-flip": 40}
+        return [[row_losing(points.get(each.name, 0)) for _ in seeds] for each in attacks]
+
+
+def test_no_number_is_tolerated_before_every_attack_has_been_tried():
+    real = scorer_of("hospitals=2")
+    model = find_model_threshold(LuckyFirstAttack(real.control, real.engine), 1)
+    assert (model.tolerance.breaks, model.tolerance.attack) == (1, "label-flip")
+
+
+def test_an_undecided_row_casts_doubt_on_the_weakest_point():
+    thresholds = {
+        "model": Tolerance(tolerated=None, breaks=None, decided=False, provisional=True),
+        "halt": Tolerance(tolerated=1, breaks=2),
+    }
+    result = FaultTolerance(scenario=parse(TURNS, "turns"), path=None, thresholds=thresholds)
+    assert describe_weakest(result).startswith("Weakest point, as far as these runs tell: with 2")
+    assert "?" not in tolerance_table(thresholds, 5).rows[0][1]
+
+
+@pytest.mark.slow
+def test_larger_sets_grow_from_the_most_harmful_hospital():
+    # Only hospital-1 ever trains, and it stands in the middle of the list.
+    hospitals = "hospitals=[hospital-2, hospital-3, hospital-1, hospital-4, hospital-5]"
+    search = ListSearch(scorer_of(hospitals, "rounds=1", margin="99 %"), 1)
+    alone = search.choose(())
+    assert alone.hospitals == ("hospital-1",)
+    pair = search.choose(alone.hospitals).hospitals
+    assert len(pair) == 2
+    assert "hospital-1" in pair
+
+
+def draw_settings(rng):
+    defences = ["admission={}", "combination={}", "selection={}"]
+    scheme = rng.choice(["sequential", "fedavg"])
+    return [
+        f"seed={rng.randrange(1000)}",
+        f"hospitals={rng.randint(3, 5)}",
+        f"rounds={rng.randint(2, 4)}",
+        f"training={{scheme: {scheme}, epochs: 1}}",
+        rng.choice(["data.partition=iid", "data={partition: dirichlet, alpha: 1}"]),
+        *([rng.choice(defences)] if scheme == "fedavg" else []),
+    ]
+
+
+ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(tries(2, 20)))
+def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
+    scorer = scorer_of(*draw_settings(random.Random(seed)))
+    task = scorer.control.task
+    faults = [Role(name).faults[0] for name in list_fitting_attacks(task.scenario)]
+    faults += [{"kind": "poison", "attack": name, "accepts": True} for name in ACCIDENTS]
+    tasks = [
+        replace(task, fault=fault, faulty=1, placement=(hospital,))
+        for fault in faults
+        for hospital in task.scenario.hospitals
+    ]
+    seeds = range(500, 506)  # neither the search nor the estimate has seen these
+    honest = scorer.honest(seeds)
+    batches = (replications(each, seeds.start, len(seeds)) for each in tasks)
+    drops = [compare_scores(honest, list(map(json.loads, each.lines))) for each in batches]
+    clear_drop = max(each.low for each in drops if each.low is not None)
+    # The sharpest test is a margin just below the largest drop that the brute force shows clearly.
+    margin = max(0, clear_drop - 0.005)
+    question = replace(scorer.control.question, margin_ppm=round(margin * 1e6))
+    sharp = replace(scorer, control=replace(scorer.control, question=question))
+    assert clear_drop <= margin or find_model_threshold(sharp, None).tolerance.breaks == 1
+
+
+def test_only_attacks_that_fit_the_scenario_are_tried():
+    def attacks(*settings):
+        return set(list_fitting_attacks(parse(TURNS, "turns", overrides=settings)))
+
+    averaged = attacks("training.scheme=fedavg")
+    assert "within" in attacks()
+    assert {"a-little", "inner-product", "min-max", "mimic"} <= averaged - attacks()
+    masked = "proof={norm_bound: 1}", "protection={aggregation: masking, search: {}}"
+    assert "evades search" in attacks("training.scheme=fedavg", "hospitals=7", *masked) - averaged
+
+
+def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
+    plan = Attack.assign(("a", "b"), (Role("within"), Role("scaling")))
+    named = {"attack": plan.name, "hospitals": plan.hospitals}
+    drop = ScoreDrop(**named, value=0.9, low=None, high=None, decided=True, faults=plan.faults)
+    scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
+    rows = {"model": Tolerance(tolerated=1, breaks=2, **named)}
+    assert "'within', 'scaling'" in tolerance_table(rows, 7, scores).rows[0]
+
+
+@pytest.mark.parametrize("bound", [0.00032, 3, 32_000])
+def test_every_defence_fits_some_scenario(bound):
+    clear = "hospitals=7", "training.scheme=fedavg", f"proof.norm_bound={bound}"
+    variants = clear, (*clear, "protection.aggregation=masking")
+    scenarios = [parse(TURNS, "turns", overrides=each) for each in variants]
+    defences = list_defences(scenarios[0])
+    assert "an adaptive norm bound" in defences
+    for settings in defences.values():
+        assert any(change_scenario(each, settings) for each in scenarios), settings
+
+
+def test_a_large_coalition_tries_its_largest_hospital_and_its_first_and_last_leader():
+    settings = ["hospitals=12", "rounds=3", "data={partition: dirichlet, alpha: 2}"]
+    scenario = parse(TURNS, "turns", overrides=settings)
+    sizes = [len(each.train) for each in split_cohort(scenario).shares]
+    largest = scenario.hospitals[sizes.index(max(sizes))]
+    assert set(list_suspects(scenario)) == {largest, "hospital-1", "hospital-3", "hospital-12"}
+    assert len(ListSearch(scorer_of(*settings), 1).singles) <= 4
+
+
+@pytest.mark.slow
+def test_the_advised_defence_has_the_stated_effect_also_against_attackers_who_know_it():
+    base = "training={scheme: fedavg, epochs: 1}", "rounds=2"
+    attack = Attack.alike(Role("sign-flip x20"), ("hospital-1",))
+    trial = try_defences(scorer_of(*base), attack, 4)
+    assert trial.helps
+    assert {"a check of each update", "robust rules"} <= set(trial.tried)
+    defended = scorer_of(*base, *trial.settings)
+    (rows,) = defended.attacked([Attack.alike(Role(trial.attack), attack.hospitals)], range(4))
+    assert mean_score(rows) == trial.after > trial.before + 0.3
+
+
+@pytest.mark.parametrize(
+    ("after", "low", "words"),
+    [
+        (0.9, 0.3, "With it, the model scores 90.0 % under 'within'"),
+        (0.9, 0.3, "broke the model leaves 50.0 %, so the gain is 40.0 points (30.0"),
+        (0.9, 0.3, "The search has not attacked this defence."),
+        (0.6, -0.1, "none helped clearly"),
+        (0.5, None, "none helped."),
+    ],
+)
+def test_a_setting_is_advised_only_if_it_clearly_helped(after, low, words):
+    trial = DefenceTrial(
+        tried=("selection",),
+        best="selection",
+        settings=("selection={}",),
+        attack="within",
+        before=0.5,
+        after=after,
+        low=low,
+        high=low and 0.5,
+    )
+    broken = {"model": Tolerance(tolerated=0, breaks=1)}
+    scenario = parse(TURNS, "turns")
+    result = FaultTolerance(scenario=scenario, path=Path(), thresholds=broken, defence=trial)
+    advice = advise(result)
+    assert describe_weakest(result).endswith("the model goes bad.")
+    assert words in advice
+    assert ("--set" in advice) == (after == 0.9)

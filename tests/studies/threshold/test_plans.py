@@ -1,0 +1,126 @@
+"""The search for plans: it finds holes that no listed attack finds, and they can be repeated."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from tclearn.config.permission import code_allowed
+from tclearn.loading.scenario import load, parse
+from tclearn.reports.threshold.model import list_plans
+from tclearn.simulation.coalition.fl_only import unsupported_reason
+from tclearn.studies.execution.cell import replications
+from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.execution.replication import learning_row
+from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
+from tclearn.studies.threshold.designs import design_model_study, design_stand_in, plan_study
+from tclearn.studies.threshold.drops import measure_drop
+from tclearn.studies.threshold.memberships import Members, count_revealing
+from tclearn.studies.threshold.model_threshold import find_model_threshold
+from tclearn.studies.threshold.probes import read_leaders
+from tclearn.studies.threshold.result import ModelScores
+from tclearn.studies.threshold.scoring import mean_score
+from tclearn.studies.threshold.worst_attack import Choice, WorstAttackSearch
+from tests.support.campaign import tries
+from tests.support.places import ROOT
+from tests.support.thresholds import TURNS, scorer_of
+
+pytestmark = pytest.mark.slow
+
+AVERAGED = "training={scheme: fedavg, epochs: 1}"
+SEEDS = range(tries(1, 5))
+MIXED = Attack.assign(
+    ("hospital-2", "hospital-1"),
+    (Role("gaussian", 0.5, 2, "reject"), Role("sign-flip", 1.5, hiding=Hiding(1, "longest"))),
+)
+NARROW_HOLE = """
+def combine(updates, faulty):
+    norms = updates.norm(dim=1)
+    ratio = norms.max() / norms.median()
+    return updates.mean(0) if 150 < ratio < 900 else updates.median(0).values
+"""
+
+
+def attack_old_rules(count, seed, *settings):
+    old = "data.semantics=3", f"hospitals={3 * count + 1}", f"seed={seed}"
+    scorer = scorer_of(AVERAGED, *old, *settings)
+    return measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(count), 4)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_two_roles_ruin_the_selection_that_did_not_clip(seed):
+    assert attack_old_rules(2, seed, "selection={}", "rounds=2").value > 0.3
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_hiding_leader_ruins_the_robust_rules_that_took_any_number_of_updates(seed):
+    drop = attack_old_rules(1, seed, "combination={}", "rounds=2")
+    assert drop.value > 0.3
+    assert "hide" in [each["kind"] for each in drop.faults]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_hiding_leaders_frame_a_hospital_under_the_old_admission(seed):
+    drop = attack_old_rules(2, seed, "admission={}", "rounds=2", "protocol.quarantine_after=2")
+    assert drop.quarantined_honest >= 2
+
+
+def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "rule.py").write_text(NARROW_HOLE)
+    settings = AVERAGED, "rounds=2", "combination.rules=[rule.py]"
+    with code_allowed(True), open_engine("local", 2, None, "learning") as engine:
+        here = find_model_threshold(scorer_of(*settings), 2)
+        assert find_model_threshold(scorer_of(*settings, engine=engine), 2) == here
+    assert here.scores.drops[0].value > 0.3
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "selection={}",
+        "proof.norm_bound=1",
+        "withdraw=[{from_round: 2, patients: 20 %}]",
+    ],
+)
+def test_plans_that_share_a_founding_score_as_in_runs_of_their_own(setting):
+    scorer = scorer_of(AVERAGED, "rounds=3", setting)
+    plans = [MIXED, NO_ATTACK, Attack.alike(Role("label-flip"), ("hospital-3",))]
+    alone = [(mean_score(rows), rows[0]["final_loss"]) for rows in scorer.attacked(plans, range(1))]
+    assert [(each.score, each.loss) for each in scorer.probe(plans, 0)] == alone
+
+
+def test_the_printed_faults_repeat_the_plan():
+    scorer = scorer_of(AVERAGED, "rounds=2")
+    drop = measure_drop(scorer, Choice(MIXED, MIXED, range(1), 1), 1)
+    scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
+    ((_, faults),) = list_plans(scores)
+    ((row,),) = scorer.attacked([MIXED], range(1))
+    pasted = parse(TURNS + faults, "turns", overrides=[AVERAGED, "rounds=2", f"seed={row['seed']}"])
+    assert learning_row(pasted)["final_loss"] == row["final_loss"]
+
+
+@pytest.mark.parametrize("plan", [MIXED, replace(MIXED, roles=MIXED.roles[:1] * 2)])
+def test_the_stored_study_repeats_the_plan(plan):
+    scorer = scorer_of(AVERAGED, "rounds=2")
+    study = plan_study(design_model_study(scorer.scenario, [plan], "3 %", 1))
+    (line,) = replications(study.families[0].cell(2).task, 0, 1).lines
+    assert [[json.loads(line)]] == scorer.attacked([plan], range(1))
+
+
+def test_every_scenario_of_the_library_has_a_stand_in_that_only_learns():
+    files = sorted((ROOT / "scenarios").glob("*.yaml"))
+    assert {unsupported_reason(design_stand_in(load(each))) for each in files} == {None}
+
+
+def test_the_leaders_of_a_full_run_allow_for_its_other_blocks():
+    masked = "hospitals=4", "rounds=2", "proof.norm_bound=3", "protection.aggregation=masking"
+    task = scorer_of(AVERAGED, *masked).control.task
+    # The key exchange takes one slot, and each masked round two.
+    assert read_leaders(task, 0) == ("hospital-3", "hospital-1")
+
+
+@pytest.mark.parametrize(("members", "colluders"), [(3, 2), (4, 2), (5, 3), (7, 3), (20, 8)])
+def test_the_colluders_that_reveal_a_masked_update_are_those_of_the_manual(members, colluders):
+    hospitals = [f"hospital-{number}" for number in range(members)]
+    assert count_revealing(Members("all", {"hospitals": hospitals})) == colluders
