@@ -98,7 +98,8 @@ def _run(
         each for each in plan.honest if trust.convinces(NodeId(each), trust.bits[NodeId(each)])
     )
     # A hospital that the liars can block need not decide, but any decision of it must agree.
-    watched = plan.correct if plan.lying or plan.adversary else plan.awaited
+    watches_all = plan.lying or plan.adversary or trial.waits_for_stranded
+    watched = plan.correct if watches_all else plan.awaited
     checker = Checker(plan.honest, plan.awaited, watched, alone, trial.slots, clock.stop)
     adversary = _start_adversary(trial, plan, clock, checker, trust)
     monitor = OwnMonitor(protocol_kind(trial.protocol).properties, checker, clock)

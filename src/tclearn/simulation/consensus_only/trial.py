@@ -91,6 +91,8 @@ class Trial:
     uniform: bool = True
     """Whether `UniformNetwork` may be used; it draws other random numbers than `RoutedNetwork`.
     """
+    waits_for_stranded: bool = False
+    """Whether the run also waits for correct hospitals that have no quorum of correct ones."""
 
     def __post_init__(self) -> None:
         if not 1 <= len(self.quorum_sets) <= HOSPITALS_MAX:

@@ -37,6 +37,20 @@ class UpdateCounts:
         return count / self.submitted if self.submitted else None
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VoteCounts:
+    """What became of the models of a run. The updates of one round count as one model."""
+
+    honest: int
+    """The number of rounds with updates, none of which was poisoned."""
+    lost: int
+    """The number of those rounds in which no model was accepted."""
+    poisoned: int
+    """The number of rounds with a poisoned update."""
+    adopted: int
+    """The number of those rounds whose accepted model contains a poisoned update."""
+
+
 class RunReadings:
     """The outcome of a run, with the counts and scores that are derived from it."""
 
@@ -46,6 +60,7 @@ class RunReadings:
     """The status of each invariant, by its name."""
     honest: UpdateCounts
     poisoned: UpdateCounts
+    votes: VoteCounts
     forged: Sequence[UpdateRow]
     """The updates with a forged norm proof."""
     scores: Sequence[tuple[int, int]]
@@ -57,6 +72,7 @@ class RunReadings:
         self.statuses = {name.value: each.status.value for name, each in outcome.findings.items()}
         self.honest = _count_updates([row for row in outcome.updates if not row.origin.poisoned])
         self.poisoned = _count_updates([row for row in outcome.updates if row.origin.poisoned])
+        self.votes = _count_votes(outcome.updates)
         self.forged = [row for row in outcome.updates if row.origin.forged]
         self.scores = _list_scores_in_force(outcome)
 
@@ -92,6 +108,18 @@ def _count_updates(rows: Sequence[UpdateRow]) -> UpdateCounts:
         left_out=fates.count(UpdateOutcome.LEFT_OUT) + fates.count(UpdateOutcome.OUTRANKED),
         over_bound=sum(row.origin.over_bound for row in rows),
         longest=max((row.origin.norm for row in rows if isfinite(row.origin.norm)), default=None),
+    )
+
+
+def _count_votes(rows: Sequence[UpdateRow]) -> VoteCounts:
+    poisoned = {row.slot for row in rows if row.origin.poisoned}
+    honest = {row.slot for row in rows} - poisoned
+    accepted = [row for row in rows if row.fate is UpdateOutcome.ACCEPTED]
+    return VoteCounts(
+        honest=len(honest),
+        lost=len(honest - {row.slot for row in accepted}),
+        poisoned=len(poisoned),
+        adopted=len({row.slot for row in accepted if row.origin.poisoned}),
     )
 
 

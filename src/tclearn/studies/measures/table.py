@@ -128,6 +128,10 @@ def _compute_epsilon(run: "RunReadings") -> float | None:
     return None if loss is None else max(loss.epsilon.values(), default=0.0)
 
 
+def _share(count: int, total: int) -> float | None:
+    return count / total if total else None
+
+
 def _mean(numbers: Sequence[int]) -> int | None:
     return sum(numbers) // len(numbers) if numbers else None
 
@@ -142,7 +146,10 @@ _AGREEMENT: Final = {
         "validity", "every decision is justified at a non-Byzantine hospital", "protocol", "full"
     ),
     **_status(
-        "termination", "every correct hospital decides every slot in time", "protocol", "full"
+        "termination",
+        "every correct hospital that is not stranded decides every slot in time",
+        "protocol",
+        "full",
     ),
     **_status(
         "judgement", "decisions follow the unanimous verdict of the correct hospitals", "protocol"
@@ -425,11 +432,55 @@ _COSTS: Final = {
     **dict(map(_stage, Purpose)),
 }
 
+_VOTES: Final = {
+    "honest_models": Measure(
+        "honest models",
+        NUMBER,
+        None,
+        detail="They are the rounds with updates, none of which is poisoned.",
+        learning=lambda run: run.votes.honest,
+    ),
+    "lost_models": Measure(
+        "honest models lost",
+        NUMBER,
+        "lower",
+        detail="They were rejected, split the vote, or never came to a vote.",
+        learning=lambda run: run.votes.lost,
+    ),
+    "lost_rate": Measure(
+        "share of honest models lost",
+        RATE,
+        "lower",
+        learning=lambda run: _share(run.votes.lost, run.votes.honest),
+    ),
+    "poisoned_models": Measure(
+        "poisoned models",
+        NUMBER,
+        None,
+        detail="They are the rounds with a poisoned update.",
+        learning=lambda run: run.votes.poisoned,
+    ),
+    "adopted_models": Measure(
+        "poisoned models adopted",
+        NUMBER,
+        "lower",
+        detail="A poisoned update counts even if a rule such as the median outweighs it.",
+        learning=lambda run: run.votes.adopted,
+    ),
+    "adopted_rate": Measure(
+        "share of poisoned models adopted",
+        RATE,
+        "lower",
+        learning=lambda run: _share(run.votes.adopted, run.votes.poisoned),
+    ),
+}
+
 TOPICS: Final[Mapping[str, Mapping[str, Measure]]] = {
     "Agreement": _AGREEMENT,
     "The model": _MODEL,
     "Updates": _UPDATES,
     "Costs": _COSTS,
+    "Votes": _VOTES,
 }
 """The measures under the headings of their reference page."""
 

@@ -22,6 +22,7 @@ from ..running import StudyInterruptedError
 from .designs import MEMBERS_AXIS, change_scenario, design_ledger_study, plan_study
 from .memberships import list_memberships
 from .result import QuorumChange, Tolerance
+from .stranding import add_stranding
 
 ACTIVE_ATTACK: Final = "persistent lies"
 """The attack of the row `halt` if it takes fewer hospitals than silence."""
@@ -54,6 +55,8 @@ def read_ledger_thresholds(
     for family, threshold in zip(plan.families, facts.thresholds, strict=True):
         failure = str(family.axes["failure"])
         tolerance = _read_threshold(family, threshold, facts)
+        if failure == "halt":
+            tolerance = add_stranding(family.task, tolerance)
         if failure == "halt" and not facts.provisional:
             tolerance = _add_active_attackers(family, tolerance, stopped)
         by_failure.setdefault(failure, []).append(tolerance)
@@ -109,6 +112,7 @@ def _add_active_attackers(
             attack=ACTIVE_ATTACK,
             note=f"{search.reason}; of silent hospitals it tolerates {silence.tolerated}",
             case=search.case,
+            stranded=(),
         )
     return halted
 
@@ -162,6 +166,7 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
         decided=threshold.decided,
         provisional=is_open,
         note=note,
+        assumes_unanimity=failure in ("reject", "accept"),
         members=str(family.axes.get(MEMBERS_AXIS, "")),
     )
 

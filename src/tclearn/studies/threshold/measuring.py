@@ -1,7 +1,8 @@
-"""Runs the two studies and the forking run of `tclearn threshold` in one folder.
+"""Runs the three studies and the forking run of `tclearn threshold` in one folder.
 
 ledger.yaml  ledger/    halt, reject, accept and fork: the study file and its results
 model.yaml   model/     the score on T under the worst attacks that the search has found
+votes.yaml   votes/     the models that liars block or pass in real votes
 fork/                   the full run with a smallest splitting set
 """
 
@@ -24,6 +25,7 @@ from ..errors import StudyError
 from ..execution.engine import open_engine
 from ..execution.scheduler import Progress
 from ..execution.stopping import choose_stopping_rule
+from ..results import StudyResults
 from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, run_study, study_command
 from ..statistics import probes_max
@@ -42,8 +44,9 @@ from .list_search import SEEDS_MAX
 from .memberships import Members, count_revealing, list_memberships
 from .model_threshold import estimate_cost, find_model_threshold
 from .progress import ToleranceProgress, WorkMeter
-from .result import FaultTolerance, ForkRun
-from .scoring import RememberingEngine, Scorer
+from .result import FaultTolerance, ForkRun, RealVotes
+from .scoring import RememberingEngine, Scorer, overhead_of
+from .votes import VoteStudy
 
 _AGREEMENT_COST: Final = 0.002
 """About what one slot of agreement costs for each pair of hospitals, in plain training runs."""
@@ -71,6 +74,19 @@ class _LedgerProgress(Progress):
         self._progress.measured(replace(self._empty, thresholds=thresholds))
 
 
+class _VoteProgress(Progress):
+    """Counts the runs of the study of real votes."""
+
+    def __init__(self, meter: WorkMeter, plan: StudyPlan, seeds: int) -> None:
+        self._meter = meter
+        self._run_cost = 1 + overhead_of(plan.families[0].task)
+        meter.working("real votes")
+        meter.begin_step(len(plan.families) * seeds * self._run_cost)
+
+    def replications(self, cell: Cell, count: int) -> None:
+        self._meter.advance(count * self._run_cost)
+
+
 @dataclass(frozen=True, slots=True)
 class _Folder:
     """Runs studies in the folder of a measurement."""
@@ -80,11 +96,11 @@ class _Folder:
 
     def run_study(
         self, tree: Mapping[str, Any], planned: StudyPlan, engine: Engine, progress: Progress
-    ) -> StudyFacts:
+    ) -> StudyResults:
         """Write a study's file, and its results beside it."""
         name = planned.study.name
         self.directory.write(f"{name}.yaml", as_yaml(tree).encode())
-        results = run_study(
+        return run_study(
             planned,
             self.directory.path / name,
             engine=engine,
@@ -92,7 +108,6 @@ class _Folder:
             stopped=self.stopped,
             repeat=study_command(str(self.directory.path / f"{name}.yaml"), (), None),
         )
-        return results.facts
 
 
 def measure_tolerance(
@@ -132,7 +147,7 @@ def measure_tolerance(
         folder = _Folder(directory, stopped)
         result = FaultTolerance(scenario=scenario, path=directory.path)
         early = _LedgerProgress(progress, meter, ledger, result)
-        facts = folder.run_study(ledger_tree, ledger, engine, early)
+        facts = folder.run_study(ledger_tree, ledger, engine, early).facts
         progress.working("a halt by hospitals that keep lying")
         measured = read_ledger_thresholds(ledger, facts, stopped)
         untried = describe_untried(scenario)
@@ -146,6 +161,7 @@ def measure_tolerance(
         progress.measured(result)
         scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
         result = _add_model(result, folder, scorer, margin, seeds, progress)
+        result = replace(result, votes=_count_votes(result, folder, scorer, seeds))
     if of_ledger := [each for each in result.weakest if each != "model"]:
         progress.working("other quorums")
         change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
@@ -186,6 +202,16 @@ def _add_model(
         return result
     defence = try_defences(scorer, model.attacks[-1], model.scores.seeds)
     return replace(result, defence=defence)
+
+
+def _count_votes(
+    result: FaultTolerance, folder: _Folder, scorer: Scorer, seeds: int | None
+) -> RealVotes:
+    study = VoteStudy(result, seeds)
+    tree = study.design()
+    planned = plan_study(tree)
+    progress = _VoteProgress(scorer.meter, planned, tree["replications"])
+    return study.read(folder.run_study(tree, planned, scorer.engine, progress))
 
 
 def _parse_margin(margin: str | float) -> str:

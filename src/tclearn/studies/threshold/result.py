@@ -50,6 +50,12 @@ class Tolerance:
     the numbers up to `breaks`."""
     member_count: int | None = None
     """The size of the membership that `members` names."""
+    stranded: tuple[str, ...] = ()
+    """For a halt, the honest hospitals that decide nothing while others go on."""
+    stops_all: int | None = None
+    """For a halt, the fewest silent hospitals that stop all others; None if no number does."""
+    assumes_unanimity: bool = False
+    """Whether it holds only if all honest hospitals give the same verdict."""
 
     @property
     def is_measured(self) -> bool:
@@ -157,6 +163,40 @@ class ModelScores:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class VoteShare:
+    """The share of models that are wrongly lost or adopted with some number of liars."""
+
+    liars: int
+    count: int
+    """The honest models that were lost, or the poisoned ones that were adopted, in all runs."""
+    models: int
+    """All honest models of these runs, or all poisoned ones."""
+    share: float | None
+    """`count` divided by `models`; None without such models."""
+    low: float
+    """The lower end of the share's 95 % interval on these patients."""
+    high: float
+    score: float | None
+    """The mean score on T, as a fraction; None without T."""
+    faults: tuple[Mapping[str, Any], ...]
+    """The liars, as the `faults` of a scenario."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RealVotes:
+    """The outcomes of votes on the scenario's data, where honest hospitals may disagree."""
+
+    seeds: int
+    """The runs behind each share."""
+    lost: tuple[VoteShare, ...]
+    """The honest models that are lost if the liars reject every model."""
+    adopted: tuple[VoteShare, ...]
+    """The poisoned models that are adopted if the liars flip labels and accept every model."""
+    adopted_worst: tuple[VoteShare, ...]
+    """The poisoned models that are adopted under the attacks of the row `model`."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class DefenceTrial:
     """The best defence against the hospitals that broke the model; scores are fractions."""
 
@@ -216,6 +256,8 @@ class ToleranceFacts:
     fork_run: ForkRun | None
     advice: str
     """The setting to try next; empty if nothing broke."""
+    votes: RealVotes | None = None
+    """None in results up to release 0.5.0."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
 
@@ -226,10 +268,11 @@ class FaultTolerance:
 
     scenario: Scenario
     path: Path
-    """The folder with both studies and the run."""
+    """The folder with the studies and the run."""
     thresholds: Mapping[str, Tolerance] = field(default_factory=dict)
     """The thresholds that were measured so far, by their names in `FAILURES`."""
     scores: ModelScores | None = None
+    votes: RealVotes | None = None
     fork_run: ForkRun | None = None
     defence: DefenceTrial | None = None
     """Measured if the model is the weakest point, and any defence fits the scenario."""
@@ -255,6 +298,7 @@ class FaultTolerance:
             "thresholds": {name: asdict(self.thresholds[name]) for name in measured},
             "weakest": list(self.weakest),
             "scores": None if self.scores is None else asdict(self.scores),
+            "votes": None if self.votes is None else asdict(self.votes),
             "fork_run": None if run is None else {**asdict(run), "path": str(run.path)},
             "defence": None if self.defence is None else asdict(self.defence),
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),

@@ -1,0 +1,133 @@
+"""Real votes: the shares of honest models that liars block, and of poisoned ones that they pass.
+
+The rows `reject` and `accept` assume unanimous honest verdicts. Here the hospitals of those rows
+lie in runs on the scenario's data, where each honest hospital judges on its own L. The verdicts of
+an honest run cannot be recounted instead, because each lost model changes all later candidates.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass
+from math import ceil
+from typing import Any, Final
+
+from tclearn.crypto.keys.identity import NodeId
+
+from ..estimation.means import Rows
+from ..execution.cell import fill_fault
+from ..results import StudyResults
+from ..statistics import clustered_interval
+from .designs import design_model_study
+from .result import FaultTolerance, RealVotes, Tolerance, VoteShare
+from .scoring import CONFIDENCE, SCORE, mean_score
+
+SEEDS: Final = 5
+"""The runs behind each share, unless the user fixes the number of seeds."""
+STEPS_MAX: Final = 7
+"""The most evenly spaced numbers of liars; those around each threshold are tried as well."""
+
+_REJECT: Final = {"kind": "bias", "verdict": "reject"}
+_FLIP: Final = {"kind": "poison", "attack": "label-flip", "accepts": True}
+_AXIS: Final = "liars"
+
+
+@dataclass(frozen=True, slots=True)
+class _Liars:
+    """One cell of the study."""
+
+    attack: str
+    count: int
+    faults: tuple[Mapping[str, Any], ...]
+
+    @property
+    def label(self) -> str:
+        """The cell's value on the study's axis."""
+        return f"{self.attack} by {self.count}"
+
+
+class VoteStudy:
+    """The study of real votes for a measurement that has all its thresholds."""
+
+    def __init__(self, result: FaultTolerance, seeds: int | None) -> None:
+        self._scenario = result.scenario
+        self._seeds = seeds or SEEDS
+        reject, accept = result.thresholds["reject"], result.thresholds["accept"]
+        counts = _choose_counts([len(self._name_liars(each)) for each in (reject, accept)])
+        self._rejecting = tuple(self._cast("always reject", _REJECT, reject, (0, *counts)))
+        self._flipping = tuple(self._cast("label-flip", _FLIP, accept, counts))
+        # The row `model` has made these runs already, and the engine remembers them.
+        drops = () if result.scores is None else result.scores.drops
+        self._worst = tuple(
+            _Liars("worst attack", len(each.hospitals), each.faults)
+            for each in drops
+            if len(each.hospitals) in counts or each is drops[-1]
+        )
+
+    def design(self) -> dict[str, Any]:
+        """The content of the study's file."""
+        tree = design_model_study(self._scenario, (), "0 %", self._seeds)
+        del tree["faulty"]
+        asked = {"lost_rate": self._rejecting, "adopted_rate": (*self._flipping, *self._worst)}
+        cells = {
+            each.label: {"faults": deepcopy(list(each.faults)), "question.of": measure}
+            for measure, liars in asked.items()
+            for each in liars
+        }
+        return {
+            **tree,
+            "study": "votes",
+            "description": f"Lying hospitals that tip the votes of {self._scenario.name}.",
+            "sweep": {_AXIS: cells},
+            "question": {"kind": "mean"},
+        }
+
+    def read(self, results: StudyResults) -> RealVotes:
+        """Count the models in the study's runs."""
+        rows = {cell.axes[_AXIS]: list(results.read_rows(cell)) for cell in results.facts.cells}
+
+        def count(cells: Sequence[_Liars], part: str, whole: str) -> tuple[VoteShare, ...]:
+            return tuple(_count_share(each, rows[each.label], part, whole) for each in cells)
+
+        return RealVotes(
+            seeds=self._seeds,
+            lost=count(self._rejecting, "lost_models", "honest_models"),
+            adopted=count(self._flipping, "adopted_models", "poisoned_models"),
+            adopted_worst=count(self._worst, "adopted_models", "poisoned_models"),
+        )
+
+    def _name_liars(self, row: Tolerance) -> tuple[NodeId, ...]:
+        """The hospitals that broke a row; all but one if none did."""
+        return tuple(map(NodeId, row.hospitals)) or self._scenario.hospitals[:-1]
+
+    def _cast(
+        self, attack: str, fault: Mapping[str, Any], row: Tolerance, counts: Sequence[int]
+    ) -> Iterator[_Liars]:
+        """Give a fault to more and more hospitals of a row."""
+        liars = self._name_liars(row)
+        for count in counts:
+            if count <= len(liars):
+                yield _Liars(attack, count, tuple(fill_fault(fault, liars[:count])))
+
+
+def _choose_counts(thresholds: Sequence[int]) -> list[int]:
+    """The numbers of liars from one up to the highest threshold; all, unless they are many."""
+    most = max(thresholds)
+    spaced = range(1, most, max(1, ceil(most / STEPS_MAX)))
+    around = (count for each in thresholds for count in (each - 1, each) if count > 0)
+    return sorted({*spaced, *around})
+
+
+def _count_share(liars: _Liars, rows: Rows, part: str, whole: str) -> VoteShare:
+    counts = [row[part] for row in rows]
+    totals = [row[whole] for row in rows]
+    interval = clustered_interval(counts, totals, CONFIDENCE)
+    return VoteShare(
+        liars=liars.count,
+        count=sum(counts),
+        models=sum(totals),
+        share=sum(counts) / sum(totals) if any(totals) else None,
+        low=interval.low,
+        high=interval.high,
+        score=None if rows[0][SCORE] is None else mean_score(rows),
+        faults=liars.faults,
+    )
