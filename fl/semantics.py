@@ -47,6 +47,8 @@ class Semantics:
     """Whether frozen statistics stay in use, and a change outside the update stops the run."""
     reuses_own_modules: bool = True
     """Whether a user's module is copied, and its frozen outputs kept, where trials allow that."""
+    follows_pytorch: bool = True
+    """Whether a user's module comes from one construction, and is tried against plain PyTorch."""
     shares_class_weights: bool = True
     """Whether all hospitals have the same class weights; otherwise each scales them by its rows."""
     rounds_count_for_delta: bool = True
@@ -92,6 +94,7 @@ CURRENT_SEMANTICS: Final = Semantics(number=5)
 _RELEASE_0_5: Final = replace(
     CURRENT_SEMANTICS,
     number=4,
+    follows_pytorch=False,
     floors_first_vote=False,
     limits_steps=False,
     fits_timeouts=False,

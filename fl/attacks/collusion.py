@@ -14,7 +14,7 @@ import torch
 
 from ..data import Samples
 from ..defences.admission import Admission, are_too_long, class_losses, find_harmful
-from ..models.model import ModelSpec, in_batches, scores, unflatten
+from ..models.model import ModelSpec, differentiate, in_batches, scores, unflatten
 from ..update import add_to_base
 
 STEPS = tuple(1.25**power for power in range(-20, 21))
@@ -79,7 +79,7 @@ def compute_gradient(
     for features, truth in in_batches(spec, samples):
         outputs = scores(spec, unflatten(spec, leaf), features)
         share = len(truth) / len(samples)
-        gradient += share * torch.autograd.grad(objective(outputs, truth), leaf)[0]
+        gradient += share * differentiate(spec, objective(outputs, truth), {"model": leaf})[0]
     return gradient.nan_to_num(nan=0.0, posinf=0.0, neginf=0.0)
 
 

@@ -13,7 +13,15 @@ from numpy.typing import NDArray
 from torch.nn.functional import cross_entropy
 
 from ..data import Samples
-from ..models.model import ModelSpec, Weights, as_tensors, in_batches, parameter_count, scores
+from ..models.model import (
+    ModelSpec,
+    Weights,
+    as_tensors,
+    differentiate,
+    in_batches,
+    parameter_count,
+    scores,
+)
 from ..update import apply
 
 _BATCH_ROWS: Final = 1024
@@ -34,7 +42,7 @@ def steepest_descent(spec: ModelSpec, weights: Weights, samples: Samples) -> NDA
         else:
             outputs = spec.net.differentiable_scores(moved, features)
         loss = spec.task.loss(outputs, truth) * len(truth)
-        return torch.autograd.grad(loss, update, materialize_grads=True)[0]
+        return differentiate(spec, loss, {"update": update})[0]
 
     batched = replace(spec, evaluation_batch=spec.evaluation_batch or _BATCH_ROWS)
     return _negative_sum(spec, (gradient(*batch) for batch in in_batches(batched, samples)))

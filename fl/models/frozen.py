@@ -6,14 +6,17 @@ from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.encoding import Value
 
 from .model import ModelSpec
+from .plain_calls import list_tensors
 
 
 def frozen_digest(spec: ModelSpec) -> Digest | None:
     """Return the digest of the frozen parameters and constant buffers; None if there are none."""
     if spec.net is None:
         return None
-    module, weights = spec.net.module, dict(spec.net.shapes)
-    tensors = dict((*module.named_parameters(), *module.named_buffers()))
+    net = spec.net
+    # The module for scoring has been through eval(), which may change frozen tensors.
+    tensors = list_tensors(net.template.original if net.follows_pytorch else net.module)
+    weights = dict(net.shapes)
     rows = [_describe(name, tensors[name]) for name in sorted(tensors.keys() - weights.keys())]
     return digest("tclearn/frozen/v1", rows) if rows else None
 

@@ -6,7 +6,7 @@ Training shuffles its rows, so theirs are kept by row, where `frozen_trials` all
 
 import copy
 from collections.abc import Hashable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -35,25 +35,46 @@ def find_frozen_parts(module: nn.Module) -> list[str]:
         if is_frozen(part)
         and not any(tracking_layers(part))
         and "forward" not in vars(part)
+        and not isinstance(part, torch.jit.ScriptModule)
         and sum(each.numel() for each in part.parameters()) >= PARAMETERS_MIN
     ]
+
+
+@contextmanager
+def recording_inputs(module: nn.Module, paths: Sequence[str]) -> Iterator[dict[str, list[bytes]]]:
+    """Collect the digests of the inputs that some parts of a module receive, by path."""
+    digests: dict[str, list[bytes]] = {path: [] for path in paths}
+
+    def record(path: str, _part: nn.Module, args: Sequence[Any]) -> None:
+        with suppress(Exception):  # such an input is not kept either
+            digests[path].append(digest_tensor(args[0]))
+
+    with ExitStack() as hooks:
+        for path in paths:
+            part = module.get_submodule(path)
+            hooks.enter_context(part.register_forward_pre_hook(partial(record, path)))
+        yield digests
 
 
 class FrozenOutputs:
     """The outputs that all copies of one module share."""
 
-    def __init__(self, paths: Sequence[str]) -> None:
-        self._paths = paths
+    def __init__(self) -> None:
         self._reuse: dict[Hashable, Reuse] = {}
         self._roundings: dict[Hashable, bytes | None] = {}
         self._outputs: dict[Hashable, torch.Tensor] = {}
         self._kept_bytes = 0
         self._is_inside_part = False
 
+    def clear(self) -> None:
+        """Free the outputs; the findings of the trials stay."""
+        self._outputs.clear()
+        self._kept_bytes = 0
+
     @contextmanager
-    def reused_in(self, module: nn.Module, *, by_row: bool) -> Iterator[None]:
-        """Let the frozen parts of a module use the cache; their weights must stay as they are."""
-        parts = {path: module.get_submodule(path) for path in self._paths}
+    def reused_in(self, module: nn.Module, paths: Sequence[str], *, by_row: bool) -> Iterator[None]:
+        """Let some frozen parts of a module use the cache; their weights must not change."""
+        parts = {path: module.get_submodule(path) for path in paths}
         for path, part in parts.items():
             bound = (self, path, part, _list_addresses(part), by_row)
             vars(part)["forward"] = partial(FrozenOutputs._forward, *bound)
@@ -74,12 +95,16 @@ class FrozenOutputs:
         **kwargs: Any,
     ) -> Any:
         is_plain = not self._is_inside_part and not kwargs and len(args) == 1 and _is_plain(args[0])
-        # An adapter may call the part with other weights, through `functional_call`.
-        if is_plain and _list_addresses(part) == addresses:
+        if is_plain:
             # Only the outermost part that allows it is kept.
             self._is_inside_part = True
             try:
-                output = self._look_up(path, part, args[0], by_row)
+                # An adapter may call the part with other weights, through `functional_call`.
+                is_unchanged = _list_addresses(part) == addresses
+                output = self._look_up(path, part, args[0], by_row) if is_unchanged else None
+            except Exception:
+                # Tensors under `vmap` have no values to hash. An error of the part recurs below.
+                output = None
             finally:
                 self._is_inside_part = False
             if output is not None:

@@ -7,7 +7,7 @@ safetensors file without metadata, whose bytes are a function of the values alon
 
 import itertools
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Literal
@@ -92,6 +92,11 @@ class ModelSpec:
         return (self.class_count,) if self.net is None else self.net.output_shape
 
     @property
+    def has_statistics(self) -> bool:
+        """Whether some of its weights are the running statistics of batch normalisation."""
+        return self.net is not None and bool(self.net.statistics)
+
+    @property
     def is_linear(self) -> bool:
         """Whether it is one linear layer."""
         return self.kind == "logistic"
@@ -140,6 +145,13 @@ def initial_weights(spec: ModelSpec, seed: int) -> Weights:
 def scores(spec: ModelSpec, weights: Weights, features: torch.Tensor) -> torch.Tensor:
     """Return the scores float32[n, class_count] of features float32[n, input_count]."""
     return logits(weights, features) if spec.net is None else spec.net.scores(weights, features)
+
+
+def differentiate(spec: ModelSpec, loss: torch.Tensor, leaves: Weights) -> Sequence[torch.Tensor]:
+    """Return the gradient of a loss of `scores` for each leaf; that of an unused one is zero."""
+    if spec.net is None:
+        return torch.autograd.grad(loss, [*leaves.values()], materialize_grads=True)
+    return spec.net.gradients(loss, leaves)
 
 
 def logits(weights: Weights, features: torch.Tensor) -> torch.Tensor:
@@ -229,7 +241,7 @@ def statistics_mask(spec: ModelSpec) -> torch.Tensor:
 
 def variance_mask(spec: ModelSpec) -> torch.Tensor | None:
     """Return the entries of an update that are a `variance_change`, bool[n_params]; or None."""
-    if spec.net is None or not spec.net.statistics or spec.averages_log_variances:
+    if spec.net is None or not spec.has_statistics or spec.averages_log_variances:
         return None
     return _mask(spec, frozenset(filter(is_log_variance, spec.net.statistics)))
 

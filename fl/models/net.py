@@ -6,10 +6,10 @@ change in training are refused, because no update carries them.
 """
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+import re
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, fields, replace
 from functools import partial
-from itertools import chain
 from typing import Any, Final
 
 import torch
@@ -27,19 +27,25 @@ from .batch_norm import (
     tracking_layers,
     tracks_statistics,
 )
-from .template import FROZEN_SEED, Build, Template
+from .logits import LogitsSequential, read_logits
+from .plain_calls import (
+    GradientMode,
+    Tensors,
+    backpropagate,
+    call_with_gradients,
+    list_tensors,
+    set_gradient_mode,
+)
+from .template import Build, Template
 
 _GROUP: Final = 4
 """The number of channels that are normalised together, if they are divisible by it."""
 
-_OTHER_SEED: Final = 1
-"""Of the second construction, which shows whether the frozen parameters repeat."""
-
 _KEPT_SEEDS_MAX: Final = 2
-"""The most seeds whose first weights are kept: that of the run, and `_OTHER_SEED`.
+"""The most seeds whose first weights are kept; trials would otherwise construct the model again."""
 
-The trial of a user's check asks for the latter, and would otherwise construct the model again.
-"""
+_ASKS_FOR_INTEGERS: Final = re.compile(r"\b(long|longtensor|int64|integers?)\b", re.IGNORECASE)
+"""Matches the errors of embeddings, indices and one-hot codes that were given floats."""
 
 Guard = Callable[[Callable[[], Any], str], Any]
 """Makes a call into a module's code, and reports its failure with the given context."""
@@ -65,8 +71,26 @@ class Net:
     """Gives new modules without building them."""
     guard: Guard = field(compare=False, repr=False)
     """Wraps every call into the module."""
+    rows: torch.Tensor = field(compare=False, repr=False)
+    """Two samples for trials, in the shape and type that it takes: float32, or int64 for ids."""
+    follows_pytorch: bool = False
+    """Whether loading runs the hooks of `load_state_dict`, and gradients come from `backward`."""
     takes_one_row: bool = True
     """False if it mishandles a batch of one row, as with a final `squeeze()`."""
+
+    # The findings of `plain_trial`
+    swaps_weights: bool = True
+    """Whether one module scores all models; otherwise each is loaded into a module of its own."""
+    gradient_mode: GradientMode = "eval"
+    """How such a loaded module gives gradients without dropout."""
+    detached: str = ""
+    """The name of a weight whose gradient exists only together with dropout; empty if none."""
+    kept_in_scoring: tuple[str, ...] = ()
+    """The paths of the frozen parts whose outputs `scores` may keep."""
+    kept_in_training: tuple[str, ...] = ()
+    """The paths of the frozen parts whose outputs the built-in loop may keep."""
+    ignores_seed: bool | None = None
+    """Whether its first outputs are about the same for any seed; None if that was not tried."""
 
     def __reduce__(self) -> tuple[Callable[[dict[str, Any]], "Net"], tuple[dict[str, Any]]]:
         """A worker process has a module of its own, which needs the evaluation mode too."""
@@ -74,26 +98,41 @@ class Net:
 
     @property
     def module(self) -> nn.Module:
-        """The module that `scores` calls; it is never trained."""
+        """The module into which `scores` swaps weights; it is never trained."""
         return self.template.for_scoring
 
-    def scores(self, weights: Mapping[str, torch.Tensor], features: torch.Tensor) -> torch.Tensor:
+    def scores(self, weights: Tensors, features: torch.Tensor) -> torch.Tensor:
         """Return the outputs of a model for features float32[n, d], in evaluation mode.
 
         Raises:
             Error: The module fails or returns another shape, as `guard` reports it.
         """
         state = as_state(weights, self.statistics)
-        with self.template.outputs.reused_in(self.module, by_row=False):
+        if not self.swaps_weights:
+            return self._score_loaded(weights, state, features)
+        with self.template.outputs.reused_in(self.module, self.kept_in_scoring, by_row=False):
             return self.run(lambda rows: functional_call(self.module, state, (rows,)), features)
 
-    def differentiable_scores(
-        self, weights: Mapping[str, torch.Tensor], features: torch.Tensor
-    ) -> torch.Tensor:
+    def differentiable_scores(self, weights: Tensors, features: torch.Tensor) -> torch.Tensor:
         """As `scores`, but with a gradient for the running statistics too."""
         state = as_state(weights, self.statistics, detach=False)
+        if not self.swaps_weights:
+            return self._score_loaded(weights, state, features)
         with DifferentiableStatistics():
             return self.run(lambda rows: functional_call(self.module, state, (rows,)), features)
+
+    def _score_loaded(
+        self, weights: Tensors, state: Tensors, features: torch.Tensor
+    ) -> torch.Tensor:
+        """Score by the plain path; `state` has the weights as the module holds them."""
+        is_recording = torch.is_grad_enabled()
+        wanted = {name: each for name, each in state.items() if is_recording and each.requires_grad}
+        mode = self.gradient_mode if wanted else None
+        module = self.template.last_loaded.get(weights, mode, self.load_in_mode)
+        if wanted:
+            return call_with_gradients(partial(self.run, module, features), module, wanted)
+        with torch.set_grad_enabled(is_recording and features.requires_grad):
+            return self.run(module, features)
 
     def run(self, call: Callable[[torch.Tensor], object], features: torch.Tensor) -> torch.Tensor:
         """Call a module of this net on some rows, and check its outputs.
@@ -103,10 +142,11 @@ class Net:
         """
         if len(features) == 1 and not self.takes_one_row:
             return self.run(call, torch.cat((features, features)))[:1]
-        samples = features.reshape(-1, *self.input_shape).clone()  # it may work in place
+        # A copy, because the module may work in place.
+        samples = features.reshape(-1, *self.input_shape).to(self.rows.dtype).clone()
 
         def forward() -> torch.Tensor:
-            output = call(samples)
+            output = read_logits(call(samples))
             expected_shape = [len(samples), *self.output_shape]
             there = (
                 list(output.shape) if isinstance(output, torch.Tensor) else type(output).__name__
@@ -115,20 +155,20 @@ class Net:
                 raise ValueError(f"expected output {expected_shape}, found {there}")
             return output
 
-        scores: torch.Tensor = self.guard(forward, f"for input float32{list(samples.shape)}")
+        scores: torch.Tensor = self.guard(forward, _describe_input(samples))
         return scores
 
-    def gradients(
-        self, loss: torch.Tensor, weights: Mapping[str, torch.Tensor]
-    ) -> Sequence[torch.Tensor]:
+    def gradients(self, loss: torch.Tensor, weights: Tensors) -> Sequence[torch.Tensor]:
         """Return the gradient of a loss for each weight; that of an unused one is zero."""
-        backward = partial(torch.autograd.grad, loss, [*weights.values()], materialize_grads=True)
+        by_grad = partial(torch.autograd.grad, materialize_grads=True)
+        differentiate = backpropagate if self.follows_pytorch else by_grad
+        backward = partial(differentiate, loss, [*weights.values()])
         gradients: Sequence[torch.Tensor] = self.guard(backward, "in the backward pass")
         return gradients
 
     def start(self, seed: int) -> dict[str, torch.Tensor]:
         """Return the weights that training starts from."""
-        if seed == FROZEN_SEED:
+        if seed == self.template.seed:
             return self.read(self.template.original)
         kept = self.template.first_weights
         weights = kept.get(seed) or self.read(self.build(seed))
@@ -148,17 +188,26 @@ class Net:
                 raise SpecError(f"{self.name}: expected '{name}' to stay float32{list(shape)}")
         return {name: held[name].detach().clone() for name, _ in self.shapes}
 
-    def load(self, weights: Mapping[str, torch.Tensor]) -> nn.Module:
-        """Return a new module that holds these weights, in training mode."""
-        module = self.template.new_module()
-        held = dict(chain(module.named_parameters(), module.named_buffers()))
+    def load(self, weights: Tensors, into: nn.Module | None = None) -> nn.Module:
+        """Return a module that holds these weights, in training mode; by default a new one."""
+        module = self.template.new_module() if into is None else into
+        held = list_tensors(module)
         with torch.no_grad():
             for name, value in as_state(weights, self.statistics).items():
                 held[name].copy_(value)
+        if self.follows_pytorch:
+            self.guard(partial(_run_load_hooks, module), "in load_state_dict()")
         self.guard(module.train, "in train()")
         for layer in module.modules():
             if tracks_statistics(layer) and is_frozen(layer):
                 layer.eval()
+        return module
+
+    def load_in_mode(self, weights: Tensors, mode: GradientMode | None) -> nn.Module:
+        """Return a new module with these weights, for gradients; without a mode, for outputs."""
+        module = self.load(weights)
+        prepare = module.eval if mode is None else partial(set_gradient_mode, module, mode)
+        self.guard(prepare, "in eval()")
         return module
 
     def check_shared(self, trained: nn.Module) -> None:
@@ -170,7 +219,7 @@ class Net:
         original = self.template.original
         parameters = dict(original.named_parameters())
         before = _fixed(original)
-        held = chain(trained.named_parameters(), trained.named_buffers())
+        held = list_tensors(trained).items()
         changed = _find_difference(before, {name: each for name, each in held if name in before})
         if changed in parameters:
             raise SpecError(
@@ -186,12 +235,14 @@ class Net:
                 "in the constructor, or keep it outside the model"
             )
 
-    def with_weights(self, weights: Mapping[str, torch.Tensor]) -> nn.Module:
+    def with_weights(self, weights: Tensors) -> nn.Module:
         """Return a module that holds these weights and takes features float32[n, d]."""
         module = self.load(weights)
         rows = (nn.Flatten(0), nn.Unflatten(0, (-1, *self.output_shape)))
         restore = () if self.takes_one_row else rows
-        return nn.Sequential(nn.Unflatten(1, self.input_shape), module, *restore)
+        whole = LogitsSequential(nn.Unflatten(1, self.input_shape), module, *restore)
+        whole.takes_integers = not self.rows.is_floating_point()
+        return whole
 
 
 def build_net(
@@ -202,18 +253,55 @@ def build_net(
     guard: Guard | None = None,
     *,
     reuse: bool = True,
+    seed: int = 0,
+    rows: torch.Tensor | None = None,
 ) -> Net:
     """Build a module, and try it forward and backward.
 
     Args:
         reuse: Whether trainings may get copies of it, and kept outputs of its frozen parts.
+        seed: That of the construction which gives the frozen tensors.
+        rows: Real features, float32[n, d], for a net that `follows_pytorch`. Built-in nets and
+            those of earlier releases are tried on zeros.
 
     Raises:
         SpecError: It is not a module, or does not fit the data.
     """
     guard = guard or partial(_guard, name)
-    build = partial(_build, name, make, input_shape, guard)
-    template = Template(build, reuse=reuse)
+    samples = torch.zeros(2, *input_shape) if rows is None else rows[[0, -1]].view(2, *input_shape)
+    build_for = partial(
+        _build_net,
+        name,
+        make,
+        output_shape,
+        guard,
+        reuse=reuse,
+        seed=seed,
+        follows_pytorch=rows is not None,
+    )
+    try:
+        return build_for(samples)
+    except Error as error:
+        are_whole = rows is not None and rows.equal(rows.round())
+        if not (are_whole and _ASKS_FOR_INTEGERS.search(str(error.__cause__))):
+            raise
+    return build_for(samples.long())
+
+
+def _build_net(
+    name: str,
+    make: Callable[[], object],
+    output_shape: tuple[int, ...],
+    guard: Guard,
+    samples: torch.Tensor,
+    *,
+    reuse: bool,
+    seed: int,
+    follows_pytorch: bool,
+) -> Net:
+    build = partial(_build, name, make, samples, guard)
+    # A constructor that ends with eval() may have merged adapters, which other weights cannot undo.
+    template = Template(partial(build, for_training=follows_pytorch), seed, reuse=reuse)
     module = template.for_scoring
     guard(module.eval, "in eval()")
     for prefix, layer in tracking_layers(module):
@@ -230,13 +318,17 @@ def build_net(
     weights = parameters | statistics
     net = Net(
         name=name,
-        input_shape=input_shape,
+        input_shape=tuple(samples.shape[1:]),
         output_shape=output_shape,
         shapes=tuple(sorted((own, tuple(value.shape)) for own, value in weights.items())),
         statistics=frozenset(statistics),
         build=build,
         template=template,
         guard=guard,
+        rows=samples,
+        follows_pytorch=follows_pytorch,
+        kept_in_scoring=template.frozen_parts,
+        kept_in_training=template.frozen_parts,
     )
     _check_frozen_repeat(net)
     with torch.random.fork_rng(devices=[]):
@@ -259,7 +351,13 @@ def convolutions(
 
 
 def _build(
-    name: str, make: Callable[[], object], input_shape: tuple[int, ...], guard: Guard, seed: int
+    name: str,
+    make: Callable[[], object],
+    samples: torch.Tensor,
+    guard: Guard,
+    seed: int,
+    *,
+    for_training: bool = False,
 ) -> nn.Module:
     """Build a module; lazy layers get their sizes from a first call."""
     with torch.random.fork_rng(devices=[]):
@@ -269,9 +367,19 @@ def _build(
             raise SpecError(f"{name}: expected a torch.nn.Module, found {type(module).__name__}")
         parameters = guard(lambda: [*module.parameters()], "during construction")
         if any(map(nn.parameter.is_lazy, parameters)):
-            samples = torch.zeros(2, *input_shape)
-            guard(lambda: module.eval()(samples), f"for input float32{list(samples.shape)}")
+            guard(lambda: module.eval()(samples.clone()), _describe_input(samples))
+        if for_training:
+            guard(module.train, "in train()")
     return module
+
+
+def _describe_input(samples: torch.Tensor) -> str:
+    return f"for input {str(samples.dtype).removeprefix('torch.')}{list(samples.shape)}"
+
+
+def _run_load_hooks(module: nn.Module) -> None:
+    """Let a module renew what it derives from its weights. Its state may give them other names."""
+    module.load_state_dict(module.state_dict(), strict=False)
 
 
 def _restore_net(values: dict[str, Any]) -> Net:
@@ -286,23 +394,22 @@ def _check_frozen_repeat(net: Net) -> None:
     if not fixed:
         return
     # Pretrained layers are the same for any seed, so one construction serves two purposes.
-    other = net.build(_OTHER_SEED)
-    net.template.first_weights[_OTHER_SEED] = net.read(other)
+    other = net.build(net.template.other_seed)
+    net.template.first_weights[net.template.other_seed] = net.read(other)
     if not _find_difference(fixed, _fixed(other)):
         return
-    if name := _find_difference(fixed, _fixed(net.build(FROZEN_SEED))):
+    if name := _find_difference(fixed, _fixed(net.template.construct())):
         raise SpecError(f"{net.name}: the frozen '{name}' differs each time; draw it with torch")
 
 
 def _try_training(net: Net, module: nn.Module) -> Net:
     """Train on two rows, and find out whether one row works too."""
     before = {name: each.clone() for name, each in _fixed(module).items()}
-    samples = torch.zeros(2, *net.input_shape)
-    net.gradients(net.run(module, samples).sum(), trainable_parameters(module))
+    net.gradients(net.run(module, net.rows).sum(), trainable_parameters(module))
     if changed := _find_difference(before, _fixed(module)):
         raise _changing_buffer(net.name, changed)
     try:
-        net.run(module, samples[:1])
+        net.run(module, net.rows[:1])
     except Error:
         return replace(net, takes_one_row=False)
     return net
@@ -326,7 +433,7 @@ def _fixed(module: nn.Module) -> dict[str, torch.Tensor]:
     return {name: each.detach() for name, each in (*frozen, *constant)}
 
 
-def _find_difference(first: Mapping[str, torch.Tensor], second: Mapping[str, torch.Tensor]) -> str:
+def _find_difference(first: Tensors, second: Tensors) -> str:
     """The name of a tensor that differs; empty if none does."""
     same = {name for name in first.keys() & second.keys() if first[name].equal(second[name])}
     return min({*first, *second} - same, default="")

@@ -21,8 +21,6 @@ from tclearn.errors import Error
 from .model import ModelSpec, shapes
 from .net import Net
 
-_ROWS: Final = 2
-"""Rows of the trial batch: batch normalisation needs two."""
 _LAYERS: Final = (nn.Linear, nn.Conv2d, nn.Conv3d)
 _TRANSPOSED: Final = (nn.ConvTranspose2d, nn.ConvTranspose3d)
 
@@ -73,13 +71,13 @@ def count_any(net: Net) -> Operations:
     try:
         with torch.random.fork_rng(devices=[]), _without_fused_kernels(), counter:
             _keep_compiler_out(counter)
-            outputs = net.run(module, torch.zeros(_ROWS, *net.input_shape))
+            outputs = net.run(module, net.rows)
             forward = counter.get_total_flops()
             net.guard(outputs.sum().backward, "in the backward pass")
     except Error:  # it trains, but not under the counter: take each weight to be used once
         forward = 2 * sum(math.prod(shape) for _, shape in net.shapes)
         return Operations(forward, 3 * forward)
-    return Operations(forward // _ROWS, counter.get_total_flops() // _ROWS)
+    return Operations(forward // len(net.rows), counter.get_total_flops() // len(net.rows))
 
 
 def _keep_compiler_out(counter: object) -> None:

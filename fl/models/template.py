@@ -11,9 +11,7 @@ from torch import nn
 
 from .frozen_outputs import FrozenOutputs, find_frozen_parts
 from .module_copies import is_copyable
-
-FROZEN_SEED: Final = 0
-"""Seeds the frozen parameters that a module draws at random."""
+from .plain_calls import LastLoaded
 
 Build = Callable[[int], nn.Module]
 """Constructs a new module from a seed."""
@@ -22,27 +20,51 @@ Build = Callable[[int], nn.Module]
 class Template:
     """What a process keeps of one model of one run."""
 
-    def __init__(self, build: Build, key: UUID | None = None, *, reuse: bool) -> None:
+    def __init__(self, build: Build, seed: int, key: UUID | None = None, *, reuse: bool) -> None:
         """Construct the module; without `reuse`, nothing is copied and no output is kept."""
         self._build = build
+        self.seed = seed
+        """The seed of the original, and so of the frozen tensors that it draws at random."""
+        self.other_seed = 0 if seed else 1
+        """The seed of the constructions that show what depends on the seed."""
         # A key of its own for each run: the same code may load another checkpoint in the next.
         self._key = key or uuid4()
-        self.original = build(FROZEN_SEED)
+        self.original = self.construct()
         """The module as it was constructed; it is never called or changed."""
         self._is_copyable = reuse and is_copyable(self.original)
         self.for_scoring = self.new_module()
         """The module that is called with the weights of any model; it is never trained."""
-        self.outputs = FrozenOutputs(find_frozen_parts(self.original) if self._is_copyable else ())
+        self.outputs = FrozenOutputs()
+        self.last_loaded = LastLoaded()
         self.first_weights: dict[int, dict[str, torch.Tensor]] = {}
         """The weights that the constructor gave, by seed."""
 
+    @property
+    def frozen_parts(self) -> tuple[str, ...]:
+        """The paths of the parts whose outputs may be worth keeping."""
+        return tuple(find_frozen_parts(self.original)) if self._is_copyable else ()
+
+    def construct(self) -> nn.Module:
+        """Return a module like the original, from its constructor."""
+        return self._build(self.seed)
+
     def new_module(self) -> nn.Module:
         """Return a module like the original, which shares nothing with it."""
-        return copy.deepcopy(self.original) if self._is_copyable else self._build(FROZEN_SEED)
+        return copy.deepcopy(self.original) if self._is_copyable else self.construct()
 
-    def __reduce__(self) -> tuple[Callable[..., "Template"], tuple[Build, UUID, bool]]:
+    def stop_copying(self) -> None:
+        """Construct every further module, because a copy has behaved differently."""
+        self._is_copyable = False
+        self.forget_calls()
+
+    def forget_calls(self) -> None:
+        """Free what was kept for calls that will not recur, such as those of a trial."""
+        self.outputs.clear()
+        self.last_loaded = LastLoaded()
+
+    def __reduce__(self) -> tuple[Callable[..., "Template"], tuple[Build, int, UUID, bool]]:
         """A worker process constructs the module itself: that of a user may hold anything."""
-        return _receive, (self._build, self._key, self._is_copyable)
+        return _receive, (self._build, self.seed, self._key, self._is_copyable)
 
 
 class _Received(threading.local):
@@ -55,8 +77,8 @@ class _Received(threading.local):
 _RECEIVED: Final = _Received()
 
 
-def _receive(build: Build, key: UUID, reuse: bool) -> Template:
+def _receive(build: Build, seed: int, key: UUID, reuse: bool) -> Template:
     if _RECEIVED.key != key:
-        _RECEIVED.template = Template(build, key, reuse=reuse)
+        _RECEIVED.template = Template(build, seed, key, reuse=reuse)
         _RECEIVED.key = key
     return _RECEIVED.template

@@ -8,7 +8,7 @@ itself. `fl.privacy.accountant` computes the privacy loss.
 """
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import chain
 from typing import Final, Literal
@@ -19,7 +19,7 @@ from torch.nn.functional import cross_entropy
 
 from ..data import Samples
 from ..data.dataset import Labels
-from ..models.model import ModelSpec, as_tensors, scores, unflatten
+from ..models.model import ModelSpec, as_tensors, differentiate, scores, unflatten
 from ..training.by_autograd import make_adam
 from ..training.spec import TrainingSpec
 from ..update import l2_norm
@@ -203,11 +203,7 @@ def _sum_by_autograd(
             loss = cross_entropy(outputs, labels[rows], reduction="sum")
         else:
             loss = spec.task.loss(outputs, labels[rows]) * len(rows)
-        if spec.net is None:
-            gradients: Sequence[torch.Tensor] = torch.autograd.grad(loss, [*weights.values()])
-        else:
-            gradients = spec.net.gradients(loss, weights)
-        gradient = torch.cat([each.flatten() for each in gradients])
+        gradient = torch.cat([each.flatten() for each in differentiate(spec, loss, weights)])
         total += gradient * (clip / gradient.norm().clamp(min=clip))
     return total
 

@@ -10,6 +10,7 @@ from torch.nn.functional import cross_entropy
 from torch.utils.data import Dataset
 
 from ..data import Samples
+from ..models.logits import read_logits
 from ..models.model import ModelSpec
 from ..models.net import Net
 from .kernel import row_orders
@@ -48,7 +49,7 @@ class LocalRound:
         self._spec = spec
         self._net = net
         self._samples = samples
-        self._rows = _Rows(samples, net.input_shape)
+        self._rows = _Rows(samples, net.input_shape, net.rows.dtype)
         self._training = training
         self._key = key
         self._class_weights = _weigh_classes(training, samples, spec.class_count)
@@ -66,6 +67,7 @@ class LocalRound:
 
     def loss(self, outputs: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
         """Return the task's mean loss of a batch, with the class weights if there are any."""
+        outputs = read_logits(outputs)
         if self._class_weights is None:
             return self._spec.task.loss(outputs, targets)
         # torch's own mean divides by the batch's weights, which cancels them in small batches.
@@ -108,6 +110,7 @@ class _Rows(Dataset[Batch]):
 
     samples: Samples
     input_shape: tuple[int, ...]
+    input_type: torch.dtype
 
     def __len__(self) -> int:
         return len(self.samples)
@@ -119,4 +122,4 @@ class _Rows(Dataset[Batch]):
     def take(self, rows: torch.Tensor) -> Batch:
         numbers = rows.numpy()
         inputs = torch.tensor(self.samples.features[numbers]).reshape(-1, *self.input_shape)
-        return inputs, torch.tensor(self.samples.truth[numbers])
+        return inputs.to(self.input_type), torch.tensor(self.samples.truth[numbers])

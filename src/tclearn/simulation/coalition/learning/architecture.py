@@ -6,14 +6,19 @@ from inspect import signature
 from math import prod
 from typing import Any, Final
 
+import numpy as np
+import torch
+
 from tclearn.config.errors import MisfitError
 from tclearn.config.models import CnnModel, LogisticModel, MlpModel, ModuleModel, UnetModel
 from tclearn.config.plugins import LEARNING_SECONDS_MAX, Plugin, load_plugin
+from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import Cohort
 from tclearn.fl.errors import SpecError
 from tclearn.fl.models.model import ModelSpec, describe_net
 from tclearn.fl.models.net import Net, build_net, convolutions
+from tclearn.fl.models.plain_trial import ROW_COUNT, choose_paths
 from tclearn.fl.models.unet import UNet
 
 _ALIASES: Final = {
@@ -62,22 +67,26 @@ def build_architecture(scenario: Scenario, cohort: Cohort) -> ModelSpec:
                 name = f"unet of {', '.join(map(str, channels))} channels"
                 make = partial(UNet, shape, channels, classes, norm)
                 return describe_net(build_net(name, make, shape, outputs), task)
-            case ModuleModel(name=name):
-                plugin = load_plugin(f"{section.file}:{name}", repeatable=False)
-                reuse = scenario.data.behaviour.reuses_own_modules
-                net = _own_net(plugin, section.arguments, shape, outputs, reuse=reuse)
-                return describe_net(net, task)
+            case ModuleModel():
+                return describe_net(_own_net(scenario, section, cohort, shape), task)
     except SpecError as error:  # the schema does not know the columns of the data
         raise MisfitError(("model",), str(error)) from None
 
 
+def first_model_seed(seed: int) -> int:
+    """The seed of the first model of a run with this master seed."""
+    return stream_seed(seed, "first-model")
+
+
+def take_trial_rows(cohort: Cohort) -> torch.Tensor:
+    """The features on which a user's module is tried, from all over G: it may be sorted."""
+    count = len(cohort.global_set)
+    numbers = np.linspace(0, count - 1, min(count, ROW_COUNT), dtype=np.int64)
+    return torch.tensor(cohort.global_set.features[numbers])
+
+
 def _own_net(
-    model: Plugin,
-    arguments: Mapping[str, Any],
-    shape: tuple[int, ...],
-    outputs: tuple[int, ...],
-    *,
-    reuse: bool,
+    scenario: Scenario, section: ModuleModel, cohort: Cohort, shape: tuple[int, ...]
 ) -> Net:
     """Build a user's module.
 
@@ -85,11 +94,20 @@ def _own_net(
         OwnCodeError: It is not callable, or fails; with the file and the line.
         SpecError: It cannot be trained.
     """
+    model = load_plugin(f"{section.file}:{section.name}", repeatable=False)
     if not callable(model.made):
         model.refuse("a class", f"{model.made!r:.60}")
-    make = partial(_construct, model, {**_sizes(model.made, shape, outputs[0]), **arguments})
+    outputs = cohort.output_shape
+    arguments = {**_sizes(model.made, shape, outputs[0]), **section.arguments}
+    make = partial(_construct, model, arguments)
     guard = partial(model.calling, seconds=LEARNING_SECONDS_MAX)
-    return build_net(f"{model.place}: {model.name}", make, shape, outputs, guard, reuse=reuse)
+    build = partial(build_net, f"{model.place}: {model.name}", make, shape, outputs, guard)
+    semantics = scenario.data.behaviour
+    if not semantics.follows_pytorch:
+        return build(reuse=semantics.reuses_own_modules)
+    rows = take_trial_rows(cohort)
+    # One construction gives the first weights and the frozen ones, which may belong together.
+    return choose_paths(build(seed=first_model_seed(scenario.seed), rows=rows), rows)
 
 
 def _construct(model: Plugin, arguments: Mapping[str, Any]) -> object:

@@ -65,9 +65,12 @@ def _lowers_score_on_purpose(plan: TrainingPlan) -> bool:
 
 
 def _is_pretrained(spec: ModelSpec, file: bytes) -> bool:
-    """Whether a module that was built from another seed has the weights in this file too."""
+    """Whether a module that was built from another seed is the model in this file too."""
     if spec.net is None:
         return False
+    if spec.net.ignores_seed is not None:
+        return spec.net.ignores_seed
+    # Earlier releases compare the weights, although those of an adapter are random.
     first = from_bytes(spec, file)
     other = spec.net.read(spec.net.module)
     return all(torch.equal(first[name], other[name]) for name in first)

@@ -26,21 +26,18 @@ from tclearn.fl.models.model import (
     flatten,
     initial_weights,
     parameter_count,
-    scores,
     to_bytes,
 )
+from tclearn.fl.models.plain_trial import change_weights, find_fault
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.loop_memory import NO_HOSPITAL, LoopMemory, LoopState
 
+from .architecture import take_trial_rows
 from .plan import TrainingPlan
 from .plugins import load_check, load_rule
 
-_ROWS: Final = 8
-"""The rows of G that a model scores."""
 _BATCHES: Final = 2
 """The batches on which a loop is tried first."""
-_ROUNDING: Final = 1e-3
-"""The share of the largest output by which kernels for other batch sizes may differ."""
 _REMEMBERS: Final = (
     "gives two results for one input, so hospitals would disagree; does it keep a value between "
     "calls, such as a global variable?"
@@ -66,8 +63,8 @@ def try_own_code(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> str 
     warning = None
     with torch.random.fork_rng(devices=[]):
         section = scenario.model
-        if isinstance(section, ModuleModel):
-            fault = _find_model_fault(model, cohort.global_set)
+        if isinstance(section, ModuleModel) and model.net is not None:
+            fault = find_fault(model.net, take_trial_rows(cohort))
             if fault is not None:
                 plugin = load_plugin(f"{section.file}:{section.name}", repeatable=False)
                 plugin.fail(f"{plugin.name} {fault}")
@@ -100,26 +97,6 @@ def loop_remembers(scenario: Scenario, plan: TrainingPlan, cohort: Cohort) -> bo
         with importable_by_children(copy):
             return _try_loop(copy, scenario, with_copy, cohort.shares[0].train) is not None
     return False
-
-
-def _find_model_fault(model: ModelSpec, samples: Samples) -> str | None:
-    weights = _draw_weights(model, 0)
-    features = torch.tensor(samples.features[:_ROWS])
-    with torch.no_grad():
-        together = scores(model, weights, features)
-        if not _are_equal(together, scores(model, weights, features)):
-            return (
-                "gives two results for one input; is dropout left on, as by functional.dropout "
-                "without training=self.training, or does forward draw random numbers?"
-            )
-        alone = torch.cat([scores(model, weights, row) for row in torch.split(features, 1)])
-    tolerance = _ROUNDING * float(together.nan_to_num().abs().max())
-    if not alone.allclose(together, rtol=0, atol=tolerance, equal_nan=True):
-        return (
-            "gives a patient another result alone than in a batch; does it normalise or attend "
-            "across rows, as batch normalisation with track_running_stats=False does?"
-        )
-    return None
 
 
 def _try_loop(loop: Plugin, scenario: Scenario, plan: TrainingPlan, rows: Samples) -> str | None:
@@ -176,8 +153,8 @@ def _try_check(name: str, model: ModelSpec, patients: Samples) -> None:
         check = partial(load_check(name), model)
         return lambda pair: torch.tensor(check(pair[0], to_bytes(pair[1]), patients))
 
-    one = _draw_weights(model, 0)
-    other = _draw_weights(model, 1)
+    one = change_weights(initial_weights(model, 0), 0)
+    other = change_weights(initial_weights(model, 1), 1)
     if _remembers(load, (one, other), (other, one)):
         plugin = load_plugin(name, "check")
         plugin.fail(f"{plugin.name} {_REMEMBERS}")
@@ -195,15 +172,6 @@ def _remembers(
         results = [function(each) for each in (first, second, first)]
         return not (_are_equal(results[0], results[2]) and _are_equal(results[1], load()(second)))
     return False
-
-
-def _draw_weights(model: ModelSpec, seed: int) -> Weights:
-    """First weights, with noise in those that are all zero: they would hide the layers before."""
-    rng = torch.Generator().manual_seed(seed)
-    return {
-        name: each if each.any() else torch.rand(each.shape, generator=rng) / 10
-        for name, each in initial_weights(model, seed).items()
-    }
 
 
 def _are_equal(one: torch.Tensor, other: torch.Tensor) -> bool:

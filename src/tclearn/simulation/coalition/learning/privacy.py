@@ -66,9 +66,13 @@ def calibrate_privacy(
     sampling = 1.0
     steps = 1
     if level != "hospital":
-        if model.net is not None and model.net.statistics:
+        if model.has_statistics:
             why = "batch normalisation mixes the rows of a batch, so no epsilon would hold"
             raise MisfitError(("privacy",), f"{why}; use GroupNorm, or the level 'hospital'")
+        if model.net is not None and model.net.detached:
+            why = f"DP-SGD trains without dropout, and '{model.net.detached}' then has no gradient"
+            advice = "do not merge or detach it outside training, or use the level 'hospital'"
+            raise MisfitError(("privacy",), f"{why}; {advice}")
         sampling = section.sampling_ppm / 1_000_000
         steps = scenario.training.steps or step_count(scenario.training.epochs, sampling)
     delta = section.delta or _default_delta(scenario, cohort)

@@ -1,0 +1,61 @@
+"""A model as the `state_dict` of its module, which a user can load without this program."""
+
+from typing import Final
+
+import torch
+
+from tclearn.errors import Error
+
+from .net import Net
+from .plain_calls import Tensors
+from .plain_trial import are_close, evaluate_module
+
+STATE_BYTES_MAX: Final = 2**30 - 2**21
+"""With its header, a larger file could not be checked against its card."""
+
+
+def read_state(net: Net, weights: Tensors) -> tuple[Tensors, str | None]:
+    """Return the whole state of a model, and a caveat if a new module needs more than that.
+
+    Raises:
+        Error: The module fails, as its guard reports it.
+    """
+    fresh = net.build(net.template.other_seed)
+    module = net.load(weights)
+    # A constructor that ends with eval() may expect its adapters to be merged.
+    for layer, as_constructed in zip(module.modules(), fresh.modules(), strict=False):
+        if layer.training != as_constructed.training:
+            net.guard(layer.eval if layer.training else layer.train, "in train()")
+    whole = net.guard(module.state_dict, "in state_dict()")
+    state = {name: each for name, each in whole.items() if _is_storable(each)}
+    if sum(each.nbytes for each in state.values()) > STATE_BYTES_MAX:
+        known = net.guard(fresh.state_dict, "in state_dict()")
+        state = {name: each for name, each in state.items() if not each.equal(known[name])}
+    state = {name: each.detach().clone() for name, each in state.items()}  # some may be tied
+    try:
+        net.guard(lambda: fresh.load_state_dict(state, strict=False), "in load_state_dict()")
+        outputs = evaluate_module(net, fresh, net.rows)
+    except Error as error:
+        return state, f"a new module cannot load this file: {error}"
+    if not are_close(outputs, net.scores(weights, net.rows)):
+        return state, _explain_difference(net, weights)
+    if left_out := whole.keys() - state.keys():
+        what = f"'{min(left_out)}' and others" if len(left_out) > 1 else f"'{min(left_out)}'"
+        return state, f"the constructor gives {what}; load this file with strict=False"
+    return state, None
+
+
+def _is_storable(value: object) -> bool:
+    if not isinstance(value, torch.Tensor):
+        return False
+    return value.layout == torch.strided and not (value.is_quantized or value.is_complex())
+
+
+def _explain_difference(net: Net, weights: Tensors) -> str:
+    with_own_seed = evaluate_module(net, net.load(weights), net.rows)
+    if not are_close(with_own_seed, net.scores(weights, net.rows)):
+        return "after eval(), this model gives other outputs than the votes saw; repeat the run"
+    return (
+        "the module has values outside its state_dict, so a new one gives other outputs; "
+        f"if they are random, call torch.manual_seed({net.template.seed}) before you construct it"
+    )
