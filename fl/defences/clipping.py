@@ -34,7 +34,7 @@ def clip_updates(spec: ModelSpec, updates: torch.Tensor, faulty_count: int) -> t
     Running statistics have a radius of their own. They can change ten times as much as the weights,
     and an attacker could otherwise spend that length on the weights.
     """
-    if spec.net is None or not spec.net.statistics:
+    if not spec.has_statistics:
         return _clip_part(updates, faulty_count)
     statistics = statistics_mask(spec)
     clipped = torch.empty_like(updates)

@@ -34,7 +34,7 @@ def to_direction(spec: ModelSpec, delta: torch.Tensor, length: float) -> torch.T
 
 def without_statistics(spec: ModelSpec, delta: torch.Tensor) -> torch.Tensor:
     """Return a delta, float32[n_params], with zeros for the running statistics."""
-    return delta.masked_fill(statistics_mask(spec), 0.0) if _has_statistics(spec) else delta
+    return delta.masked_fill(statistics_mask(spec), 0.0) if spec.has_statistics else delta
 
 
 def train_guide(
@@ -52,14 +52,10 @@ def renew_statistics(
     spec: ModelSpec, model: torch.Tensor, samples: Samples, training: TrainingSpec
 ) -> torch.Tensor:
     """Give a model, float32[n_params], the running statistics of its weights on some rows."""
-    if not _has_statistics(spec):
+    if not spec.has_statistics:
         return model
     one_pass = replace(training, loop=_measure_statistics, epochs=1, steps=None)
     return train_module(spec, model, samples, one_pass, key=0)
-
-
-def _has_statistics(spec: ModelSpec) -> bool:
-    return spec.net is not None and bool(spec.net.statistics)
 
 
 @torch.no_grad()

@@ -13,7 +13,7 @@ from ..update import l2_norm
 
 def measure_step(spec: ModelSpec, delta: torch.Tensor) -> tuple[float, float]:
     """The Euclidean norms of the weights and of the running statistics in float32[n_params]."""
-    if spec.net is None or not spec.net.statistics:
+    if not spec.has_statistics:
         return l2_norm(delta), 0.0
     is_statistic = statistics_mask(spec)
     return l2_norm(delta * ~is_statistic), l2_norm(delta * is_statistic)

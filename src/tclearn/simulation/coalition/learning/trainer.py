@@ -96,7 +96,6 @@ class Trainer:
                 integers = norm.projected(integers, rules.direction)
             sent = norm.update_of(integers)
         spec = data.plan.model
-        has_statistics = spec.net is not None and bool(spec.net.statistics)
         origin = Origin(
             norm=l2_norm(delta),
             sent_norm=l2_norm(sent),
@@ -104,7 +103,7 @@ class Trainer:
             poisoned=bool(attacks),
             forged=forges,
             integers=integers,
-            statistics_norm=l2_norm(delta[statistics_mask(spec)]) if has_statistics else None,
+            statistics_norm=l2_norm(delta[statistics_mask(spec)]) if spec.has_statistics else None,
             rounding_error=rounding_error,
             diverged=trained.diverged,
             lacks_consent=data.lacks_consent,
