@@ -207,8 +207,8 @@ class BatchTraining:
             _make_room(self._joint)
             observed = self._observe(instance, slot, base_file, joint_attack, deltas, limits, norm)
             if joint_attack.goal is None:
-                public = self._public_round(this_round, base_file, observed.global_set)
-                self._joint[key] = self._collude(with_public(joint_attack, public), observed, turn)
+                informed = self._inform(joint_attack, this_round, base_file, observed.global_set)
+                self._joint[key] = self._collude(informed, observed, turn)
             else:
                 pooled = replace(observed, own_set=self._pool_records(joint_attack))
                 voters = self._voters if turn is None else self._voters.after(turn.state)
@@ -216,14 +216,17 @@ class BatchTraining:
         joint_delta = self._joint[key]
         return own.then(lambda trained: replace(trained, delta=joint_delta))
 
-    def _public_round(
-        self, this_round: _Round, base_file: bytes, global_set: Samples
-    ) -> PublicRound:
-        """What a user's attack may read of a round."""
+    def _inform(
+        self, attack: Attack, this_round: _Round, base_file: bytes, global_set: Samples
+    ) -> Attack:
+        """Give a user's attack what it may read of a round."""
+        if attack.own is None:
+            return attack
         plan = self._plan
         base = flatten(from_bytes(plan.model, base_file))
         limit, _ = author_limits(plan, this_round.number)
-        return PublicRound(plan.model, base, global_set, number=this_round.number, step_limit=limit)
+        public = PublicRound(plan.model, base, global_set, this_round.number, step_limit=limit)
+        return with_public(attack, public)
 
     def _pool_records(self, attack: Attack) -> Samples:
         """The training sets of all instances that have an attack, in whichever rounds."""
@@ -371,8 +374,8 @@ class BatchTraining:
             delta = to_direction(self._plan.model, delta, guide.unit)
         for number, attack in enumerate(self._jobs[instance].attacks(this_round.number)):
             seed = stream_seed(self._plan.seed, instance, "poison-delta", this_round.slot, number)
-            public = self._public_round(this_round, base_file, global_set)
-            delta = poison_delta(with_public(attack, public), delta, seed)
+            informed = self._inform(attack, this_round, base_file, global_set)
+            delta = poison_delta(informed, delta, seed)
         diverged = not trained.delta.isfinite().all()
         return replace(trained, delta=delta, diverged=diverged, shortening=shortening)
 

@@ -108,6 +108,10 @@ class TrainingPlan:
         default_factory=dict, init=False, repr=False, compare=False
     )
     """The last floor of the first vote, by the model's file: all hospitals find the same."""
+    last_step: dict[tuple[bytes, bytes], tuple[tuple[float, float], float]] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """The lengths of the last step and their rounding, by its two models: all measure the same."""
     _measured: dict[bytes, tuple[ModelClaim, ScoredCandidate]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )

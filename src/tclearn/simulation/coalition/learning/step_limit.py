@@ -115,17 +115,27 @@ def refuse_long_step(
     """Refuse an otherwise acceptable candidate that is too far from the model in `base`."""
     if not validation.accept or plan.step_limit is None:
         return validation
-    spec = plan.model
-    before = flatten(from_bytes(spec, base))
-    after = flatten(from_bytes(spec, file))
-    lengths = measure_step(spec, subtract_base(spec, after, before))
-    rounding = _bound_rounding(plan, before)
+    lengths, rounding = _measure_between(plan, base, file)
     for length, limit_ppm in zip(lengths, plan.step_limit.in_round(round_number), strict=True):
         limit = limit_ppm / MILLION
         if math.isnan(length) or length > limit + rounding:
             detail = f"expected a step of at most {limit:g}, found {length:g}"
             return replace(validation, reason=Reason.TOO_FAR, detail=detail)
     return validation
+
+
+def _measure_between(
+    plan: TrainingPlan, base: bytes, file: bytes
+) -> tuple[tuple[float, float], float]:
+    """The lengths of the step between two models, and the most that rounding has added to them."""
+    if (base, file) not in plan.last_step:
+        spec = plan.model
+        before = flatten(from_bytes(spec, base))
+        after = flatten(from_bytes(spec, file))
+        lengths = measure_step(spec, subtract_base(spec, after, before))
+        plan.last_step.clear()
+        plan.last_step[base, file] = lengths, _bound_rounding(plan, before)
+    return plan.last_step[base, file]
 
 
 def _bound_rounding(plan: TrainingPlan, base: torch.Tensor) -> float:
