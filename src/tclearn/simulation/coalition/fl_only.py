@@ -8,8 +8,9 @@ because a decrypted sum is exactly that of the plaintexts.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from itertools import islice
 from typing import Final
 
 from tclearn.config.faults import Bias, Collude, Hide, IgnoreConsent, Poison
@@ -136,10 +137,11 @@ class _Run:
         """Whether the chain has ended, or a blocking set keeps it from ending."""
         return self.state.ended or self.recorder.vetoes.is_blocked
 
-    def play(self) -> None:
-        """Decide slot after slot, until the run is over."""
+    def play(self) -> Iterator[ChainState]:
+        """Decide slot after slot until the run is over, and yield the chain after each."""
         while not self.is_over:
             self.step()
+            yield self.state
 
     def step(self) -> None:
         """Decide one slot."""
@@ -307,10 +309,20 @@ def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[
     return ((state.round_count, model) for state, model in play_slots(scenario, coalition))
 
 
-def learn(scenario: Scenario, coalition: Coalition) -> Outcome:
-    """Run only the learning of a scenario for which `unsupported_reason` returns None."""
+def learn(
+    scenario: Scenario,
+    coalition: Coalition,
+    *,
+    slots_max: int | None = None,
+    on_slot: Callable[[ChainState], None] = lambda _: None,
+) -> Outcome:
+    """Run only the learning of a scenario for which `unsupported_reason` returns None.
+
+    `on_slot` receives the chain after each slot. `slots_max` cuts the run short.
+    """
     run = _Run(scenario, coalition)
-    run.play()
+    for state in islice(run.play(), slots_max):
+        on_slot(state)
     rounds = tuple(row for _, row in sorted(run.recorder.rounds.items()))
     last = next((row for row in reversed(rounds) if row.type is RecordType.ACCEPTED), None)
     first, plan = coalition.first_model, coalition.plan
