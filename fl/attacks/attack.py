@@ -24,6 +24,7 @@ from ..errors import SpecError
 from ..models.model import ModelSpec
 from .collusion import AttackerKnowledge, adaptive_attack, alie_attack, inner_product, min_max
 from .just_kept import just_kept_attack
+from .partial import Part, find_typical, replace_part
 from .vote_attacks import Goal
 
 AttackKind = Literal[
@@ -42,6 +43,8 @@ AttackKind = Literal[
     "a-little",
     "inner-product",
     "min-max",
+    "one-layer",
+    "few-weights",
     "within",
     "just-kept",
     "own",
@@ -93,6 +96,8 @@ class CollusionAttack:
     strength_max: float
     turned: bool = False
     """Whether they train on flipped labels, and on the true G."""
+    needs_honest: bool = True
+    """Whether it needs an honest update of the same round."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +114,8 @@ class Attack:
     """Its implementation, if it is not built in."""
     goal: Goal | None = None
     """For `within`, the attack on the vote that replaces its training on flipped labels."""
+    part: Part | None = None
+    """The part of a typical honest update that colluders replace; None for the whole."""
 
     @property
     def form(self) -> "DataPoisoning | ModelPoisoning | CollusionAttack":
@@ -180,8 +187,11 @@ def poison_delta(attack: Attack, delta: torch.Tensor, seed: int) -> torch.Tensor
 def collude(attack: Attack, scene: AttackerKnowledge) -> torch.Tensor:
     """Return what each colluder submits, float32[n_params]; what it trained where all collude."""
     match attack.form:
-        case CollusionAttack(run=run) if len(scene.honest) or attack.kind == "within":
-            return run(scene, attack.strength)
+        case CollusionAttack() as form if len(scene.honest) or not form.needs_honest:
+            poisoned = form.run(scene, attack.strength)
+            if attack.part is None:
+                return poisoned
+            return replace_part(find_typical(scene), poisoned, attack.part)
         case DataPoisoning() | ModelPoisoning() | CollusionAttack():
             return scene.own.mean(0)
 
@@ -276,6 +286,12 @@ def _insert_nan(delta: torch.Tensor, _: float, rng: torch.Generator) -> torch.Te
 
 _TARGETED: tuple[AttackKind, ...] = ("missed-class", "backdoor")
 """The attacks that need a target."""
+_PARTIAL_FLIP = CollusionAttack(
+    lambda scene, factor: -factor * find_typical(scene),
+    "factor of the reversed part",
+    1e6,
+    needs_honest=False,
+)
 
 ATTACKS: Mapping[AttackKind, DataPoisoning | ModelPoisoning | CollusionAttack] = MappingProxyType(
     {
@@ -301,11 +317,14 @@ ATTACKS: Mapping[AttackKind, DataPoisoning | ModelPoisoning | CollusionAttack] =
             1e6,
         ),
         "min-max": CollusionAttack(lambda scene, _: min_max(scene.honest), "without meaning", 1.0),
+        "one-layer": _PARTIAL_FLIP,
+        "few-weights": _PARTIAL_FLIP,
         "within": CollusionAttack(
             lambda scene, _: adaptive_attack(scene.own.mean(0), scene.passes),
             "without meaning",
             1.0,
-            True,
+            turned=True,
+            needs_honest=False,
         ),
         "just-kept": CollusionAttack(
             lambda scene, _: just_kept_attack(scene), "without meaning", 1.0

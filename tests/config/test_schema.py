@@ -245,9 +245,9 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     (
         poison(attack="sign-flop"),
         (
-            "faults.0.attack: expected one of a-little, backdoor, bit-flip, gaussian, "
-            "inner-product, just-kept, label-flip, mimic, min-max, missed-class, nan, scaling, "
-            "scanner, "
+            "faults.0.attack: expected one of a-little, backdoor, bit-flip, few-weights, gaussian, "
+            "inner-product, just-kept, label-flip, mimic, min-max, missed-class, nan, one-layer, "
+            "scaling, scanner, "
             "sign-flip, stale-model, within, wrong-preprocessing, "
             "or a Python file of your own, found 'sign-flop'; did you mean 'sign-flip'?"
         ),

@@ -229,6 +229,35 @@ class MinMax(Poison):
     the largest distance between two honest updates."""
 
 
+class OneLayer(Poison):
+    """Colluders reverse one layer of a typical honest update."""
+
+    attack: Literal["one-layer"]
+    """The attackers submit the median of the honest updates, with one layer multiplied by minus
+    `factor`. If hospitals train in turn, they change their own update."""
+
+    layer: Line | None = None
+    """The name of a module or tensor, such as `layers.00` or `layers.00.bias`; by default the last
+    tensor in the order of names."""
+
+    factor: Factor = 100.0
+    """The factor applied to that layer of the update."""
+
+
+class FewWeights(Poison):
+    """Colluders reverse a few weights of a typical honest update."""
+
+    attack: Literal["few-weights"]
+    """The attackers submit the median of the honest updates, with its largest values multiplied by
+    minus `factor`. If hospitals train in turn, they change their own update."""
+
+    count: Annotated[int, Field(ge=1, le=1_000_000)] = 1
+    """The number of values that change."""
+
+    factor: Factor = 1000.0
+    """The factor applied to these values."""
+
+
 class AdaptiveAttack(Poison):
     """Adaptive colluders who know the validation rules."""
 
@@ -281,6 +310,8 @@ Attack: TypeAlias = Annotated[
     | ALIE
     | InnerProduct
     | MinMax
+    | OneLayer
+    | FewWeights
     | AdaptiveAttack
     | JustKept
     | PluginAttack,

@@ -185,7 +185,7 @@ def bootstrap(
     )
     secret = random_secret or make_secret(scenario)
     operations = _count_operations(scenario, plan.model)
-    poisonings = plan_poisonings(scenario.faults, cohort)
+    poisonings = plan_poisonings(scenario.faults, cohort, plan.model)
     first_model = make_first_model(scenario.seed, replace(plan, global_set=first_cohort.global_set))
     if recorded is None:
         step_limit = find_step_limit(scenario, plan, first_cohort, on_trial)

@@ -75,7 +75,9 @@ def _play(scenario: Scenario, founded: "Coalition", is_screen: bool) -> Probe:
     from tclearn.simulation.coalition.fl_only import play_slots
     from tclearn.simulation.coalition.learning.poisoning import plan_poisonings
 
-    coalition = replace(founded, poisonings=plan_poisonings(scenario.faults, founded.cohort))
+    coalition = replace(
+        founded, poisonings=plan_poisonings(scenario.faults, founded.cohort, founded.plan.model)
+    )
     honest = set(scenario.hospitals) - coalition.poisonings.keys()
     blame = 0
     for state, model in play_slots(scenario, coalition):  # noqa: B007 (the last model is scored)

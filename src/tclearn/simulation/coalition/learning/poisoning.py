@@ -11,6 +11,7 @@ from tclearn.config.faults import (
     Backdoor,
     BitFlip,
     Fault,
+    FewWeights,
     Gaussian,
     InnerProduct,
     JustKept,
@@ -19,6 +20,7 @@ from tclearn.config.faults import (
     MinMax,
     MissedClass,
     NotANumber,
+    OneLayer,
     PluginAttack,
     Poison,
     Scaling,
@@ -30,7 +32,9 @@ from tclearn.config.faults import (
 from tclearn.config.recalls import RecallSection, ReportedBackdoor
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.attacks.attack import Attack, Target
+from tclearn.fl.attacks.partial import Part, list_layers
 from tclearn.fl.data import Cohort
+from tclearn.fl.models.model import ModelSpec
 from tclearn.ledger.poisoner_search import SearchStage
 
 from .plugins import load_attacks
@@ -80,17 +84,17 @@ _MILLION = 1_000_000
 
 
 def plan_poisonings(
-    faults: Sequence[Fault], cohort: Cohort
+    faults: Sequence[Fault], cohort: Cohort, model: ModelSpec
 ) -> Mapping[NodeId, tuple[Poisoning, ...]]:
     """The attacks of each poisoning hospital, with their rounds.
 
     Raises:
-        MisfitError: An attack names a class or a feature that the data do not have.
+        MisfitError: An attack names a class, a feature or a layer that does not exist.
     """
     by_hospital: dict[NodeId, tuple[Poisoning, ...]] = {}
     for index, fault in enumerate(faults):
         if isinstance(fault, Poison):
-            attacks = _attacks(fault, cohort, ("faults", index))
+            attacks = _attacks(fault, cohort, model, ("faults", index))
             poisonings = [
                 Poisoning(
                     attack=attack,
@@ -108,7 +112,7 @@ def plan_poisonings(
     return by_hospital
 
 
-def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
+def _attacks(fault: Poison, cohort: Cohort, model: ModelSpec, path: Path) -> Sequence[Attack]:
     match fault:
         case LabelFlip():
             return (Attack("label-flip", fault.fraction_ppm / _MILLION),)
@@ -145,6 +149,11 @@ def _attacks(fault: Poison, cohort: Cohort, path: Path) -> Sequence[Attack]:
             return (Attack("inner-product", fault.factor),)
         case MinMax():
             return (Attack("min-max"),)
+        case OneLayer():
+            layer = _find_layer(fault.layer, model, (*path, "layer"))
+            return (Attack("one-layer", fault.factor, part=layer),)
+        case FewWeights():
+            return (Attack("few-weights", fault.factor, part=Part(count=fault.count)),)
         case PluginAttack(file=name):
             return load_attacks(name)
         case AdaptiveAttack():
@@ -172,6 +181,14 @@ def _target(backdoor: Backdoor | ReportedBackdoor, cohort: Cohort, path: Path) -
     )
     called = _find_index(backdoor.called, cohort.class_names, "class", (*path, "called"))
     return Target(called, None, trigger)
+
+
+def _find_layer(name: str | None, model: ModelSpec, path: Path) -> Part:
+    layers = list_layers(model)
+    names = list(layers)
+    if name is not None and name not in layers:
+        raise MisfitError(path, f"the model has no layer '{name}'; {suggest_known(name, names)}")
+    return layers[name or names[-1]]
 
 
 def _find_index(name: str, names: Sequence[str], what: str, path: Path) -> int:

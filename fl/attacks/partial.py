@@ -1,0 +1,52 @@
+"""Attacks that change only a part of an honest update: one layer, or a few weights.
+
+They defeat rules that judge an update by most of its weights, or by only some layers.
+"""
+
+import math
+from dataclasses import dataclass
+
+import torch
+
+from ..models.model import ModelSpec, shapes
+from .collusion import AttackerKnowledge
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """The entries of an update that an attack changes."""
+
+    start: int = 0
+    stop: int | None = None
+    """The end of the entries in the flat update; None for the end of the update."""
+    count: int | None = None
+    """How many of these entries change, the largest first; None for all."""
+
+
+def list_layers(spec: ModelSpec) -> dict[str, Part]:
+    """The entries of each tensor, such as `layers.00.bias`, and of each module: `layers.00`."""
+    layers: dict[str, Part] = {}
+    start = 0
+    for name, shape in shapes(spec).items():
+        stop = start + math.prod(shape)
+        words = name.split(".")
+        for length in range(1, len(words) + 1):
+            # The names are sorted, so the tensors of a module are adjacent.
+            prefix = ".".join(words[:length])
+            layers[prefix] = Part(layers[prefix].start if prefix in layers else start, stop)
+        start = stop
+    return layers
+
+
+def find_typical(scene: AttackerKnowledge) -> torch.Tensor:
+    """The median of the honest updates in each weight; without any, the attackers' own update."""
+    return scene.honest.median(0).values if len(scene.honest) else scene.own.mean(0)
+
+
+def replace_part(honest: torch.Tensor, poisoned: torch.Tensor, part: Part) -> torch.Tensor:
+    """An honest update float32[n_params], with a part taken from a poisoned one."""
+    positions = torch.arange(len(honest))[part.start : part.stop]
+    if part.count is not None:
+        largest_first = honest[positions].abs().argsort(descending=True, stable=True)
+        positions = positions[largest_first[: part.count]]
+    return honest.index_copy(0, positions, poisoned[positions])
