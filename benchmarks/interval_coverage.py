@@ -1,4 +1,4 @@
-"""How often each kind of 95 % interval of a mean contains the truth; see docs/studies.md.
+"""How often each kind of 95 % interval of a mean contains the truth; see docs/spec/intervals.md.
 
     python -m benchmarks.interval_coverage [--studies 1000]
 

@@ -2,7 +2,8 @@
 
     python -m benchmarks.trust_chances FOLDER…
 
-FOLDER holds lists of nodes as `tclearn quorums` reads them. Prints the table of docs/quorums.md.
+FOLDER holds lists of nodes as `tclearn quorums` reads them. Prints the table of
+docs/results/fault-thresholds.md.
 """
 
 import argparse

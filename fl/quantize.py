@@ -13,7 +13,7 @@ n/(4 s^2). Unbiased rounding makes a vector longer, by about n/(8 B) at most; it
 for that, and for a deviation that happens once in 10^13 updates: then the vector is rounded again.
 Layers with bounds of their own share the scale, and each is clipped and rounded within its bound.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import math

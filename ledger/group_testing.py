@@ -4,7 +4,7 @@ Hospitals are dealt at random into 2^k cells. Each bit of the cell number splits
 groups, and a poisoner is in exactly one group of each split. A design is used only if no linear
 combination of its sums, less the updates of f colluders, has fewer than two honest authors.
 
-Source: docs/quiet-attackers.md.
+Source: docs/spec/quiet-attackers.md.
 """
 
 from collections.abc import Sequence, Set

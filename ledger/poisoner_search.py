@@ -8,7 +8,7 @@
 | suspension | all except the suspects | direction, in the end | direction | direction |
 
 After the last group, the hospitals that were not cleared are suspended. A suspect is not convicted:
-it still votes and leads, and returns without a vote. Source: docs/quiet-attackers.md.
+it still votes and leads, and returns without a vote. Source: docs/spec/quiet-attackers.md.
 """
 
 from dataclasses import dataclass, replace

@@ -1,7 +1,7 @@
 """Selection as integer arithmetic: how many updates a round needs, and which are left out.
 
 The costs come from `fl.defences.selection`. Whether they are true is a question for validators and
-for audit level L4; everything else is checked here. Source: docs/selection.md.
+for audit level L4; everything else is checked here. Source: docs/spec/selection.md.
 """
 
 from collections.abc import Mapping, Set

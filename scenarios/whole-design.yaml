@@ -2,7 +2,7 @@
 # Both German hospitals poison their updates from the first round on. Nobody judges a single update, so the poison stays in
 # the sum, and the guide limits its harm. On average over seeds, the model still beats a lone hospital and the public rows
 # alone. Under the stronger attack `just-kept`, it does not beat a lone hospital, and if the attackers also hide updates
-# when they lead, it beats neither. docs/guide.md has the figures.
+# when they lead, it beats neither. docs/spec/guide.md has the figures.
 scenario: whole-design
 description: Quorum slices, ML-DSA, norm proofs, encrypted updates and votes; two of seven hospitals poison.
 seed: 42

@@ -10,7 +10,7 @@
 This package knows no network or ledger. The caller decides which seeds are revealed, and must never
 reveal a member's own seed together with its pairwise seeds.
 
-Source: Bonawitz et al., Practical secure aggregation (CCS 2017); docs/secure-aggregation.md.
+Source: Bonawitz et al., Practical secure aggregation (CCS 2017); docs/spec/secure-aggregation.md.
 """
 
 from ..errors import MaskingError

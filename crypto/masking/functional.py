@@ -13,7 +13,7 @@ zero each F_r is zero with a probability of at most 2/p, all four with 2^-124 (S
 Products are those of 16-bit limbs in double precision: every partial sum is an integer below 2^53,
 so that the result is exact whatever the order of summation.
 
-Source: docs/secure-aggregation.md, disputes.
+Source: docs/spec/secure-aggregation.md, disputes.
 """
 
 from collections.abc import Sequence

@@ -7,9 +7,9 @@ decrypted sum to the commitments, `check_response` names the hospital whose ciph
 The same proof can show that the vector is in a public `half_space`.
 
 The proof is that of Lyubashevsky, Nguyen and Plancon (CRYPTO 2022) with four-square slack, opening
-amortised over blocks, and projections that exclude wrapping modulo q. docs/norm-proof.md states
-relation, parameters, security and what is not claimed. This is a research prototype: it has had no
-external review.
+amortised over blocks, and projections that exclude wrapping modulo q. docs/spec/norm-proof.md
+states relation, parameters, security and what is not claimed. This is a research prototype: it has
+had no external review.
 """
 
 from ..errors import ProofError

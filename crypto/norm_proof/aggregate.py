@@ -5,7 +5,7 @@ of the commitments and is as short as it must be, it *is* the sum of vectors tha
 to be within the bounds, whoever decrypted it: decryption and addition are checked as well.
 Hospitals that collude can only shift values between each other.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Sequence

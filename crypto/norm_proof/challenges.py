@@ -6,7 +6,7 @@ operator norm are refused. The operator norm is the largest value at a root of -
 a table of cosines in fixed point, so that all machines agree. The table holds integers as doubles:
 sums of them, and of their squares, stay below 2^53 and are exact in any order.
 
-Source: docs/norm-proof.md; Lyubashevsky and Seiler, EUROCRYPT 2018, for invertibility.
+Source: docs/spec/norm-proof.md; Lyubashevsky and Seiler, EUROCRYPT 2018, for invertibility.
 """
 
 import math

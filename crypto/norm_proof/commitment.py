@@ -3,7 +3,7 @@
 Commitments add up: the sum of commitments opens to the sum of vectors, which is what the sum check
 of an aggregate relies on. Binding rests on module SIS for short openings, hiding on module LWE.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from dataclasses import dataclass, field

@@ -3,7 +3,7 @@
 Contexts are encoded by ``crypto.encoding`` with a fixed set of keys. Different contexts therefore
 have different encodings, and a proof is valid for only one.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from dataclasses import dataclass

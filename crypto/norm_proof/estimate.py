@@ -5,7 +5,7 @@ that BKZ needs, at 2^(0.292 b) classical and 2^(0.265 b) quantum operations. For
 vector found in the best sublattice has norm 2^(2 sqrt(n log q log delta)); for LWE it is the primal
 attack. Refinements of today's estimators are left out; run one before relying on the numbers.
 
-Source: docs/norm-proof.md; Chen's thesis (2013) for delta(b); Alkim, Ducas, Poeppelmann
+Source: docs/spec/norm-proof.md; Chen's thesis (2013) for delta(b); Alkim, Ducas, Poeppelmann
 and Schwabe, USENIX Security 2016, for core-SVP.
 """
 

@@ -8,7 +8,7 @@ The arguments of H are length-prefixed, so that H is injective in them before it
 are their entries as int64, least significant byte first. Shapes follow from the parameters, which
 are hashed first.
 
-Source: docs/norm-proof.md; FIPS 202.
+Source: docs/spec/norm-proof.md; FIPS 202.
 """
 
 import hashlib

@@ -9,7 +9,7 @@ Both join the norm equations of `relations`, and b, c and e join their slack, so
 reveals them. Older editions have only |e|^2 - <v, g> = t, whose slack is as long as the root of the
 margin and limits v to a few bits.
 
-Source: docs/norm-proof.md, linear inequalities.
+Source: docs/spec/norm-proof.md, linear inequalities.
 """
 
 import math

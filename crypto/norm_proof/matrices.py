@@ -4,7 +4,7 @@ All follow from a seed and the parameters, so no party can choose them. A opens 
 commitments, S the commitment to the slack, (A_0, B') the commitment to the garbage terms. The
 identity blocks of the matrices are not stored.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Iterator

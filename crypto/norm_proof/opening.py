@@ -2,7 +2,7 @@
 
 Prover and verifier apply the same maps, one to masks and the other to responses.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import numpy as np

@@ -3,7 +3,7 @@
 Either code is canonical: a decoded value has no other encoding. A Golomb-Rice code has the sign and
 the low bits of all entries first, then the high bits in unary, ended by a zero each.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import math

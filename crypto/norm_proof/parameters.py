@@ -1,7 +1,7 @@
 """The parameters of a proof, every bound that follows from them, and the guards.
 
 Bounds that a verifier compares with are integers, computed from fractions: no float decides. The
-letters are those of docs/norm-proof.md.
+letters are those of docs/spec/norm-proof.md.
 """
 
 import math
@@ -127,7 +127,7 @@ class Params:
     def _exclude_wrapping(self) -> None:
         """Refuse parameters under which an equation modulo q is not one over the integers.
 
-        Source: docs/norm-proof.md, parameters.
+        Source: docs/spec/norm-proof.md, parameters.
         """
         if not self.shortness2 + self._linear_reach < Q:
             raise ProofError(

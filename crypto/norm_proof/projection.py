@@ -4,7 +4,7 @@ R' is a matrix of 256 rows with entries -1, 0, 0, 1, the same for all blocks: th
 bit planes. It is never stored whole. It is expanded chunk by chunk, as float32, because products of
 small integers are exact in single precision below 2^24 and quick.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Iterator, Sequence

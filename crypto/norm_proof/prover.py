@@ -1,9 +1,9 @@
-"""The prover: from an opening to a proof, in the four steps of docs/norm-proof.md.
+"""The prover: from an opening to a proof, in the four steps of docs/spec/norm-proof.md.
 
 Each step masks its output, and restarts if the mask would not hide it; each takes two or three
 attempts. The steps are pure functions, defined in the order in which `prove_witness` calls them.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import math

@@ -12,7 +12,7 @@ It is the constant coefficient of a ring element f_k, which is shown masked, as 
 amortised opening z = y + sum_i c_i x_i the same expression becomes a polynomial in the c_i, whose
 coefficients D_i, E_ij, E_0i and E_00 are committed to as garbage.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Sequence

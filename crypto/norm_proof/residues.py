@@ -4,7 +4,7 @@ Products of two 54-bit residues do not fit in 64 bits. They are taken modulo 2^6
 wraps, and so is the multiple of q next to them, whose quotient comes from a rounded double: both
 errors cancel, because the difference is smaller than 2^59.
 
-Source: docs/norm-proof.md; Lyubashevsky and Seiler, EUROCRYPT 2018, for
+Source: docs/spec/norm-proof.md; Lyubashevsky and Seiler, EUROCRYPT 2018, for
 primes that are 5 modulo 8.
 """
 

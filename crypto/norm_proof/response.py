@@ -5,7 +5,7 @@ ciphertexts, Enc(y) + sum_i c_i Enc(x_i), and compares: a difference convicts th
 value reveals nothing, because z is public already. The ciphertexts are made and combined elsewhere;
 this module has the coefficients and the comparison.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import numpy as np

@@ -9,7 +9,7 @@ rounding gives the same result on every machine, whatever the order of its sums.
 sigma is the automorphism X -> X^-1. In the transform it is complex conjugation, and the constant
 coefficient of sigma(a) b is the inner product of a and b.
 
-Source: docs/norm-proof.md; Lyubashevsky, Nguyen and Plancon, CRYPTO 2022, for sigma.
+Source: docs/spec/norm-proof.md; Lyubashevsky, Nguyen and Plancon, CRYPTO 2022, for sigma.
 """
 
 from typing import Any, Final, TypeAlias

@@ -4,7 +4,7 @@ The stream is SHAKE-256 in counter mode, so a prover is a function of its argume
 rounded Box-Muller samples: neither constant in time nor exact beyond double precision, which the
 documented limits state. Soundness does not depend on this module.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import math

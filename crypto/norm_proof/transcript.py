@@ -3,7 +3,7 @@
 Each link covers all earlier messages, so a challenge is unknown until the value that it tests is
 fixed. Prover and verifier call the same functions.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Sequence

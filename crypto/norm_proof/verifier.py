@@ -3,7 +3,7 @@
 All arithmetic is exact, and everything that was not sent is recomputed. A proof contains only
 residues and short integers, and no flag or norm that would have to be trusted.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Sequence

@@ -1,7 +1,7 @@
 """Editions of the proof: the steps are the same; equations, hashes and the width of masks differ.
 
 New proofs use the latest edition. Older editions can be verified, because ledgers are kept for
-years. Source: docs/norm-proof.md, protocol.
+years. Source: docs/spec/norm-proof.md, protocol.
 """
 
 from collections.abc import Mapping

@@ -9,7 +9,7 @@ Responses are Golomb-Rice codes behind a length of four bytes. The parameters li
 memory is bounded before it is allocated. Bits are filled up with zeros to whole bytes, least
 significant first.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 import math
@@ -36,7 +36,7 @@ _LENGTH_SIZE: Final = 4
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Proof:
-    """A proof, decoded; the docstrings name the letters of docs/norm-proof.md."""
+    """A proof, decoded; the docstrings name the letters of docs/spec/norm-proof.md."""
 
     mask_digest: bytes
     """mh: digest of the encrypted mask Enc(y), or zeros."""

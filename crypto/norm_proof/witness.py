@@ -4,7 +4,7 @@ Four integers per layer fill its squared norm up to B^2 (Lagrange), so that the 
 equation; four more do so for the randomness. They have a commitment t_a of their own under another
 matrix: sums of commitments to values never open anything about slack.
 
-Source: docs/norm-proof.md.
+Source: docs/spec/norm-proof.md.
 """
 
 from collections.abc import Sequence

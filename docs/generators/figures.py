@@ -12,7 +12,8 @@ from itertools import chain
 from pathlib import Path
 
 from tclearn.loading.scenario import load
-from tclearn.reports.charts.chart import Chart
+from tclearn.reports.charts.chart import Chart, ChartAxis, Line, LineChart
+from tclearn.reports.charts.palette import series
 from tclearn.reports.drawing import PAPER_PX, svg
 from tclearn.reports.page.document import render
 from tclearn.reports.page.parts import Choice
@@ -26,11 +27,13 @@ from . import ROOT
 FOLDER = ROOT / "docs" / "figures"
 STUDIES = {"two-thirds": "two-faced", "voting-coalitions": "two-thirds"}
 """Each study that has a figure, and the value by which its chart is chosen."""
+COMMITTEE_SIZES = (7, 16, 31)
 
 
 def draw(folder: Path) -> None:
     """Write the charts to a folder."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
+    charts["committee"] = _chart_fork_rates()
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
     for name, chart in charts.items():
@@ -52,6 +55,28 @@ def _thresholds(name: str, value: str) -> Chart:
     results = json.loads((FOLDER.parent / "results" / f"{name}.json").read_text("utf-8"))
     choices = (each for each in threshold_parts(results) if isinstance(each, Choice))
     return dict(chain.from_iterable(each.charts for each in choices))[value,]
+
+
+def _chart_fork_rates() -> Chart:
+    """The study `committee` as a rate of failures, by the share of attackers."""
+    cells = json.loads((FOLDER.parent / "results" / "committee.json").read_bytes())["cells"]
+    lines = []
+    for number, size in enumerate(COMMITTEE_SIZES):
+        chosen = [cell for cell in cells if cell["axes"]["hospitals"] == size]
+        shares = tuple(float(cell["axes"]["liars"].removesuffix("%")) / 100 for cell in chosen)
+        # The study counts the runs that do not fork.
+        measured = tuple(1 - cell["estimate"]["value"] for cell in chosen)
+        exact = tuple(1 - cell["estimate"]["theory"] for cell in chosen)
+        lines.append(Line(f"{size} members", shares, measured, series(number), "points"))
+        lines.append(Line("", shares, exact, series(number), "theory"))
+    return LineChart(
+        key="committee",
+        title="Forks of a random committee",
+        about="Points are measured, and dashed lines join the exact rates.",
+        x=ChartAxis("share of malicious hospitals", 0.05, 0.35, percent=True),
+        y=ChartAxis("share of runs that fork", 0.0, 0.4, percent=True),
+        lines=tuple(lines),
+    )
 
 
 if __name__ == "__main__":

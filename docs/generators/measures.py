@@ -8,13 +8,13 @@ from tclearn.studies.presentation.captions import capitalise
 
 INTRODUCTION = """# Measures
 
-Each replication of a [study](studies.md) has the measures of its fidelity. Their names are the
+Each replication of a [study](../studies.md) has the measures of its fidelity. Their names are the
 values of `question.of`, and columns of `results.csv`. `make docs` generates this page.
 
 A status is `held`, `violated` or `undecided`, and a study shows the share of runs in which it held.
 A number is empty in a run that has nothing to measure. The set on which a score is measured decides
-its [interval](studies.md#intervals-of-scores). Costs are totals of all hospitals, unless their
-meaning says otherwise.
+its [interval](../spec/intervals.md#intervals-of-scores). Costs are totals of all hospitals,
+unless their meaning says otherwise.
 """
 COLUMNS = "name", "meaning", "stored as", "shown range", "better", "set", "fidelities"
 UNITS = {"ppm": "millionths", "us": "microseconds", "bytes": "bytes"}

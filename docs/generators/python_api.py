@@ -44,8 +44,8 @@ def page() -> str:
     lines = [
         "# Python reference",
         "",
-        "Every public name; [tclearn in Python](python.md) introduces them, and `help()` adds",
-        "types and details. `make docs` generates this page.",
+        "Every public name; [tclearn in Python](../own-code.md#tclearn-in-python) introduces them,",
+        "and `help()` adds types and details. `make docs` generates this page.",
         "",
         "## tclearn",
         "",

@@ -24,6 +24,7 @@ Schema = dict[str, Any]
 HEADER = ("| key | value | default | meaning |", "|---|---|---|---|")
 TYPES = {"string": "text", "boolean": "`true`, `false`", "object": "mapping", "array": "list"}
 QUANTITIES = {"ms": "duration", "%": "fraction", "Mbit/s": "bandwidth"}
+FOLDER = ROOT / "docs" / "reference"
 SHARED_MIN = 3
 """A key that this many variants describe in the same words is listed once."""
 
@@ -35,11 +36,11 @@ def generated() -> dict[Path, str]:
     return {
         ROOT / "scenarios/schema/scenario.schema.json": _json(scenario),
         ROOT / "scenarios/schema/study.schema.json": _json(study),
-        ROOT / "docs/scenario-reference.md": _page("scenario", "scenarios.md", scenario, links),
-        ROOT / "docs/study-reference.md": _page("study", "studies.md", study, links),
-        ROOT / "docs/python-reference.md": python_api.page(),
-        ROOT / "docs/measures.md": measures.page(),
-        ROOT / "docs/combinations.md": combinations.page(),
+        FOLDER / "scenario-keys.md": _page("scenario", "scenario-files.md", scenario, links),
+        FOLDER / "study-keys.md": _page("study", "../studies.md", study, links),
+        FOLDER / "python.md": python_api.page(),
+        FOLDER / "measures.md": measures.page(),
+        FOLDER / "combinations.md": combinations.page(),
     }
 
 
@@ -49,11 +50,11 @@ def _json(schema: Schema) -> str:
 
 def _page(kind: str, guide: str, schema: Schema, links: dict[str, str]) -> str:
     """Describe the definitions that `links` lacks, and add their addresses to it."""
-    file = f"{kind}-reference.md"
+    file = f"{kind}-keys.md"
     _inherit_descriptions(schema)
     sections = list(_sections("", [schema], schema["$defs"], file, links))
     lines = [
-        f"# {kind.capitalize()} reference",
+        f"# {kind.capitalize()} keys",
         "",
         f"Every key of a [{kind} file]({guide}). A key is optional unless marked as required.",
         "`make docs` generates this page from the JSON Schema.",
@@ -180,7 +181,7 @@ def _value(field: Schema, links: dict[str, str]) -> str:
         case {"anyOf": options} | {"oneOf": options}:
             return " or ".join(dict.fromkeys(_value(each, links) for each in options))
         case {"format": "hospital"}:
-            return "[hospital](scenarios.md#naming-hospitals)"
+            return "[hospital](../running.md#naming-hospitals)"
         case {"const": value}:
             return f"`{value}`"
         case {"enum": values}:
@@ -192,7 +193,7 @@ def _value(field: Schema, links: dict[str, str]) -> str:
         case {"type": "integer" | "number" as kind}:
             return f"{kind} {_range(field)}".strip()
         case {"pattern": pattern} if r"\.py" in pattern:
-            return "[Python file](own-code.md)"
+            return "[Python file](../own-code.md)"
         case {"type": str(kind)}:
             return TYPES[kind]
         case _:

@@ -1,11 +1,11 @@
-"""Keep what studies found, and generate the tables of docs/results.md from it.
+"""Keep what studies found, and generate the tables of the manual from it.
 
     tclearn study non-iid --out studies/non-iid
     python -m docs.generators.results keep studies/non-iid
     make docs
 
 `keep` copies the main measures to docs/results/NAME.json. It refuses a study whose definition and
-sources are not those of a commit. docs/results/tables.yaml selects what the page shows between
+sources are not those of a commit. docs/results/tables.yaml selects what a page shows between
 `<!-- results: NAME -->` and `<!-- end -->`.
 """
 
@@ -28,8 +28,8 @@ from tclearn.studies.storage.identity import differences
 
 from . import ROOT
 
-PAGE = ROOT / "docs" / "results.md"
 KEPT = ROOT / "docs" / "results"
+PAGES = (ROOT / "docs" / "results.md", *sorted(KEPT.glob("*.md")))
 BEGIN, END = "<!-- results: {} -->", "<!-- end -->"
 DEFINITIONS = ("scenarios/studies", "docs/results")
 COMMITS_MAX = 500
@@ -163,19 +163,21 @@ def _one_entry_per_line(tree: Tree) -> str:
     return "{\n" + ",\n".join(entries) + "\n}\n"
 
 
-# The page
+# The pages
 
 
-def rendered(page: str) -> str:
-    """The page with its tables generated anew."""
+def render_pages() -> dict[Path, str]:
+    """The text of each page of results, with its tables generated anew."""
+    pages = {path: path.read_text("utf-8") for path in PAGES}
     for name, table in _tables().items():
         begin = BEGIN.format(name)
-        if page.count(begin) != 1:
-            raise SystemExit(f"{PAGE.name}: expected one line {begin}")
+        if sum(text.count(begin) for text in pages.values()) != 1:
+            raise SystemExit(f"expected one line {begin} in the pages of results")
+        path = next(path for path, text in pages.items() if begin in text)
         results = json.loads((KEPT / f"{name}.json").read_bytes())
-        before, after = page.split(begin)
-        page = f"{before}{begin}\n{section(results, table)}\n{after[after.index(END) :]}"
-    return page
+        before, after = pages[path].split(begin)
+        pages[path] = f"{before}{begin}\n{section(results, table)}\n{after[after.index(END) :]}"
+    return pages
 
 
 def section(results: Tree, table: Tree) -> str:
@@ -265,13 +267,14 @@ def written(estimate: Tree, of: str) -> str:
 
 
 def main() -> None:
-    """Keep the results of studies, and generate the page's tables."""
+    """Keep the results of studies, and generate the pages' tables."""
     parser = argparse.ArgumentParser(description=main.__doc__)
     parser.add_argument("command", nargs="?", choices=["keep"])
     parser.add_argument("directories", nargs="*", type=Path)
     for directory in parser.parse_args().directories:
         keep(directory)
-    PAGE.write_text(rendered(PAGE.read_text("utf-8")), "utf-8")
+    for path, text in render_pages().items():
+        path.write_text(text, "utf-8")
 
 
 if __name__ == "__main__":

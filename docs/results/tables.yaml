@@ -1,4 +1,4 @@
-# The table that docs/results.md shows of each study.
+# The table that the manual shows of each study.
 #   caption   what the cells hold, unless the headings say so
 #   title     the heading of the first column
 #   heading   a pattern for the other headings

@@ -2,7 +2,7 @@
 
 The colluders know G, the honest updates and the rules. They climb the loss on their own records
 along directions that G does not notice, and step back down G's loss whenever they would be left
-out. It is the strongest attack known against selection. Source: docs/selection.md.
+out. It is the strongest attack known against selection. Source: docs/spec/selection.md.
 """
 
 import math

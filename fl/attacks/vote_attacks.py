@@ -2,7 +2,7 @@
 
 Each lists steps from the current model, the most harmful first. The leader submits the first one
 that wins the vote. They plan one round at a time, so worse attacks may exist. Source:
-docs/step-limit.md.
+docs/spec/step-limit.md.
 """
 
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,7 @@
 """The limit that selection puts on the length of the updates of a round.
 
 G cannot stop an attacker who fits G. This limit bounds what such an attacker adds, and it follows
-from the round's own updates, so there is no number to choose. Source: docs/selection.md.
+from the round's own updates, so there is no number to choose. Source: docs/spec/selection.md.
 """
 
 from collections.abc import Sequence

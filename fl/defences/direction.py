@@ -1,6 +1,6 @@
 """The direction in which the loss on G falls fastest, as integers for a direction proof.
 
-Source: docs/quiet-attackers.md.
+Source: docs/spec/quiet-attackers.md.
 """
 
 from collections.abc import Iterable

@@ -2,7 +2,7 @@
 
 Everybody trains the current model on the public root set. That update, the *guide*, is the unit of
 length, as in FLTrust (Cao et al., 2021). Unlike FLTrust, the step needs only the mean direction, so
-single updates can stay hidden. Source: docs/guide.md.
+single updates can stay hidden. Source: docs/spec/guide.md.
 """
 
 from dataclasses import replace

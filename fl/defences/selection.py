@@ -2,7 +2,7 @@
 
 An update is judged inside the mean, because that of an unlike hospital looks bad alone, but
 balances the others. The rule is close to LFR (Fang et al., "Local model poisoning attacks to
-Byzantine-robust federated learning", 2020). Source: docs/selection.md.
+Byzantine-robust federated learning", 2020). Source: docs/spec/selection.md.
 """
 
 import math

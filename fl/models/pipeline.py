@@ -19,7 +19,7 @@ _NAN: Final = float("nan")
 
 
 def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
-    """Return, as JSON values, everything needed to apply a model; see docs/data.md.
+    """Return, as JSON values, everything needed to apply a model; see docs/reference/exports.md.
 
     Only categories that the model has a feature for are named: the others are a hospital's secret.
     """

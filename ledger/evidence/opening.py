@@ -3,7 +3,7 @@
 An honest member's masked update, claims and proposed sum are always consistent. An inconsistency
 therefore convicts its signer, and never an honest member. `crypto.masking` has the arithmetic. This
 evidence cannot identify two members that back each other's false claim. Source:
-docs/secure-aggregation.md, disputes. numpy is loaded when evidence is verified.
+docs/spec/secure-aggregation.md, disputes. numpy is loaded when evidence is verified.
 """
 
 from typing import TYPE_CHECKING

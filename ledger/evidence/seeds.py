@@ -1,6 +1,6 @@
 """Checks revealed or reconstructed mask seeds against their commitments.
 
-numpy is loaded when one is checked. Source: docs/secure-aggregation.md, disputes.
+numpy is loaded when one is checked. Source: docs/spec/secure-aggregation.md, disputes.
 """
 
 from collections.abc import Mapping, Sequence

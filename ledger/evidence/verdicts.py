@@ -1,7 +1,7 @@
 """Finds contradictions between a verdict and the numbers that were signed with it.
 
 The rules compare integers of one statement. They hold for a correct hospital whatever its model
-computes, and say nothing about whether the numbers are true. Source: docs/ledger-format.md,
+computes, and say nothing about whether the numbers are true. Source: docs/spec/ledger-format.md,
 evidence.
 """
 

@@ -8,7 +8,8 @@ invalid proof. It cannot show an omission.
 Only this module makes a `Conviction`, and only of evidence that it has verified. Findings and pages
 take that type, so nothing else, least of all a recomputed score, can call a hospital faulty.
 
-Source: docs/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate is.
+Source: docs/spec/ledger-format.md, evidence; `consensus.proofs.certificate` for what a certificate
+is.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

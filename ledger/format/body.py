@@ -3,7 +3,7 @@
     genesis   the map of `ledger.format.genesis`
     others    {"candidate": map with "kind", or null where no candidate arrived}
 
-A candidate's digest is the content that verdicts sign. Source: docs/ledger-format.md.
+A candidate's digest is the content that verdicts sign. Source: docs/spec/ledger-format.md.
 """
 
 from dataclasses import dataclass

@@ -8,7 +8,7 @@ An entry's `update` is the SHA-256 of the author's pledge. Its norm proof is bou
 signature covers it. Single masked updates are in no file of a run.
 
 If the sum cannot be recovered, every author signs an answer: the values of a functional on its
-masks (`crypto.masking`). Source: docs/secure-aggregation.md; docs/ledger-format.md.
+masks (`crypto.masking`). Source: docs/spec/secure-aggregation.md; docs/spec/ledger-format.md.
 """
 
 from dataclasses import dataclass

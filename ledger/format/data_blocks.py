@@ -1,6 +1,7 @@
 """Commitments to blocks of patient records. `ledger.data_commitments` has their rules.
 
-Source: docs/ledger-format.md; Macq 2021 (learning sets are blocks of data, committed before use).
+Source: docs/spec/ledger-format.md; Macq 2021 (learning sets are blocks of data, committed before
+use).
 """
 
 from collections.abc import Iterable, Mapping

@@ -5,7 +5,7 @@
 Both members of a pair know a root, from which follows one seed for each slot of the epoch. The
 record has the commitment to the seeds of every pair: the pairs of the sorted members, (1, 2), (1,
 3) .. (2, 3) .. A seed that a member reveals later must match this commitment. Source:
-docs/secure-aggregation.md; docs/ledger-format.md.
+docs/spec/secure-aggregation.md; docs/spec/ledger-format.md.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""The rule of guided steps, and what a candidate states about its own. Source: docs/guide.md."""
+"""The rule of guided steps, and what a candidate states about its own.
+
+Source: docs/spec/guide.md.
+"""
 
 from dataclasses import dataclass
 from typing import Annotated, Final

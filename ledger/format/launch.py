@@ -4,7 +4,7 @@ Two executions have the same chain id and keys, but may compute other blocks, fo
 library was upgraded. Every signature therefore covers the launch, and signatures of two launches
 never combine into evidence. The launch is in the seal of the genesis, so core hashes repeat.
 
-Source: docs/ledger-format.md.
+Source: docs/spec/ledger-format.md.
 """
 
 from collections.abc import Mapping

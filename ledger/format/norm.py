@@ -7,8 +7,8 @@
 A proof is bound to its author, its slot, the previous block, the base model and the digest of the
 update (`crypto.norm_proof.Context`), so that none counts twice. That digest is of the commitment,
 or, where updates are masked, of the pledge. The total opens the sum of the commitments: the
-aggregate is that of the proven updates, whichever node computed it. Source: docs/norm-proof.md;
-docs/ledger-format.md. numpy is loaded when a proof is checked.
+aggregate is that of the proven updates, whichever node computed it. Source:
+docs/spec/norm-proof.md; docs/spec/ledger-format.md. numpy is loaded when a proof is checked.
 """
 
 import math

@@ -2,7 +2,7 @@
 
     epochs     {rounds, masks}      omitted if the members need only signing keys
 
-Source: docs/secure-aggregation.md; docs/ledger-format.md.
+Source: docs/spec/secure-aggregation.md; docs/spec/ledger-format.md.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The evidence that comes with a recall. Source: docs/ledger-format.md, recalls."""
+"""The evidence that comes with a recall. Source: docs/spec/ledger-format.md, recalls."""
 
 from dataclasses import dataclass
 from enum import StrEnum

@@ -2,7 +2,7 @@
 
     record = "TCL1" | u32le length | u32le crc32(length || payload) | payload
 
-The checksum finds disk errors; it provides no security. Source: docs/ledger-format.md.
+The checksum finds disk errors; it provides no security. Source: docs/spec/ledger-format.md.
 """
 
 import struct

@@ -6,7 +6,7 @@ barrier, and their statements and updates cover it until the next one. Signature
 never combine into evidence.
 
 A liar must not escape by drawing a nonce of its own. The first block after a barrier therefore
-shows that all members have taken its nonce. Source: docs/ledger-format.md, restarts.
+shows that all members have taken its nonce. Source: docs/spec/ledger-format.md, restarts.
 """
 
 from functools import lru_cache

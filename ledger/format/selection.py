@@ -1,6 +1,6 @@
 """The rules for comparing updates: how many a round needs, and which of them are left out.
 
-`ledger.selection` applies them. Source: docs/ledger-format.md, selection.
+`ledger.selection` applies them. Source: docs/spec/ledger-format.md, selection.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""The limit on the step from the current model to a candidate. Source: docs/ledger-format.md."""
+"""The limit on the step from the current model to a candidate.
+
+Source: docs/spec/ledger-format.md.
+"""
 
 from dataclasses import dataclass
 

@@ -3,7 +3,7 @@
     adaptive    {steps, factor, quantile}
     search      {after, rounds, tolerance}
 
-Source: docs/quiet-attackers.md; docs/ledger-format.md.
+Source: docs/spec/quiet-attackers.md; docs/spec/ledger-format.md.
 """
 
 from dataclasses import dataclass

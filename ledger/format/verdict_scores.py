@@ -1,4 +1,4 @@
-"""The scores of a verdict: its thresholds, and words. Source: docs/ledger-format.md, seal."""
+"""The scores of a verdict: its thresholds, and words. Source: docs/spec/ledger-format.md, seal."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final

@@ -10,5 +10,5 @@
     dispute           identifies who corrupted a sum
 
 These are pure functions and values; `simulation.coalition` sends the messages. Source:
-docs/secure-aggregation.md.
+docs/spec/secure-aggregation.md.
 """

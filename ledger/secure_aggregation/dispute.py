@@ -9,7 +9,7 @@
 The draw of step 4 derives from the values of step 2, which every author fixed before its proof and
 kept secret. A collection therefore has one draw, which cheaters can neither choose nor know when
 they lie. The revealed seeds never disconnect the honest authors, so only the sum of all their
-updates is exposed. Source: docs/secure-aggregation.md.
+updates is exposed. Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

@@ -9,7 +9,7 @@ Cards are signed. Their decryption keys derive from a secret that each epoch rep
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
 (`ledger.format.epoch`).
 
-Source: RFC 9180 with X-Wing for the encryption; docs/secure-aggregation.md, epochs.
+Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md, epochs.
 """
 
 from collections.abc import Iterable, Mapping, Sequence, Set

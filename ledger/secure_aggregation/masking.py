@@ -2,7 +2,7 @@
 
 An author commits to its update, masks the opening of the commitment, pledges all masking material,
 and proves the norm, bound to the pledge. The leader sees only masked vectors. Source:
-docs/secure-aggregation.md.
+docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Callable, Sequence

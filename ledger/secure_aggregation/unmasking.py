@@ -3,7 +3,7 @@
 Every author reveals its own seed, and its pairwise seeds with members outside the collection. For
 an unresponsive author, the others reveal their shares of these. A seed between two authors is
 revealed only in a dispute (`ledger.secure_aggregation.dispute`). This happens in the slot after the
-collection, before the leader proposes the model. Source: docs/secure-aggregation.md.
+collection, before the leader proposes the model. Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Iterator, Mapping

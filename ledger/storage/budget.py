@@ -4,7 +4,7 @@
 
 The ledger cannot serve as this book, because it misses updates of rounds that were lost. The book
 counts updates by patient and by block of data; `fl.privacy.accountant` turns a count into an
-epsilon. Source: docs/ledger-format.md.
+epsilon. Source: docs/spec/ledger-format.md.
 """
 
 from collections import Counter

@@ -6,7 +6,7 @@ not lose the round.
 
     of a SumState    {slot, sum} | {slot, request}
 
-Source: docs/ledger-format.md.
+Source: docs/spec/ledger-format.md.
 """
 
 from collections.abc import Iterator

@@ -2,7 +2,7 @@
 
 A file of records is written at its end only, each time with one call, and flushed. A crash leaves a
 prefix of the last write: a torn tail. Any other bytes that are not a record are an error. Source:
-docs/ledger-format.md.
+docs/spec/ledger-format.md.
 """
 
 import os

@@ -1,7 +1,7 @@
 """A hospital's log of the updates that it signed.
 
 An update that has its signature on the ledger and is not in this log shows that its key has leaked.
-Source: docs/ledger-format.md.
+Source: docs/spec/ledger-format.md.
 """
 
 from pathlib import Path

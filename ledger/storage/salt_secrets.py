@@ -2,7 +2,8 @@
 
     hospitals/<hospital>/salts.json
 
-Each round replaces the file, and with it the secret of the round before. Source: docs/records.md.
+Each round replaces the file, and with it the secret of the round before. Source:
+docs/extras/records.md.
 """
 
 import json

@@ -13,7 +13,7 @@ guards checkpoint cosignatures: a log may only grow. Each is a file of framed re
 A damaged guard must not sign, so opening it fails (`ledger.storage.journal`). A guard cannot detect
 that its file was deleted or restored from a copy. In that case, at least call
 `SignState.forget_before` with the height of the node's ledger before signing. Source:
-docs/ledger-format.md.
+docs/spec/ledger-format.md.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -8,7 +8,7 @@ since. It says nothing of what came before it. The file is JSON:
      "replicas": [{"replica", "size", "root": hex, "chain_head": hex, "note"}, ...]}
 
 with the replicas sorted, each once. `ledger.transparency.policy` decides whether the signatures of
-a note suffice. Source: docs/ledger-format.md.
+a note suffice. Source: docs/spec/ledger-format.md.
 """
 
 import json

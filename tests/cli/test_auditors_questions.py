@@ -23,7 +23,7 @@ from tests.support.recorded import SMALL
 pytestmark = pytest.mark.slow
 
 LIAR = "faults=[{kind: poison, hospital: 4, attack: sign-flip, factor: 20, accepts: true}]"
-GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "audit-a-ledger.md"
+GUIDE = Path(__file__).parents[2] / "docs" / "auditing.md"
 
 
 def make_run(folder, *settings):

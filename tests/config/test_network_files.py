@@ -367,7 +367,7 @@ def test_a_network_with_regions_can_be_the_key_of_a_dict() -> None:
 
 
 def test_the_network_of_the_documentation_is_accepted() -> None:
-    page = (ROOT / "docs" / "network.md").read_text("utf-8")
+    page = (ROOT / "docs" / "reference" / "network.md").read_text("utf-8")
     example, *_ = re.findall(r"^~~~yaml\n(.*?)^~~~$", page, re.MULTILINE | re.DOTALL)
     network = parse(f"scenario: x\n{example}", "page").network
     assert network.gst_us == 10_000_000

@@ -1,7 +1,7 @@
 """Protocols that are broken on purpose: each mutant edits the source of one rule.
 
 The sections are those that the code cites: Castro and Liskov (OSDI 1999) for PBFT, Mazières (2015)
-for SCP. docs/exploration.md has the results, and the rules that have no mutant.
+for SCP. docs/spec/exploration.md has the results, and the rules that have no mutant.
 """
 
 import inspect

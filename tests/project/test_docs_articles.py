@@ -1,4 +1,4 @@
-"""The commands in the tables of docs/articles.md print what the tables say."""
+"""The commands in the tables of docs/extras/articles.md print what the tables say."""
 
 import re
 import shlex
@@ -11,7 +11,7 @@ from tests.support.program import tclearn
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs" / "articles.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "extras" / "articles.md").read_text("utf-8")
 ROWS = re.findall(r"^\| (.+) \| `tclearn (.+?)` \| (.+) \|$", PAGE, re.MULTILINE)
 DECIMAL = r"(\d+\.\d+)"
 

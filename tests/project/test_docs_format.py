@@ -1,4 +1,4 @@
-"""docs/ledger-format.md against the code: golden vectors, tables, and a second reader.
+"""docs/spec/ledger-format.md against the code: golden vectors, tables, and a second reader.
 
 The second reader is written from the page alone. It uses struct, zlib, hashlib, cbor2 and PyNaCl,
 and nothing of crypto, consensus or ledger, which only the tests below it know.
@@ -31,8 +31,9 @@ from tests.support.forge import Forge, model_bytes, small_rule
 from tests.support.places import ROOT
 from tests.vectors import make
 
-PAGE = (ROOT / "docs" / "ledger-format.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "spec" / "ledger-format.md").read_text("utf-8")
 AUDITING = (ROOT / "docs" / "auditing.md").read_text("utf-8")
+FINDINGS = (ROOT / "docs" / "reference" / "findings.md").read_text("utf-8")
 VECTORS: dict[str, Any] = json.loads(make.FORMAT.read_text("utf-8"))
 ZEROS = bytes(32)
 CODE = r"(?:[A-Z]{4,}(?:_[A-Z]+)*|[A-Z]+(?:_[A-Z]+)+)"
@@ -809,10 +810,10 @@ def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
     for folder in ("ledger", "src/tclearn/analysis/replay", "src/tclearn/simulation/runs"):
         for text in texts(ROOT / folder):
             used.update(re.findall(rf"^{CODE}$", text))
-    listed = set(re.findall(rf"`({CODE})`", AUDITING.split("## Finding codes")[1]))
+    listed = set(re.findall(rf"`({CODE})`", FINDINGS.split("## Finding codes")[1]))
     used -= {"RUNS_FOLDER", "AUROC"}  # a name of Python in an __all__, and the name of a score
     used -= {each.value for each in Judgement}
-    assert used - listed == set(), "codes that docs/auditing.md does not explain"
+    assert used - listed == set(), "codes that docs/reference/findings.md does not explain"
     assert listed - used == set(), "codes that the ledger does not have"
 
 
@@ -822,7 +823,7 @@ def test_the_page_lists_every_label_under_which_something_is_hashed_or_signed() 
         for text in texts(ROOT / package):
             used.update(re.findall(r"^tclearn/[\w-]+/v\d+$", text))
     # Secrets and messages are in no file of a ledger.
-    pages = PAGE + (ROOT / "docs" / "secure-aggregation.md").read_text("utf-8")
+    pages = PAGE + (ROOT / "docs" / "spec" / "secure-aggregation.md").read_text("utf-8")
     assert used - set(re.findall(r"tclearn/[\w-]+/v\d+", pages)) == set()
 
 

@@ -1,4 +1,4 @@
-"""docs/python-reference.md names the whole public Python API."""
+"""docs/reference/python.md names the whole public Python API."""
 
 import inspect
 import json
@@ -12,7 +12,7 @@ import tclearn
 from tests.support.documents import DOCUMENTS
 from tests.support.places import ROOT
 
-PAGE = (ROOT / "docs" / "python-reference.md").read_text("utf-8")
+PAGE = (ROOT / "docs" / "reference" / "python.md").read_text("utf-8")
 EXPORTING = ("tclearn", "tclearn.protocols", "tclearn.adversaries")
 
 

@@ -27,14 +27,8 @@ from tests.support.places import ROOT
 from tests.support.program import tclearn as program
 
 README = ROOT / "README.md"
-GUIDES = sorted((ROOT / "docs" / "guides").glob("*.md"))
-"""Pages that a reader follows from top to bottom, in one folder."""
-SHOWN = (
-    README,
-    *GUIDES,
-    *(ROOT / "docs" / f"{name}.md" for name in ("own-code", "quorums", "screening")),
-)
-"""The documents whose commands are run."""
+SHOWN = (README, *sorted((ROOT / "docs").glob("*.md")), ROOT / "docs" / "extras" / "screening.md")
+"""The documents whose console blocks are run. Mere patterns of commands are in `sh` blocks."""
 COLUMN_COUNT = 100
 """Width of the terminal that the README shows."""
 OMITTED = "…"
@@ -92,7 +86,7 @@ def commands(block: str) -> list[Command]:
 def sections(document: Path) -> dict[str, list[Command]]:
     """The commands of a document by section, where some are of tclearn."""
     parts = re.split(r"^##? (.+)$", document.read_text("utf-8"), flags=re.MULTILINE)
-    if document in (README, *GUIDES):
+    if document == README:
         parts[2:] = ["".join(parts[2::2])]
     named = zip(parts[1::2], parts[2::2], strict=True)
     found = {
@@ -209,6 +203,12 @@ def test_every_link_of_a_document_leads_somewhere(document: Path) -> None:
             assert anchor in anchors(file), f"{document.name} links to {target}"
 
 
+def test_the_index_links_to_every_page() -> None:
+    index = ROOT / "docs" / "README.md"
+    linked = {index.parent / path for path in re.findall(r"\]\((.+?)\)", index.read_text("utf-8"))}
+    assert set(index.parent.rglob("*.md")) - linked == {index}
+
+
 def anchors(document: Path) -> set[str]:
     """The anchors of a document's headings."""
     headings = re.findall(r"^#+ (.+)$", document.read_text("utf-8"), re.MULTILINE)
@@ -236,7 +236,7 @@ def test_every_file_that_the_architecture_names_exists() -> None:
     assert [name for name in names if not any((home / name).exists() for home in homes)] == []
 
 
-# docs/scenarios.md
+# docs/reference/scenario-files.md
 
 
 def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
@@ -245,7 +245,7 @@ def test_the_schemas_and_reference_pages_are_generated_from_the_code() -> None:
 
 
 def test_the_reference_pages_name_every_key() -> None:
-    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").glob("*-reference.md"))
+    pages = "".join(page.read_text("utf-8") for page in (ROOT / "docs").rglob("*-keys.md"))
     schemas = [json.loads(file.read_bytes()) for file in ROOT.glob("scenarios/*/*.schema.json")]
     parts = [part for schema in schemas for part in (schema, *schema["$defs"].values())]
     keys = {key for part in parts for key in part.get("properties", ())}
@@ -253,7 +253,7 @@ def test_the_reference_pages_name_every_key() -> None:
 
 
 def test_the_page_on_scenarios_names_every_key_of_a_cost_profile() -> None:
-    page = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
+    page = (ROOT / "docs" / "reference" / "scenario-files.md").read_text("utf-8")
     profile = (ROOT / "scenarios" / "costs" / "default.yaml").read_text("utf-8")
     assert set(re.findall(r"`(\w+_ns)`", page)) == set(re.findall(r"^(\w+):", profile, re.M))
 
@@ -264,21 +264,25 @@ def test_the_examples_on_the_page_on_studies_are_read() -> None:
     from tclearn.studies.definition.source import load, parse
 
     text = (ROOT / "docs" / "studies.md").read_text("utf-8")
+    text += (ROOT / "docs" / "reference" / "study-files.md").read_text("utf-8")
     for example in re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         tree: Tree | None = read_yaml(example, str, {})
         assert isinstance(tree, dict)
         if "study" in tree:
             plan(parse(example, "example"))
-    for block in console_blocks(text):
-        for command in commands(block):
-            given = arguments(command) or []
-            overrides = [given[at + 1] for at, word in enumerate(given) if word == "--set"]
-            if given[:2] == ["study", "two-thirds"]:
-                load("two-thirds", overrides)
+    for overrides in find_overrides(text, "study two-thirds"):
+        load("two-thirds", overrides)
+
+
+def find_overrides(text: str, command: str) -> list[list[str]]:
+    """The values of `--set` in each use of a command."""
+    uses = [shlex.split(line) for line in re.findall(rf"(?m)^tclearn {command} .*", text)]
+    assert uses
+    return [[value for flag, value in pairwise(words) if flag == "--set"] for words in uses]
 
 
 def example() -> str:
-    text = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
+    text = (ROOT / "docs" / "reference" / "scenario-files.md").read_text("utf-8")
     (found,) = re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     return str(found)
 
@@ -299,13 +303,9 @@ def test_the_complete_example_runs_as_the_page_says(tmp_path: Path) -> None:
 def test_the_overrides_on_the_page_are_accepted() -> None:
     from tclearn.loading.scenario import load
 
-    text = (ROOT / "docs" / "scenarios.md").read_text("utf-8")
-    for block in console_blocks(text):
-        for command in commands(block):
-            given = arguments(command) or []
-            overrides = [given[at + 1] for at, word in enumerate(given) if word == "--set"]
-            if given[:2] == ["run", "quickstart"] and "costs=fast.yaml" not in overrides:
-                load("quickstart", overrides)
+    text = (ROOT / "docs" / "running.md").read_text("utf-8")
+    for overrides in find_overrides(text, "run quickstart"):
+        load("quickstart", overrides)
 
 
 def test_the_default_cost_profile_names_the_command_that_measured_it() -> None:

@@ -1,4 +1,4 @@
-"""docs/results.md shows what is kept of the studies, and nothing else."""
+"""The pages of results show what is kept of the studies, and nothing else."""
 
 import json
 import re
@@ -23,18 +23,19 @@ SIZE_MAX = 100_000
 """Bytes of what is kept of a study: a page's worth."""
 
 
-def test_the_page_is_what_the_command_makes_of_what_is_kept() -> None:
-    page = (ROOT / "docs" / "results.md").read_text("utf-8")
-    assert results.rendered(page) == page, "run: make docs"
+def test_the_pages_are_what_the_command_makes_of_what_is_kept() -> None:
+    for path, text in results.render_pages().items():
+        assert path.read_text("utf-8") == text, "run: make docs"
 
 
 def test_every_study_has_its_answer_and_a_short_table() -> None:
     own = {path.stem for path in KEPT if path.with_suffix(".yaml").exists()}
     assert {path.stem for path in KEPT} - own == {entry.name for entry in library()}
-    page = (ROOT / "docs" / "results.md").read_text("utf-8")
+    questions = (ROOT / "docs" / "results.md").read_text("utf-8")
     for path in KEPT:
-        assert f"](#{path.stem})" in page
-    for table in re.findall(r"(?s)<!-- results: .*?<!-- end -->", page):
+        assert f"#{path.stem})" in questions
+    pages = "".join(path.read_text("utf-8") for path in results.PAGES)
+    for table in re.findall(r"(?s)<!-- results: .*?<!-- end -->", pages):
         assert 1 <= table.count("\n|") - 2 <= 8, table
 
 

@@ -155,7 +155,7 @@ def test_the_csv_keeps_an_axis_that_is_named_like_a_measure(folder):
 
 def test_the_guide_shows_the_study_that_the_examples_have():
     example = (ROOT / "examples/defences.yaml").read_text("utf-8")
-    guide = (ROOT / "docs/guides/compare-defences.md").read_text("utf-8")
+    guide = (ROOT / "docs/studies.md").read_text("utf-8")
     assert example[example.index("study: ") :] in guide
 
 

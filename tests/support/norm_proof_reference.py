@@ -1,8 +1,9 @@
 """A second verifier of norm proofs: integers of Python, SHAKE-256 and AES, nothing of ``crypto``.
 
-It follows the specification and docs/norm-proof.md alone. It reads the bytes of a commitment and
-of a proof, multiplies ring elements as large integers (Kronecker substitution) and knows neither
-transforms nor floats, but for square roots and the table of cosines. It is slow: some seconds.
+It follows the specification and docs/spec/norm-proof.md alone. It reads the bytes of a commitment
+and of a proof, multiplies ring elements as large integers (Kronecker substitution) and knows
+neither transforms nor floats, but for square roots and the table of cosines. It is slow: some
+seconds.
 """
 
 import hashlib

@@ -1,1 +1,1 @@
-"""Golden vectors of the ledger format (docs/ledger-format.md) and the script that writes them."""
+"""Golden vectors of docs/spec/ledger-format.md, and the script that writes them."""

@@ -432,7 +432,7 @@ def document() -> dict[str, Any]:
     tensors = model_bytes(1)
     payload = encode({"core": b"\x00", "seal": {}})
     return {
-        "about": "Golden vectors of docs/ledger-format.md, written by python -m tests.vectors.make",
+        "about": "Golden vectors of docs/spec/ledger-format.md, from python -m tests.vectors.make",
         "encoding": encodings(),
         "frame": {"payload": payload.hex(), "record": frame(payload).hex()},
         "digest": {"label": "tclearn/test/v1", "value": [1], "digest": _labelled().hex()},

@@ -12,7 +12,7 @@ its predecessor in the new terms.
     v8   tclearn 0.5.0, commit ed90b2c8
     v9   what is written now
 
-Formats 2 and 3 were never released. Source: docs/ledger-format.md, versions.
+Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, versions.
 """
 
 from collections.abc import Mapping

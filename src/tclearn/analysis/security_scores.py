@@ -1,8 +1,8 @@
 """Six measures of a run's security, each from 0 to 1, each computed from measurements.
 
-The names are those of the radar chart in the article on ZKFL-PQ (docs/norm-proof.md), whose values
-were typed in by hand. Here each value has a formula and its inputs, and is None if an input was not
-measured. A value describes this run; it proves no security.
+The names are those of the radar chart in the article on ZKFL-PQ (docs/spec/norm-proof.md), whose
+values were typed in by hand. Here each value has a formula and its inputs, and is None if an input
+was not measured. A value describes this run; it proves no security.
 """
 
 from collections.abc import Callable

@@ -28,7 +28,7 @@ CELL_SIZE_MAX = 2**30
 class StudyResults(Displayable):
     """The results of one study; each table is built on first use.
 
-    ``docs/studies.md`` describes the tables. Every table has a column for each axis.
+    ``docs/reference/study-files.md`` describes the tables. Every table has a column for each axis.
     """
 
     def __init__(self, path: Path, summary: Mapping[str, Any]) -> None:

@@ -224,7 +224,7 @@ def test_what_is_no_directory_is_said_so(tmp_path: Path) -> None:
 
 
 def test_the_page_names_every_column_of_every_table() -> None:
-    text = (ROOT / "docs" / "outputs.md").read_text("utf-8")
+    text = (ROOT / "docs" / "reference" / "outputs.md").read_text("utf-8")
     stated = {}
     for name, rows in re.findall(r"<!-- table: (\w+) -->\n((?:\|.*\n)+)", text):
         cells = [row.split("|")[1] for row in rows.splitlines()[2:]]

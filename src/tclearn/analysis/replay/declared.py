@@ -2,7 +2,7 @@
 
 An honest run can have each of these gaps: an attack may change nothing, an attacker may never have
 its turn, and a hospital may find no cause for its notice. They are therefore remarks, which change
-no status. Source: docs/auditing.md, the ledger and its scenario.
+no status. Source: docs/spec/recomputation.md, the ledger and its scenario.
 """
 
 from collections import Counter, defaultdict

@@ -13,7 +13,7 @@ colluding one.
 
 An auditor's tolerance never takes back a finding. Of what is not reproduced, it excuses scores that
 differ by rounding, and updates whose model is that close to the stored one. Source:
-docs/auditing.md.
+docs/spec/recomputation.md.
 """
 
 from dataclasses import dataclass, field

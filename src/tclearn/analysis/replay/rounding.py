@@ -2,7 +2,7 @@
 
 A score that counts rows changes by rounding only if some row is nearly tied. Its rounding is
 therefore measured, by disturbing the model's outputs in their last digits. A value that only one
-side has is never explained. Source: docs/auditing.md, on another machine.
+side has is never explained. Source: docs/spec/recomputation.md, on another machine.
 """
 
 from collections.abc import Callable, Mapping

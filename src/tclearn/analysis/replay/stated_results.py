@@ -2,7 +2,7 @@
 
 A repeated simulation writes all results by the code of a run, so a new result is compared without
 being listed here, and a user's own files are never read. `stated_scores` needs no simulation.
-Source: docs/auditing.md, results beside the ledger.
+Source: docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Iterable, Iterator

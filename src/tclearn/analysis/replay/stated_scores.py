@@ -2,7 +2,7 @@
 
 One pass over T gives every score by metric, class and site, and every prediction. Baselines would
 need training, and releases differ in their intervals, so those stay as stated. Source:
-docs/auditing.md, results beside the ledger.
+docs/spec/recomputation.md, results beside the ledger.
 """
 
 from collections.abc import Collection, Iterable, Iterator

@@ -2,7 +2,7 @@
 
 A run is a fixed sequence of steps. In a delivery step, each honest hospital receives at most one of
 the step's lies, and then the step's message from any subset of the other honest hospitals. In a
-timeout step, the next timer of every hospital expires. docs/exploration.md defines the class.
+timeout step, the next timer of every hospital expires. docs/spec/exploration.md defines the class.
 """
 
 from collections.abc import Callable, Hashable, Iterator, Sequence

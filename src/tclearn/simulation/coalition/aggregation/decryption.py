@@ -5,7 +5,7 @@ decryption share. If the result does not open the sum of the commitments, the le
 holders, up to three times. Shares are flooded with noise, so a false one cannot be identified. A
 holder is suspected if it took part in every failed decryption and in no successful one.
 
-Source: docs/secure-aggregation.md.
+Source: docs/spec/secure-aggregation.md.
 """
 
 from collections import Counter

@@ -1,6 +1,6 @@
 """The key exchange of an epoch: hospitals exchange cards, and the leader proposes them.
 
-Source: docs/secure-aggregation.md, epochs.
+Source: docs/spec/secure-aggregation.md, epochs.
 """
 
 from collections.abc import Sequence

@@ -1,6 +1,6 @@
 """Aggregation under masks. One slot decides whose updates count; `unmasking` follows in the next.
 
-Source: docs/secure-aggregation.md.
+Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Callable, Sequence, Set

@@ -4,7 +4,7 @@ Each author reveals the seeds of the masks that do not cancel in the sum. For an
 silent, the others reveal their shares of its seeds. If the unmasked sum does not open the
 commitments, somebody has cheated, and a dispute finds out who.
 
-Source: docs/secure-aggregation.md.
+Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Iterable

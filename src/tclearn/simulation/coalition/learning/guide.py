@@ -4,7 +4,7 @@
 2. For each factor t of the rule, measure the loss on G of w + t |g| d, for the mean direction d.
 3. Take the factor of the lowest loss, and add the rule's share of g.
 
-Source: docs/guide.md.
+Source: docs/spec/guide.md.
 """
 
 import math

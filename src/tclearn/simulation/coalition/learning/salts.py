@@ -1,6 +1,6 @@
 """The salts of commitments to records: derived from the seed, or random and destroyed each round.
 
-Source: docs/records.md.
+Source: docs/extras/records.md.
 """
 
 import hashlib

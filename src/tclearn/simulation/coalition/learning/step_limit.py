@@ -1,7 +1,7 @@
 """Applies the step limit: authors shorten their updates, and votes refuse a longer step.
 
 No score stops an attacker who fits G. The limit keeps its step near an honest length, and short
-when few rounds are left to undo it. `step_trial` sets the limit. Source: docs/step-limit.md.
+when few rounds are left to undo it. `step_trial` sets the limit. Source: docs/spec/step-limit.md.
 """
 
 import math

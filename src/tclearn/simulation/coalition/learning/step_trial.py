@@ -1,7 +1,7 @@
 """Sets the step limit of a run, by a trial training of the first model on G.
 
 The trial reads no private row, and ends before the first round, so no candidate can move the limit.
-Source: docs/step-limit.md.
+Source: docs/spec/step-limit.md.
 """
 
 from collections.abc import Callable, Iterator

@@ -6,7 +6,7 @@ recovered sums differ in that update alone. `opening` compares each total of an 
 the integers that its authors trained.
 
 A resumed run does not check again what was revealed before it was killed. Source:
-docs/secure-aggregation.md.
+docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Collection, Iterator, Mapping

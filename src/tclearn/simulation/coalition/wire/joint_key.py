@@ -5,7 +5,7 @@ decrypt the sum (`aggregation.decryption`). A round takes one slot.
 
 This hides single updates only from hospitals that follow the protocol: see
 `crypto.homomorphic.threshold`. A single holder can decrypt every update. Source:
-docs/secure-aggregation.md.
+docs/spec/secure-aggregation.md.
 """
 
 import math

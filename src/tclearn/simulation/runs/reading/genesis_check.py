@@ -1,7 +1,7 @@
 """Compares a recorded genesis with the one that its committed scenario gives, field by field.
 
 Every field is compared unless `EXCEPTIONS` lists it, so a new field needs no work here. Source:
-docs/auditing.md, the ledger and its scenario.
+docs/spec/recomputation.md, the ledger and its scenario.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -47,9 +47,9 @@ LINE_SIZE_MAX = 2**20
 class RunResult(Displayable):
     """The results of one run; a table is read on first use.
 
-    The tables and their columns are described in ``docs/outputs.md``. Scores are in millionths,
-    times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns that end with
-    ``_fraction`` and ``_s`` have the same as fractions and in seconds.
+    The tables and their columns are described in ``docs/reference/outputs.md``. Scores are in
+    millionths, times in simulated microseconds, sizes in bytes; a gap is a missing value. Columns
+    that end with ``_fraction`` and ``_s`` have the same as fractions and in seconds.
     """
 
     def __init__(
