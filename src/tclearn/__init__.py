@@ -131,10 +131,10 @@ def run(
         (4, 1)
     """
     from tclearn.api.running import run_from_source
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
     roles = {"label": label, "site": site, "patient": patient}
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
         return run_from_source(scenario, place, settings, seed, data, roles, workers)
 
@@ -165,11 +165,13 @@ def check(
         >>> print(columns.loc["age", "missing"])
         1
     """
+    from tclearn.osutil.library_call import library_call
     from tclearn.reports.data.dictionary import DataDictionary, check_data_source
 
-    return DataDictionary(
-        check_data_source(data, {"label": label, "site": site, "patient": patient})
-    )
+    with library_call():
+        return DataDictionary(
+            check_data_source(data, {"label": label, "site": site, "patient": patient})
+        )
 
 
 def study(
@@ -204,9 +206,9 @@ def study(
         [4, 7]
     """
     from tclearn.api.running import run_study_from_source
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         return run_study_from_source(
             name, None if out is None else Path(out), settings, seed, workers, quick
         )
@@ -247,9 +249,9 @@ def threshold(
         1
     """
     from tclearn.api.running import measure_tolerance_of_source
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         place = None if out is None else Path(out)
         return measure_tolerance_of_source(scenario, place, settings, seed, margin, seeds, workers)
 
@@ -324,9 +326,9 @@ def audit(
         VALID
     """
     from tclearn.api.analyses import audit_directory
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         return audit_directory(
             directory,
             level=level,
@@ -359,9 +361,9 @@ def replay(
         0
     """
     from tclearn.api.analyses import replay_directory
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         return replay_directory(directory, data)
 
 
@@ -394,9 +396,9 @@ def report(
         'first.report.html'
     """
     from tclearn.api.analyses import report_directory
-    from tclearn.config.permission import code_allowed
+    from tclearn.osutil.library_call import library_call
 
-    with code_allowed(allow_code):
+    with library_call(allow_code=allow_code):
         return report_directory(directory, out, slots, figures, figure_format)
 
 
@@ -427,8 +429,12 @@ def share(
         VALID
     """
     from tclearn.api.analyses import share_directory
+    from tclearn.osutil.library_call import library_call
 
-    return share_directory(directory, Path(out), consent=consent, files_key=files_key, force=force)
+    with library_call():
+        return share_directory(
+            directory, Path(out), consent=consent, files_key=files_key, force=force
+        )
 
 
 def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> "PackedRun":
@@ -450,8 +456,10 @@ def pack(directory: "RunResult | str | Path", out: str | Path | None = None) -> 
         'finished'
     """
     from tclearn.api.analyses import pack_directory
+    from tclearn.osutil.library_call import library_call
 
-    return pack_directory(directory, None if out is None else Path(out))
+    with library_call():
+        return pack_directory(directory, None if out is None else Path(out))
 
 
 def compare(*runs: "RunResult | str | Path") -> "Comparison":
@@ -467,8 +475,10 @@ def compare(*runs: "RunResult | str | Path") -> "Comparison":
         ['rounds']
     """
     from tclearn.api.analyses import compare_results
+    from tclearn.osutil.library_call import library_call
 
-    return compare_results(runs)
+    with library_call():
+        return compare_results(runs)
 
 
 def quorums(

@@ -40,6 +40,7 @@ MODULES: Final[Mapping[str, str]] = MappingProxyType(
         "scipy": "scipy.stats",
         "simpy": "simpy",
         "tenseal": "tenseal",
+        "threadpoolctl": "threadpoolctl",
         "torch": "torch",
         "typer": "typer",
         "typing-extensions": "typing_extensions",

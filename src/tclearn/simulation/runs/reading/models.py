@@ -102,12 +102,12 @@ def trained_model(run: Path, scenario: Scenario, height: int | None = None) -> "
     """
     from tclearn.fl.models.model import as_module, from_bytes, read_model_spec
     from tclearn.fl.models.pipeline import PreprocessingModel
-    from tclearn.fl.training.numerics import choose_kernels
+    from tclearn.fl.training.numerics import pin
 
     from ...coalition.learning.architecture import build_architecture
 
     check_committed(run, scenario)  # it decides how the features are prepared
-    choose_kernels()  # torch would otherwise choose for a later run of this process
+    pin()
     with_files = locate_run_data(scenario, run, None)
     if with_files is None:
         files = ", ".join(str(file) for file in scenario.data.files.values())

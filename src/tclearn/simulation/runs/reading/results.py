@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from tclearn.config.errors import ScenarioError
-from tclearn.config.permission import code_allowed, code_is_allowed
+from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import PluginError
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import natural_sort_key
@@ -19,6 +19,7 @@ from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.storage.durability import open_regular
+from tclearn.osutil.library_call import library_call
 from tclearn.osutil.unpacked import Unpacked, packed_path
 
 from ...engine.directory import METRICS_FOLDER, SCENARIO_FILE, TRACE_FILE
@@ -201,7 +202,7 @@ class RunResult(Displayable):
 
         is_allowed = allow_code or self._allows_code or code_is_allowed()
         try:
-            with code_allowed(is_allowed):
+            with library_call(allow_code=is_allowed):
                 return trained_model(self.path, self.scenario, height)
         except PluginError as error:
             if is_allowed:
