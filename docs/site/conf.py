@@ -20,8 +20,8 @@ smartquotes = False
 html_theme = "furo"
 html_title = "tclearn"
 html_extra_path = ["index.html"]
-html_static_path = ["tables.css"]
-html_css_files = ["tables.css"]
+html_static_path = ["layout.css"]
+html_css_files = ["layout.css"]
 html_copy_source = False
 html_show_copyright = False
 
