@@ -237,8 +237,9 @@ class ProtectionSection(Section):
     under one hospital's key."""
 
     openers: Annotated[int, Field(ge=2, le=64)] | None = None
-    """With `he-threshold`, the key-share holders needed to decrypt: more than half, by default a
-    quorum."""
+    """With `he-threshold`, the key-share holders needed to decrypt: more than half. The default is
+    the threshold of the quorum set of the first hospital by name, or a majority if that is more.
+    """
 
     holder: InstanceRef | None = None
     """The hospital that has the key with `he-single-key`; by default the first."""
