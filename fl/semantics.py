@@ -24,6 +24,10 @@ class Semantics:
     """Whether Stata's `.a` and SAS's `.U` are missing values; otherwise they are names."""
     reads_codes_as_text: bool = True
     """Whether ids and codes such as 1.1 and 1.10 differ, although they are the same number."""
+    pools_rare_categories: bool = True
+    """Whether free text and the categories of very few patients share one unnamed feature."""
+    keeps_token_ids: bool = True
+    """Whether token ids are not scaled by default."""
 
     # Images
     pairs_masks_anywhere: bool = True
@@ -94,6 +98,8 @@ CURRENT_SEMANTICS: Final = Semantics(number=5)
 _RELEASE_0_5: Final = replace(
     CURRENT_SEMANTICS,
     number=4,
+    pools_rare_categories=False,
+    keeps_token_ids=False,
     follows_pytorch=False,
     floors_first_vote=False,
     limits_steps=False,

@@ -58,6 +58,8 @@ class Cohort:
     site_names: tuple[str, ...] = ()
     given_sets: tuple[str, ...] = ()
     """Those of "G" and "T" whose rows the data set names, so that no seed changes them."""
+    pooled_columns: tuple[str, ...] = ()
+    """The columns whose rare categories share one feature."""
 
 
 def split(
@@ -87,7 +89,9 @@ def fit_on_division(
     """
     trains = [each.train for each in division.hospitals]
     fit_rows = [division.global_rows] if preparation.fit == "global" else trains
-    return fit_preprocessing(dataset, fit_rows, preparation)
+    # G is small, so by its patients alone many ordinary categories would seem rare.
+    counted_rows = [division.global_rows, *trains] if preparation.counts_training_sets else []
+    return fit_preprocessing(dataset, fit_rows, preparation, counted_rows)
 
 
 def build_cohort(
@@ -125,4 +129,5 @@ def build_cohort(
         sites=dataset.sites,
         site_names=dataset.site_names,
         given_sets=tuple(name for name, mark in (("G", FOR_G), ("T", FOR_T)) if mark in reserved),
+        pooled_columns=ready.pooled,
     )

@@ -5,8 +5,8 @@ hospital. Scaling by a hospital's own data would publish its mean and standard d
 model, and scaling by all rows would need access to them.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Final, Literal
 
 import numpy as np
@@ -16,6 +16,7 @@ from .dataset import Dataset, Features, Measurements, Normalisation, Rows
 from .lazy_features import AnyFeatures, LazyFeatures
 from .mapped import row_blocks
 from .normalisation import ImageScaling, choose_methods, fit_scaling
+from .rare_categories import find_rare_categories
 
 DEVIATIONS_MAX: Final = 10.0
 """Values are clipped at this distance from the mean, so that no row makes a model overflow."""
@@ -36,6 +37,10 @@ class Preparation:
     """Whether columns are brought to mean 0 and deviation 1; else they stay as measured."""
     normalise: Normalisation | None = None
     """How images are scaled; None for the default of their data set."""
+    pools_rare: bool = True
+    """Whether the rare categories of a column share one feature, which names none of them."""
+    counts_training_sets: bool = True
+    """Whether the hospitals' patients count towards the size of a category, besides those of G."""
 
     def __post_init__(self) -> None:
         if self.fit == "federated" and self.impute == "median":
@@ -54,6 +59,8 @@ class _Column:
     """The index of the source column."""
     category: int | None = None
     """The category that it is 1 for; 0 for all others."""
+    other_than: tuple[int, ...] | None = None
+    """If it pools categories, those that have their own features; it is 1 for every other one."""
     instead: float | None = None
     """The value that replaces a missing number."""
     says_missing: bool = False
@@ -64,6 +71,8 @@ class _Column:
         column: Measurements = values[:, self.index]
         if self.category is not None:
             return np.asarray(column == self.category, np.float64)
+        if self.other_than is not None:
+            return np.asarray(~np.isnan(column) & ~np.isin(column, self.other_than), np.float64)
         if self.says_missing:
             return np.isnan(column).astype(np.float64)
         if self.instead is None:
@@ -83,6 +92,10 @@ class FittedPreprocessing:
     """Means and deviations, float64[d'] each; None where features stay as measured."""
     images: ImageScaling | None = None
     """The scaling of whole images, which replaces that of single features."""
+    pooled: tuple[str, ...] = ()
+    """The columns whose rare categories share one feature."""
+    disclosed: Mapping[str, int] = field(default_factory=dict)
+    """By column, how many rare categories have a named feature, as up to semantics 4."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -137,7 +150,7 @@ class FittedPreprocessing:
 
 
 def fit_preprocessing(
-    dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation
+    dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation, counted_rows: Sequence[Rows] = ()
 ) -> FittedPreprocessing:
     """Return how the features of a data set are made ready.
 
@@ -145,6 +158,7 @@ def fit_preprocessing(
         dataset: The rows, as measured.
         fit_rows: The rows that the parameters may depend on: those of G, or of each hospital.
         how: The preparation.
+        counted_rows: Further rows whose patients count towards the size of a category.
 
     Raises:
         DataError: A column has no value in any of them, or a table is to be scaled as images.
@@ -155,16 +169,20 @@ def fit_preprocessing(
         scaling = fit_scaling(dataset, fit_rows, methods, from_sums=how.fit == "federated")
         return FittedPreprocessing(dataset, None, images=scaling)
     complete = not dataset.gaps(slice(None)).any()
-    columns = None if complete and not dataset.categories else _fit_columns(dataset, fit_rows, how)
-    unscaled = FittedPreprocessing(dataset, columns)
+    if complete and not dataset.categories:
+        unscaled = FittedPreprocessing(dataset, None)
+    else:
+        counted = np.unique(np.concatenate([*fit_rows, *counted_rows]))
+        unscaled = _fit_columns(dataset, fit_rows, counted, how)
     return replace(unscaled, scale=_fit_scale(unscaled, fit_rows)) if how.scale else unscaled
 
 
 def _fit_columns(
-    dataset: Dataset, fit_rows: Sequence[Rows], how: Preparation
-) -> tuple[_Column, ...]:
+    dataset: Dataset, fit_rows: Sequence[Rows], counted: Rows, how: Preparation
+) -> FittedPreprocessing:
     """Return the features that are made of the columns: of one with gaps or categories, several."""
     columns: list[_Column] = []
+    rare_counts: dict[str, int] = {}
     for index, name in enumerate(dataset.feature_names):
         values = dataset.measurements[:, index]
         if all(np.isnan(values[rows]).all() for rows in fit_rows):
@@ -174,15 +192,32 @@ def _fit_columns(
                 f"data.columns.drop or raise data.global_fraction"
             )
         if index in dataset.categories:
-            # One for each category that was seen; of a new or missing one all are 0.
             present = np.unique(np.concatenate([values[rows] for rows in fit_rows]))
-            columns += [
-                _Column(f"{name}={dataset.categories[index][int(code)]}", index, category=int(code))
-                for code in present[~np.isnan(present)]
-            ]
+            seen = {int(code) for code in present[~np.isnan(present)]}
+            rare = seen & find_rare_categories(dataset, index, counted)
+            columns += _encode_one_hot(dataset, index, seen, rare if how.pools_rare else set())
+            if rare:
+                rare_counts[name] = len(rare)
         else:
             columns += _fit_numeric(name, index, values, fit_rows, how)
-    return tuple(columns)
+    if how.pools_rare:
+        return FittedPreprocessing(dataset, tuple(columns), pooled=tuple(rare_counts))
+    return FittedPreprocessing(dataset, tuple(columns), disclosed=rare_counts)
+
+
+def _encode_one_hot(
+    dataset: Dataset, index: int, seen: set[int], pooled: set[int]
+) -> list[_Column]:
+    """A feature for each category that was seen, and a last one for all that are pooled.
+
+    A missing value sets none of them. A new category is pooled too, or else counts as missing.
+    """
+    name, categories = dataset.feature_names[index], dataset.categories[index]
+    named = tuple(sorted(seen - pooled))
+    columns = [_Column(f"{name}={categories[code]}", index, category=code) for code in named]
+    if pooled:
+        columns.append(_Column(f"{name} other", index, other_than=named))
+    return columns
 
 
 def _fit_numeric(

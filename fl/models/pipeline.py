@@ -1,5 +1,6 @@
 """A trained model together with its preprocessing: it takes patients as they were measured."""
 
+import itertools
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -46,6 +47,12 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
             numbers = own_codes[derived.index]
             code = len(codes) if numbers is None else numbers[derived.category]
             feature["equals"] = codes[names[derived.category]] = code
+        elif derived.other_than is not None:
+            feature["is_other"] = True
+            # Where cells are their own codes, a marker such as -9 must not pass for a category.
+            has_markers = own_codes[derived.index] is not None and derived.index in data.rules
+            markers = data.rules[derived.index].gaps.numbers if has_markers else ()
+            _add_other(columns[derived.index], sorted(markers))
         elif derived.says_missing:
             feature["is_missing"] = True
         elif derived.instead is not None:
@@ -71,6 +78,14 @@ def preprocessing(fitted: FittedPreprocessing) -> dict[str, Any]:
         "clip": None if fitted.scale is None else DEVIATIONS_MAX,
         **({} if fitted.images is None else {"normalise": _describe_scaling(fitted.images)}),
     }
+
+
+def _add_other(column: dict[str, Any], markers: list[float]) -> None:
+    """Give a column's pooled categories a code that means nothing else."""
+    taken = {*column.setdefault("categories", {}).values(), *markers}
+    column["other"] = next(code for code in itertools.count(-1, -1) if code not in taken)
+    if markers:
+        column["missing"] = markers
 
 
 def _describe_layout(channels: int, steps: int) -> str:
@@ -150,6 +165,9 @@ class PreprocessingModel(nn.Module):
         """The code of each category, by column. Distinct numbers are their own codes."""
         self.model = model
         """The trained model, which takes preprocessed features."""
+        self._other_codes = {
+            at: each["other"] for at, each in enumerate(columns) if "other" in each
+        }
         self._task = fitted.dataset.task
         self._rules, self._all_categories = fitted.dataset.rules, fitted.dataset.categories
         codes = [columns[each["column"]].get("missing", []) for each in features]
@@ -162,6 +180,11 @@ class PreprocessingModel(nn.Module):
         self._keep("is_missing", ["is_missing" in each for each in features], torch.bool)
         self._keep("mean", [each.get("mean", 0.0) for each in features])
         self._keep("deviation", [each.get("deviation", 1.0) for each in features])
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A pickle, such as that of `torch.save`, names only the categories that a card names."""
+        named = {at: tuple(self.categories[self.columns[at]]) for at in self._all_categories}
+        return {**vars(self), "_all_categories": named}
 
     def _keep(self, name: str, values: Any, kind: torch.dtype = torch.float64) -> None:
         self.register_buffer(name, torch.as_tensor(values, dtype=kind))
@@ -223,10 +246,24 @@ class PreprocessingModel(nn.Module):
         values = torch.where(missing, self.impute, values)
         values = torch.where(torch.isnan(self.category), values, one_hot)
         values = torch.where(self.is_missing, missing.to(torch.float64), values)
+        if self._other_codes:
+            values = self._pool(values, one_hot, missing)
         features = ((values - self.mean) / self.deviation).to(torch.float32)
         if (clip := self.preprocessing["clip"]) is not None:
             features = features.clamp(-clip, clip)
         return features
+
+    def _pool(
+        self, values: torch.Tensor, one_hot: torch.Tensor, missing: torch.Tensor
+    ) -> torch.Tensor:
+        """Set each feature `is_other`: 1 where its column has a value that no feature names."""
+        features = self.preprocessing["features"]
+        is_other = torch.tensor(["is_other" in each for each in features], device=values.device)
+        for column in self._other_codes:
+            in_column = self.index == column
+            is_named = torch.where(in_column, one_hot, 0).sum(1, keepdim=True) > 0
+            values = torch.where(in_column & is_other, (~is_named & ~missing).double(), values)
+        return values
 
     def tensor(self, frame: Mapping[str, Iterable[Any]]) -> torch.Tensor:
         """Return the input for a data frame, whose cells are read like the training data.
@@ -246,8 +283,10 @@ class PreprocessingModel(nn.Module):
             cells = list(frame[names[name]])
             rule = self._rules.get(index, ColumnRule(MissingValues(())))
             if name in self.categories:
-                matched = read_frame_categories(name, cells, self._all_categories[index], rule)
-                columns.append([self.categories[name].get(each or "", _NAN) for each in matched])
+                known, pools = self._all_categories[index], index in self._other_codes
+                matched = read_frame_categories(name, cells, known, rule, pools=pools)
+                codes, other = self.categories[name], self._other_codes.get(index, _NAN)
+                columns.append([codes.get(each, other) if each else _NAN for each in matched])
             else:
                 columns.append(read_frame_numbers(name, cells, rule))
         return torch.tensor(columns, dtype=torch.float64).T

@@ -70,7 +70,13 @@ def remark_on_merges(name: str, texts: Collection[str]) -> Iterator[str]:
 
 
 def match_categories(
-    where: str, texts: Iterable[str], categories: Sequence[str], gaps: MissingValues, *, exact: bool
+    where: str,
+    texts: Iterable[str],
+    categories: Sequence[str],
+    gaps: MissingValues,
+    *,
+    exact: bool,
+    pools: bool = False,
 ) -> dict[str, str]:
     """Return the category of a trained model that each text means; unknown texts are left out.
 
@@ -83,6 +89,7 @@ def match_categories(
         categories: Those of the training data.
         gaps: The markers of missing values, which match nothing.
         exact: False if the cells or the categories went through numbers, and lost their zeros.
+        pools: Whether the model has a feature for unknown texts, so that none needs to match.
 
     Raises:
         DataError: A text may mean several categories, or there are values and none matches.
@@ -96,7 +103,7 @@ def match_categories(
                 "as in the training data, and read the column as text"
             )
         matches[text] = candidates[0]
-    if present and not matches:
+    if present and not matches and not pools:
         raise DataError(
             f"{where}: no value is a category of the training data; found {format_names(present)}"
         )

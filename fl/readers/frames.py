@@ -39,9 +39,16 @@ def read_frame_numbers(name: str, cells: Sequence[object], rule: ColumnRule) -> 
 
 
 def read_frame_categories(
-    name: str, cells: Sequence[object], categories: Sequence[str], rule: ColumnRule
+    name: str,
+    cells: Sequence[object],
+    categories: Sequence[str],
+    rule: ColumnRule,
+    *,
+    pools: bool = False,
 ) -> list[str | None]:
     """Return the category of each cell; None for a missing value and, with a warning, a new one.
+
+    If the model `pools` rare categories, a new one is one of them, and is returned as it is.
 
     Raises:
         DataError: No cell is one of the categories, or a cell may be several.
@@ -55,11 +62,14 @@ def read_frame_categories(
         )
     written = [text for text in distinct if text]
     exact = not rule.codes_as_numbers and any(isinstance(cell, str) for cell in cells)
-    matches = match_categories(where, written, categories, rule.gaps, exact=exact)
+    matches = match_categories(where, written, categories, rule.gaps, exact=exact, pools=pools)
     if new := [text for text in written if text not in matches and text not in rule.gaps]:
-        warnings.warn(
-            f"{where}: {format_names(new)}: not in the training data, so missing", stacklevel=3
+        fate = (
+            'unknown to the model, so "other"' if pools else "not in the training data, so missing"
         )
+        warnings.warn(f"{where}: {format_names(new)}: {fate}", stacklevel=3)
+    if pools:
+        matches |= {text: text for text in new}
     return [matches.get(text or "") for text in texts]
 
 

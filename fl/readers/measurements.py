@@ -15,7 +15,7 @@ from .dates import is_time, looks_like_date, parse_dates, possible_date_orders
 from .missing_values import MissingValues, is_missing_marker
 from .numbers import Floats, Numbers, parse_numbers
 from .redcap import explain_row
-from .rules import ColumnRule, DecimalSeparator
+from .rules import CATEGORY_SIZE_MIN, ColumnRule, DecimalSeparator
 from .table import BoolArray, Column, Table, is_text, to_mask
 from .text import quote_cell
 
@@ -148,8 +148,7 @@ def _refuse(
         )
     if numbers.read.sum() < len(rows) and not are_measurements(column.unique()[:1000].to_pylist()):
         raise DataError(
-            f"{where}: {quote_cell(text)} is not a number{many}; list the column under "
-            f"data.columns.categories or data.columns.drop"
+            f"{where}: {quote_cell(text)} is not a number{many}; {_advise(column, odd)}"
         )
     if rule.unit is not None and parse_unit(text):
         raise DataError(f"{where}: {quote_cell(text)} is not in {rule.unit}{many}; convert it")
@@ -169,6 +168,18 @@ def _refuse(
         f"{where}: {quote_cell(text)} is not a number{many}; correct the cell, or add it to "
         "data.missing.values if it marks a missing value"
     )
+
+
+def _advise(column: Column, is_word: BoolArray) -> str:
+    """Say what to do with a column of words: categories repeat, and notes or names hardly do."""
+    counts = to_numpy(column.filter(mask_array(is_word)).value_counts().field("counts"), np.int64)
+    rare = counts[counts < CATEGORY_SIZE_MIN]
+    if len(rare) > CODES_MAX and 4 * rare.sum() > counts.sum():
+        return (
+            f"its {len(counts)} different values look like free text or ids, so list the column "
+            "under data.columns.drop"
+        )
+    return "list the column under data.columns.categories or data.columns.drop"
 
 
 def are_measurements(texts: Collection[str]) -> bool:

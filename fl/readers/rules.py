@@ -13,6 +13,9 @@ DateOrder = Literal["year-first", "day-first", "month-first"]
 
 DATE_ORDERS: Final[tuple[DateOrder, ...]] = ("year-first", "day-first", "month-first")
 
+CATEGORY_SIZE_MIN: Final = 5
+"""A category of fewer patients is rare."""
+
 
 @dataclass(frozen=True, slots=True)
 class ColumnRule:

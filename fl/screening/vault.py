@@ -59,10 +59,17 @@ class ModelColumn:
     missing: tuple[str, ...] = ()
     """The markers of a missing value."""
     categories: tuple[str, ...] = ()
-    """Those that the model knows; none for a numeric column."""
+    """Those that the model names; none for a numeric column."""
     limits: bool = False
     unit: str | None = None
     dates: DateOrder | None = None
+    pools: bool = False
+    """Whether the model has a feature for all categories that it does not name."""
+
+    @property
+    def is_categorical(self) -> bool:
+        """Whether its cells are categories, although the model may name none of them."""
+        return self.pools or bool(self.categories)
 
     @property
     def rule(self) -> ColumnRule:
@@ -71,7 +78,7 @@ class ModelColumn:
 
     def is_missing_code(self, cell: str) -> bool:
         """Whether a cell that a visit holds as a number means "missing" to the model."""
-        return bool(cell) and not self.categories and cell in self.rule.gaps
+        return bool(cell) and not self.is_categorical and cell in self.rule.gaps
 
 
 def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
@@ -84,6 +91,7 @@ def model_columns(preprocessing: Mapping[str, Any]) -> tuple[ModelColumn, ...]:
             limits=each.get("limits", False),
             unit=each.get("unit"),
             dates=each.get("dates"),
+            pools="other" in each,
         )
         for each in preprocessing["columns"]
     )
@@ -119,6 +127,11 @@ def fold_weights(
         if "equals" in feature:
             category = next(k for k, v in column["categories"].items() if v == feature["equals"])
             folded[Term("equals", name, category)] += slope
+            if_missing = 0.0
+        elif "is_other" in feature:  # present, and equal to no named category
+            folded[Term("present", name)] += slope
+            for category in column["categories"]:
+                folded[Term("equals", name, category)] -= slope
             if_missing = 0.0
         elif "is_missing" in feature:
             if_missing = 1.0

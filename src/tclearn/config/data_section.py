@@ -142,7 +142,8 @@ class ColumnsSection(Section):
     """Columns to ignore."""
 
     categories: Columns = ()
-    """Categorical columns, including numeric codes; they are one-hot encoded."""
+    """Categorical columns, including numeric codes; they are one-hot encoded. Free text and
+    categories of fewer than five patients are pooled."""
 
     limits: Columns = ()
     """Columns in which `<0.1` is read as 0.1, and `>100` as 100."""
@@ -170,7 +171,8 @@ class PrepareSection(Section):
     """Whether to add an indicator column for each column with missing values."""
 
     scale: bool = True
-    """Whether to standardise every feature to mean 0 and standard deviation 1."""
+    """Whether to standardise every feature to mean 0 and standard deviation 1. For token ids,
+    the default is false."""
 
     normalise: Literal["image", "channel", "ct"] | None = None
     """Standardise each channel of an image by its own mean and deviation (the default for NIfTI),

@@ -40,6 +40,7 @@ from tclearn.fl.data.column_warnings import collect_warnings
 from tclearn.fl.data.expert_sets import with_expert_sets
 from tclearn.fl.data.lesion_masks import lesion_masks
 from tclearn.fl.data.patient_ids import ids_in_tables
+from tclearn.fl.data.rare_categories import describe_pooling
 from tclearn.fl.data.relapse import relapse
 from tclearn.fl.data.scanners import centred, low_dose, scanners
 from tclearn.fl.data.sources import read_described as files_described
@@ -245,7 +246,7 @@ def split_cohort(scenario: Scenario) -> Cohort:
         return load_timeline(scenario, seed).cohort_at(scenario.rounds)
     dataset = load_dataset(scenario, seed)
     cohort = build_cohort(
-        dataset, divide_dataset(scenario, dataset, seed), preparation_of(scenario.data)
+        dataset, divide_dataset(scenario, dataset, seed), _plan_preparation(scenario)
     )
     if not scenario.data.expert_fraction_ppm:
         return cohort
@@ -266,7 +267,7 @@ def load_timeline(scenario: Scenario, seed: int) -> Timeline:
         ids = ids_in_tables(by_site, build_table_spec(data), data.patient, dataset.site_names)
     dataset = apply_task(dataset, scenario.task)
     division = divide_dataset(scenario, dataset, seed)
-    return build_timeline(scenario, dataset, division, ids, preparation_of(data), seed)
+    return build_timeline(scenario, dataset, division, ids, _plan_preparation(scenario), seed)
 
 
 def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
@@ -277,15 +278,37 @@ def fit_scenario_preprocessing(scenario: Scenario) -> FittedPreprocessing:
     first = first_block(division, assign_blocks(scenario, dataset, division, seed))
     if dataset.targets is not None:
         dataset = replace(dataset, task=dataset.task.fit(dataset.targets[first.global_rows]))
-    return fit_on_division(dataset, first, preparation_of(scenario.data))
+    return fit_on_division(dataset, first, _plan_preparation(scenario))
 
 
 def preparation_of(data: DataSection) -> Preparation:
     """Return how the features of a scenario are made ready."""
     prepare = data.prepare
     return Preparation(
-        prepare.fit, prepare.impute, prepare.indicators, prepare.scale, prepare.normalise
+        fit=prepare.fit,
+        impute=prepare.impute,
+        indicators=prepare.indicators,
+        scale=prepare.scale,
+        normalise=prepare.normalise,
+        pools_rare=data.behaviour.pools_rare_categories,
     )
+
+
+def _plan_preparation(scenario: Scenario) -> Preparation:
+    # No epsilon would hold if the public features depended on exact counts of training rows.
+    return replace(preparation_of(scenario.data), counts_training_sets=scenario.privacy is None)
+
+
+def remark_on_preparation(scenario: Scenario, cohort: Cohort) -> Iterator[str]:
+    """Yield a sentence for each choice in the preparation that the scenario does not state."""
+    if cohort.pooled_columns:
+        yield f"data: {describe_pooling(cohort.pooled_columns, in_g=scenario.privacy is not None)}"
+    prepare = scenario.data.prepare
+    if not prepare.scale and "scale" not in prepare.model_fields_set:
+        yield (
+            "data: the features look like token ids, and reach the model unscaled; if they are "
+            "measurements, set data.prepare.scale: true"
+        )
 
 
 def divide_dataset(scenario: Scenario, dataset: Dataset, seed: int) -> Division:

@@ -57,6 +57,7 @@ from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.fl.readers.suffixes import SOURCE_SUFFIXES
 
 from .data_digest import FILE_SIZE_MAX, source_digest
+from .token_ids import keep_token_ids
 
 DIGEST_LABEL: Final = "tclearn/scenario/v1"
 
@@ -153,7 +154,7 @@ def check(document: Document) -> Scenario:
     if fault is not None:
         path, sentence = fault
         raise ScenarioError(f"{document.where(path)}: {sentence}")
-    return scenario
+    return keep_token_ids(scenario)
 
 
 def _name_hospitals(document: Document) -> None:

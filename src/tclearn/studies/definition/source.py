@@ -42,6 +42,7 @@ from tclearn.config.source import open_document
 from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
 from tclearn.loading.scenario import FILES, read_base
 from tclearn.loading.scenario import resolve_scenario as resolved_scenario
+from tclearn.loading.token_ids import keep_token_ids
 
 from .axes import Axis, read_axes
 from .schema import SCENARIO_KEYS, Study
@@ -134,7 +135,7 @@ def resolved(file: StudyFile) -> dict[str, Any]:
     except ValidationError:
         tree["scenario"] = deepcopy(dict(file.scenario))
     else:
-        spelled = resolved_scenario(scenario)
+        spelled = resolved_scenario(keep_token_ids(scenario))
         tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
     return tree
 

@@ -128,6 +128,7 @@ def run(
     """
     # torch takes seconds to load, and errors in a scenario should be reported before that.
     from tclearn.fl.training.numerics import choose_kernels
+    from tclearn.loading.data import remark_on_preparation
 
     from ...coalition.bootstrap import bootstrap
     from ...coalition.learning.local_training import check_device
@@ -143,6 +144,8 @@ def run(
     made_by = provenance()
     coalition = bootstrap(scenario, made_by, on_trial=on_trial)
     check_device(scenario.training)
+    for remark in remark_on_preparation(scenario, coalition.cohort):
+        warn(remark)
     plan = coalition.plan
     if sentence := try_own_code(scenario, plan, coalition.cohort):
         warn(sentence)

@@ -55,7 +55,7 @@ class Vault:
             raise VaultError(f"{self.folder} has no visits; see tclearn vault add")
         absent, cells = [], []
         coded = tuple(
-            each for each in model.columns if each.rule.gaps.numbers and not each.categories
+            each for each in model.columns if each.rule.gaps.numbers and not each.is_categorical
         )
 
         def visit_terms() -> Iterator[Ciphertexts]:

@@ -45,15 +45,19 @@ def read_visits(
         table.check(name, "column")
     trained = {each.name: each for each in model}
     own_categories, columns = categories, {}
-    categories = {each.name: each.categories for each in model if each.categories} | {**categories}
+    categories = {each.name: each.categories for each in model if each.is_categorical}
+    categories.update(own_categories)
     for name in table.names:
         if name in (*ignore, *table.index):
             continue
-        rule = trained.get(name, ModelColumn(name)).rule
+        known = trained.get(name, ModelColumn(name))
+        rule = known.rule
         rule = replace(rule, gaps=MissingValues((*rule.gaps.texts, *map(normalise_text, missing))))
         if name in categories:
             strict = name in own_categories
-            columns[name] = _names(table, name, categories[name], rule.gaps, strict=strict)
+            columns[name] = _names(
+                table, name, categories[name], rule.gaps, strict=strict, pools=known.pools
+            )
         else:
             columns[name] = _numbers(table, name, rule)
     if not columns:
@@ -75,7 +79,13 @@ def make_visit(cells: Mapping[str, str], categories: Mapping[str, Sequence[str]]
 
 
 def _names(
-    table: Table, name: str, allowed: Sequence[str], gaps: MissingValues, *, strict: bool
+    table: Table,
+    name: str,
+    allowed: Sequence[str],
+    gaps: MissingValues,
+    *,
+    strict: bool,
+    pools: bool,
 ) -> list[str]:
     """The category of each row. Unless `strict`, others may occur: a model names only some."""
     column = table.cells(name)
@@ -83,7 +93,9 @@ def _names(
     matches = {each: each for each in allowed}
     try:
         where, distinct = f"{table.path}, column {name!r}", dict.fromkeys(texts)
-        matches |= match_categories(where, distinct, allowed, gaps, exact=is_text(column))
+        matches |= match_categories(
+            where, distinct, allowed, gaps, exact=is_text(column), pools=pools
+        )
     except DataError as error:
         if not strict:
             raise VaultError(f"{error}; see --category and --ignore") from None

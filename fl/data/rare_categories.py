@@ -1,0 +1,55 @@
+"""Finds the categories whose names would disclose a patient's own value.
+
+A model has a named feature for each category, and an export lists these names. As in the
+suppression of small cells in health statistics, a name needs a minimum number of patients.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import numpy as np
+
+from ..readers.rules import CATEGORY_SIZE_MIN
+from .dataset import Dataset, Rows
+
+_LABELS_MAX: Final = 10
+"""Up to this many different phrases are labels, such as `Stage IIa`, and no free text."""
+
+_RARE: Final = f"free text or categories of fewer than {CATEGORY_SIZE_MIN} patients"
+
+
+def find_rare_categories(dataset: Dataset, column: int, rows: Rows) -> set[int]:
+    """Return the numbers of a column's rare categories in some rows; in free text all are rare."""
+    rows = rows[~np.isnan(dataset.measurements[rows, column])]
+    codes = dataset.measurements[rows, column].astype(np.int64)
+    patients = rows if dataset.patients is None else dataset.patients[rows]
+    names = dataset.categories[column]
+    # A patient counts once, however many visits repeat the value.
+    pairs = np.unique(patients * len(names) + codes)
+    present, patient_counts = np.unique(pairs % len(names), return_counts=True)
+    rare = present[patient_counts < CATEGORY_SIZE_MIN]
+    is_mostly_rare = 2 * np.isin(codes, rare).sum() > len(codes)
+    if is_mostly_rare and _are_phrases([names[code] for code in present]):
+        return set(present.tolist())  # a frequent note may have been copied from visit to visit
+    return set(rare.tolist())
+
+
+def _are_phrases(texts: Sequence[str]) -> bool:
+    """Whether there are many texts, and most of them have several words."""
+    phrase_count = sum(" " in text for text in texts)
+    return phrase_count > max(_LABELS_MAX, len(texts) / 2)
+
+
+def describe_pooling(columns: Sequence[str], *, in_g: bool) -> str:
+    """Say which columns have pooled categories; `in_g` if only the patients of G were counted."""
+    rare = f"{_RARE} in G" if in_g else _RARE
+    return f'{", ".join(columns)}: {rare} are pooled as "other", so that no export names them'
+
+
+def describe_disclosure(counts: Mapping[str, int]) -> Iterator[str]:
+    """Yield a warning for each column of which a model names rare categories."""
+    for name, count in counts.items():
+        yield (
+            f"column {name!r}: the export names {_RARE} ({count} in all); before "
+            "you pass it on, repeat the run with data.semantics: 5, which pools them"
+        )

@@ -1,0 +1,72 @@
+"""Recognises token ids, for which `data.prepare.scale` is off by default.
+
+Whole numbers alone prove nothing, because counts and pixels need scaling. The model's code must
+also name an embedding. That code is read and never run, so the answer needs no permission.
+"""
+
+import ast
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.errors import ScenarioError
+from tclearn.config.models import ModuleModel
+from tclearn.config.plugins import read_content, read_siblings
+from tclearn.config.scenario import Scenario
+from tclearn.fl.errors import FlError
+
+ID_MAX: Final = 2**24
+"""Features are float32, which holds every whole number up to this one."""
+
+_EMBEDDING_NAMES: Final = frozenset({"Embedding", "EmbeddingBag", "input_ids", "transformers"})
+_EMBEDDING_CALLS: Final = ("F.embedding", "functional.embedding", "embedding_bag")
+
+
+def keep_token_ids(scenario: Scenario) -> Scenario:
+    """Return a scenario that does not scale its token ids, unless it states `scale` itself."""
+    data, model = scenario.data, scenario.model
+    stated = data.prepare.model_fields_set
+    if not isinstance(model, ModuleModel) or not data.behaviour.keeps_token_ids:
+        return scenario
+    if "scale" in stated or data.prepare.normalise:
+        return scenario
+    try:
+        has_token_ids = _names_embedding(Path(model.file)) and _holds_ids(scenario)
+    except (FlError, ScenarioError, SyntaxError, ValueError, RecursionError):
+        return scenario  # the run reports a faulty file, with its line
+    if not has_token_ids:
+        return scenario
+    # The key still counts as not stated, so that the run can remark on the choice.
+    prepare = data.prepare.model_construct(stated, **{**dict(data.prepare), "scale": False})
+    return scenario.model_copy(update={"data": data.model_copy(update={"prepare": prepare})})
+
+
+def _names_embedding(file: Path) -> bool:
+    sources = (read_content(file), *read_siblings(file).values())
+    return any(not _EMBEDDING_NAMES.isdisjoint(_list_names(source)) for source in sources)
+
+
+def _list_names(source: bytes) -> Iterator[str]:
+    """Yield the names that some code uses, without the words of its comments and strings."""
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Call(func=function) if ast.unparse(function).endswith(_EMBEDDING_CALLS):
+                yield "Embedding"
+            case ast.Name(id=name) | ast.Attribute(attr=name) | ast.keyword(arg=str(name)):
+                yield name
+            case ast.alias(name=name) | ast.ImportFrom(module=str(name)):
+                yield from name.split(".")
+
+
+def _holds_ids(scenario: Scenario) -> bool:
+    """Whether all features are whole numbers from 0, and neither pixels nor categories."""
+    from .data import read_data  # loads numpy
+
+    dataset = read_data(scenario.data)
+    values = dataset.measurements
+    # Ids that are stacked with their attention masks have the shape of images, but a wider type.
+    are_wide_integers = values.dtype.kind in "iu" and values.itemsize >= 4
+    if dataset.categories or (dataset.image_shape and not are_wide_integers):
+        return False
+    is_whole = values.dtype.kind != "f" or not (values % 1).any()
+    return bool(is_whole and values.min() >= 0 and values.max() <= ID_MAX)
