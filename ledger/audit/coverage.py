@@ -62,6 +62,15 @@ _NOT_CHECKED = {
     Level.L1: "Signatures and certificates were not checked. Anybody could have written this.",
     Level.L2: "The model files were not compared with the chain.",
 }
+USUAL_LIMITS: Mapping[str, str] = {
+    _SEED_KEYS: "forgery by the run's operator, who has all keys",
+    _OPERATOR_KEYS: "forgery by the run's operator, who has all keys",
+    _NO_ANCHOR: "a replaced ledger (--anchor)",
+    _NOT_JUDGED: "false scores or training (--level L5)",
+    _NOT_REPLAYED: "false training (--level L5)",
+    describe_stated(ALL_RESULTS): "false results beside the ledger",
+}
+"""The limits of most audits, each with what it does not rule out in a few words."""
 _KINDS: Mapping[str, Callable[[Coverage], int | None]] = {
     "No checkpoint covers {}. A change or truncation there would not be detected.": (
         lambda covered: covered.checkpoint

@@ -60,6 +60,7 @@ def test_a_split_vote_is_called_so(tmp_path):
     file = CASES / "split-vote-called-no-candidate.yaml"
     said = called("run", file, "--out", tmp_path / "run", "--workers", "1")[1]
     assert "undecided  the verdicts were split (local-score; rejected by hospital-" in said
+    assert f"rejected, {said.count('undecided  the verdicts')} undecided" in said
     assert all(
         "absent (hospital-1)" in each for each in said.splitlines() if "no candidate" in each
     )

@@ -51,7 +51,7 @@ def test_the_bar_of_a_run_counts_the_work_after_its_rounds(monkeypatch, baseline
     said = []
     monkeypatch.setattr(bar, "SILENCE_MAX_S", 0)
     monkeypatch.setattr(bar, "write_stderr", said.append)
-    monkeypatch.setattr("tclearn.cli.run_progress.round_line", lambda *_: "a round")
+    monkeypatch.setattr("tclearn.cli.run_progress.round_line", lambda *_, **__: "a round")
     with showing_run(load("fedavg", ["rounds=200"]), quiet=False) as shown:
         shown.foresee(TimeLeft(round_count=199, round_s=1, baselines_s=baselines_s, scoring_s=0))
         said.clear()

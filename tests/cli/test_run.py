@@ -117,7 +117,7 @@ def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Pat
 
 def test_runs_are_numbered_and_a_resolved_scenario_gives_the_same_chain(tmp_path: Path) -> None:
     overrides = ("--set", "rounds=2", "--set", "faults=[]", "--seed", "7")
-    first = tclearn("run", "quickstart", *overrides, cwd=tmp_path)
+    first = tclearn("run", "quickstart", *overrides, "--verbose", cwd=tmp_path)
     assert (first.returncode, first.stderr) == (0, "")
     assert "\x1b" not in first.stdout
     shown = tclearn("show", "quickstart", "--resolved", *overrides[:4], cwd=tmp_path)

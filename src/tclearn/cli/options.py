@@ -74,6 +74,7 @@ NewestRunArgument = Annotated[
 
 SeedOption = Annotated[str | None, typer.Option(metavar="N", help="Short for --set seed=N.")]
 QuietOption = Annotated[bool, typer.Option("--quiet", "-q", help="Print errors only.")]
+VerboseOption = Annotated[bool, typer.Option("--verbose", help="Print every detail.")]
 GenesisOption = Annotated[
     Path, typer.Option(help="The first segment of a replica that you trust."), MAY_BE_PACKED
 ]

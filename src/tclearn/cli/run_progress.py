@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import percent, seconds
 from tclearn.formatting.parts import unsure
-from tclearn.reports.console.run import round_line
+from tclearn.reports.console.rounds import opening_lines, round_line
 from tclearn.simulation.coalition.baselines import watching_baselines
 from tclearn.simulation.runs.summary_text import secrecy_limit
 
@@ -26,9 +26,11 @@ _SHARE_MAX: Final = 0.99
 class RunProgress:
     """The bar of a run. It counts all work in rounds, so that its time left covers all of it."""
 
-    def __init__(self, bar: Bar, scenario: Scenario) -> None:
+    def __init__(self, bar: Bar, scenario: Scenario, *, verbose: bool) -> None:
         self._bar = bar
         self._scenario = scenario
+        self._verbose = verbose
+        self._is_introduced = False
         self._what = "loading torch and the data"
         self._round_count = 0
         self._baselines_done = 0.0
@@ -45,15 +47,23 @@ class RunProgress:
         self._what = "first round" if is_over else f"trial on G, round {done + 1} of {total}"
         self._draw()
 
+    def introduce(self) -> None:
+        """Say once what is simulated. This waits until the scenario can no longer be refused."""
+        if not self._is_introduced:
+            self._is_introduced = True
+            for line in opening_lines(self._scenario):
+                self._bar.tell(line)
+
     def round(self, row: "RoundRow") -> None:
         """Show a height that was recorded."""
+        self.introduce()
         score = "" if row.global_score is None else f", G {percent(row.global_score)}"
         self._what = f"block {row.height}{score}, simulated {seconds(row.decided_us)}"
         self._round_count = row.round_count
         self._draw()
         every = -(-self._scenario.rounds // LINE_COUNT_MAX)
         if row.height % every == 0 or row.type.value == "rejected":
-            self._bar.tell(round_line(row, self._scenario))
+            self._bar.tell(round_line(row, self._scenario, verbose=self._verbose))
 
     def baselines(self, done: int, total: int) -> None:
         """Show how many of the baselines are trained."""
@@ -78,11 +88,12 @@ class RunProgress:
 
 
 @contextmanager
-def showing_run(scenario: Scenario, *, quiet: bool) -> Iterator[RunProgress]:
+def showing_run(scenario: Scenario, *, quiet: bool, verbose: bool = False) -> Iterator[RunProgress]:
     """Yield the display of a run, which also follows its baselines."""
     with progress_bar(remaining=True, on_stdout=True, hidden=quiet) as bar:
-        shown = RunProgress(bar, scenario)
+        shown = RunProgress(bar, scenario, verbose=verbose)
         if limit := secrecy_limit(scenario):
             shown.warn(limit)
         with watching_baselines(shown.baselines):
             yield shown
+        shown.introduce()  # a run may have decided no block

@@ -62,7 +62,7 @@ def test_a_run_that_meets_its_time_limit_says_so_everywhere(
     assert (facts.status, facts.reason, facts.simulated_us) == ("time-limit", sentence, 30_000_000)
     assert facts.verdicts is not None
     assert facts.verdicts["termination"].reason.startswith(sentence)
-    show(run_output(RunResult(found.folder, {}, facts), ""))
+    show(run_output(RunResult(found.folder, {}, facts), "", verbose=True))
     printed = capsys.readouterr().out.splitlines()
     assert sentence in printed
     assert any(line.startswith("simulated   30.00 s") for line in printed)

@@ -140,7 +140,7 @@ def test_a_heavier_class_is_predicted_more_often():
 def test_results_repeat_with_cached_baselines_and_stay_out_of_a_shared_copy():
     Path("clinic.yaml").write_text(json.dumps(scenario(["state"], label="state")))
     first = json.loads(called("run", "clinic.yaml", "--out", "a", "--json")[1])
-    assert "by site" in called("run", "clinic.yaml", "--out", "b")[1]
+    assert "by site" in called("run", "clinic.yaml", "--out", "b", "--verbose")[1]
     assert first["performance"] == tclearn.load_run("b").summary["performance"]
     assert len(first["performance"]["scores"][-6]["baselines"]) == 4
     assert Path("a/test-set/predictions.csv").stat().st_mode & 0o077 == 0

@@ -19,6 +19,7 @@ from ..options import (
     GenesisOption,
     RunArgument,
     SchedulerOption,
+    VerboseOption,
     WorkersOption,
 )
 
@@ -82,6 +83,7 @@ def audit(
     workers: WorkersOption = None,
     engine: EngineOption = "local",
     scheduler: SchedulerOption = None,
+    verbose: VerboseOption = False,
 ) -> Output:
     """Check a run's ledgers: chains, signatures, certificates, models.
 
@@ -115,7 +117,8 @@ def audit(
     place = ReportPaths(planned.subject, directory, evidence)
     if report is not None:
         write_report(report, result, place)
-    return replace(audit_output(result, place, files, report), notes=newer_run_note(directory))
+    output = audit_output(result, place, files, report, verbose=verbose)
+    return replace(output, notes=newer_run_note(directory))
 
 
 @command(commands, "share runs/quickstart --out for-the-auditor")

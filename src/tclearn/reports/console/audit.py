@@ -13,6 +13,7 @@ from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.ledger.audit.causes import list_causes
+from tclearn.ledger.audit.coverage import USUAL_LIMITS
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import Conviction
 from tclearn.ledger.format.checkpoint import format_note
@@ -32,12 +33,17 @@ from ..audit.verdict import state_verdict
 
 
 def audit_output(
-    report: AuditReport, place: ReportPaths, evidence: Sequence[str] = (), page: Path | None = None
+    report: AuditReport,
+    place: ReportPaths,
+    evidence: Sequence[str] = (),
+    page: Path | None = None,
+    *,
+    verbose: bool = False,
 ) -> Output:
     """Show an audit, with the evidence files and the report that were written."""
     written = [] if page is None else [f"report {quote_word(str(page))}"]
     data = _as_json(report, place) | {"evidence": list(evidence)}
-    return Output([*_parts(report, place), *written], data, report.exit_status)
+    return Output([*_parts(report, place, verbose=verbose), *written], data, report.exit_status)
 
 
 def _as_json(report: AuditReport, place: ReportPaths) -> dict[str, Any]:
@@ -83,10 +89,8 @@ def _fault_json(fault: ProvenFault, place: ReportPaths) -> dict[str, Any]:
     return {name: getattr(fault, name) for name in names} | {"check": place.check(fault)}
 
 
-def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
-    head, *rows = coverage(report)
-    yield Table(head, [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows])
-    yield ""
+def _parts(report: AuditReport, place: ReportPaths, *, verbose: bool) -> Iterator[Part]:
+    yield from _describe_replicas(report, verbose=verbose)
     yield from describe_checks(report)
     for sentence in group_findings(report, place):
         yield bad("finding"), f" {sentence}"
@@ -99,13 +103,41 @@ def _parts(report: AuditReport, place: ReportPaths) -> Iterator[Part]:
             yield from ("", title)
         for sentence, command in charged:
             yield from (f"  - {sentence}", f"    {command}")
-    for title, sentences in (
-        ("not ruled out by this audit:", report.limits),
-        ("incomplete because:", report.incomplete_because),
-    ):
-        if sentences:
-            yield from ("", title, *(f"  - {each}" for each in sentences))
+    if verbose:
+        yield from _list_under("not ruled out by this audit:", report.limits)
+    else:
+        yield from _summarise_limits(report.limits)
+    yield from _list_under("incomplete because:", report.incomplete_because)
+    # The manual promises the result as the last line, where scripts read it.
     yield from ("", _colour_judgement(report.judgement.value, state_verdict(report)))
+
+
+def _describe_replicas(report: AuditReport, *, verbose: bool) -> Iterator[Part]:
+    """A table of the replicas, or one line if all are valid and end in the same block."""
+    head, *rows = coverage(report)
+    heads = {each.chain_head for each in report.replicas}
+    are_equal = len(heads) == 1 and None not in heads and len({row[1:] for row in rows}) == 1
+    if verbose or not are_equal or report.replicas[0].judgement is not Judgement.VALID:
+        cells = [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows]
+        yield from (Table(head, cells), "")
+        return
+    first = head.index("blocks")
+    counts = zip(rows[0][first:], head[first:], strict=True)
+    replicas = rows[0][0] if len(rows) == 1 else f"{len(rows)} replicas of the same chain"
+    yield f"{replicas}: {', '.join(f'{count} {what}' for count, what in counts)}"
+
+
+def _summarise_limits(limits: Sequence[str]) -> Iterator[str]:
+    """One line for the limits of most audits; those of this one alone keep their sentences."""
+    if limits:
+        usual = dict.fromkeys(USUAL_LIMITS[each] for each in limits if each in USUAL_LIMITS)
+        yield f"not ruled out: {'; '.join(usual)}".rstrip()
+        yield from (f"  - {each}" for each in limits if each not in USUAL_LIMITS)
+
+
+def _list_under(title: str, sentences: Sequence[str]) -> Iterator[str]:
+    if sentences:
+        yield from ("", title, *(f"  - {each}" for each in sentences))
 
 
 def _colour_judgement(verdict: str, text: str | None = None) -> Span:

@@ -1,12 +1,12 @@
-"""The rounds and the summary of a run as text and JSON."""
+"""The summary of a run as text and JSON."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import abbreviate_names, percent, plural, seconds
+from tclearn.formatting.humanize import percent, plural
 from tclearn.formatting.parts import (
     Facts,
     Output,
@@ -16,7 +16,6 @@ from tclearn.formatting.parts import (
     Text,
     bad,
     bold,
-    dim,
     expectation,
     good,
     unsure,
@@ -26,38 +25,38 @@ from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.summary_parts.accounts import describe_loss
-from tclearn.simulation.runs.summary_parts.norm_proofs import proven_words
+from tclearn.simulation.runs.summary_parts.part import Lines
+from tclearn.simulation.runs.summary_parts.performance import name_metric
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..run.advice import Advice, advise
-
-if TYPE_CHECKING:
-    from tclearn.simulation.coalition.outcome import RoundRow
-
-TYPE_WIDTH: Final = len("membership")
-"""The number of characters in the longest name of a block type."""
+from ..run.summary import describe_poisoning
 
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""
 
-_LEGEND: Final = (
-    "A numbered line is a block: its outcome, proposer, simulated time, score and verdicts.",
-    "G is the validation set that all hospitals share, and T the test set that none of them sees.",
+_DETAILS: Final = frozenset(
+    {"proofs", "clipped", "weights", "95 % CI", "cut-off", "by site", "simulated"}
 )
-_SCORE_WIDTH: Final = len("G 100.0 %")
-_NAMES_MAX: Final = 3
-_STYLES: Final = {"held": good, "violated": bad, "accepted": good, "rejected": bad}
+"""The labels of the lines that only ``--verbose`` prints."""
+_STYLES: Final = {"held": good, "violated": bad}
 
 
-def run_output(result: RunResult, repeat: str, fault_origins: Sequence[int] | None = ()) -> Output:
+def run_output(
+    result: RunResult,
+    repeat: str,
+    fault_origins: Sequence[int] | None = (),
+    *,
+    verbose: bool = False,
+) -> Output:
     """Show the summary of a run; `repeat` is the command that reproduces it."""
     anchor = {} if result.anchor is None else {"anchor": str(result.anchor)}
     data = {**result.summary, "repeat": repeat, "run_dir": str(result.path), **anchor}
     if advice := advise(result, fault_origins):
         data["advice"] = [asdict(each) for each in advice]
-    return Output(_summary(result, repeat, advice), data, exit_status(result))
+    parts = _full_summary(result, repeat, advice) if verbose else _brief_summary(result, advice)
+    return Output(parts, data, exit_status(result))
 
 
 def exit_status(result: RunResult) -> int:
@@ -74,51 +73,89 @@ def exit_status(result: RunResult) -> int:
     return 3 if verdicts == {Status.UNDECIDED} else 1
 
 
-def round_line(row: "RoundRow", scenario: Scenario) -> Text:
-    """Describe one block, with the simulated time of its decision."""
-    kind = "empty" if row.is_empty else row.type.value
-    reasons = [f"{count} x {reason}" for reason, count in row.reject_reasons.items()]
-    if list(row.reject_reasons.values()) == [row.member_count - row.accept_count]:
-        reasons = list(row.reject_reasons)
-    verdicts = f"{row.accept_count} of {row.member_count} accept"
-    verdicts += f": {', '.join(reasons)}" if reasons else ""
-    score = "" if row.global_score is None else f"G {percent(row.global_score):>7}"
-    what = row.about or score.ljust(_SCORE_WIDTH)
-    if row.is_empty and row.loss is not None:
-        what = "undecided" if row.loss.cause.had_candidate else "no candidate"
-        verdicts = describe_loss(row.loss)
-    elif row.late:
-        verdicts += f"; late: {abbreviate_names(row.late, _NAMES_MAX)}"
-    if scenario.proof is not None and row.authors:
-        what += f"  {proven_words(scenario.proof.norm_bound)}"
-    if row.outranked:
-        verdicts += f"; without {abbreviate_names(row.outranked, _NAMES_MAX)}"
-    return (
-        f"{row.height:4d}  ",
-        _STYLES.get(kind, Span)(kind.ljust(TYPE_WIDTH)),
-        f"  {row.proposer or 'nobody':<11}  ",
-        dim(f"{seconds(row.decided_us):>7}"),
-        f"  {what}  {verdicts}",
-    )
+def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part]:
+    facts = result.facts
+    broken = {name: each for name, each in facts.verdicts.items() if each.verdict != Status.HELD}
+    total = len(facts.verdicts)
+    held = f"{total - len(broken)} of {total}" if broken else f"all {total}"
+    yield ""
+    yield *_state_outcome(facts), f"; {held} invariants held"
+    for name, each in (broken | dict(facts.unexpected)).items():
+        expected = "" if each.as_expected else f", expected {each.expected}"
+        yield f"{name} ", _colour_status(each.verdict), f"{expected}: {each.reason}"
+    yield from _list_problems(facts, advice)
+    yield Facts([*_list_results(result), *_list_next_steps(result)])
 
 
-def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterator[Part]:
+def _list_results(result: RunResult) -> Lines:
+    """The score on T and the fate of the poison first, then the lines of the run's features."""
+    rows = [row for row in measurement_rows(result.facts) if row[0] not in _DETAILS]
+    scores = {label: text for label, text in rows if label in ("on T", "baselines")}
+    if scores:
+        scores["on T"] += _describe_uncertainty(result.facts)
+    yield from scores.items()
+    yield from (("attack", each) for each in describe_poisoning(result))
+    yield from (row for row in rows if row[0] not in scores)
+
+
+def _describe_uncertainty(facts: Summary) -> str:
+    """Qualify the score on T by the interval of the task's first metric."""
+    scores = facts.performance.scores if facts.performance else ()
+    first = next((each for each in scores if each.site is None), None)
+    if first is None or first.interval is None:
+        return "; one seed"
+    low, high = (percent(each).removesuffix(" %") for each in first.interval)
+    return f"; one seed, 95 % CI of {name_metric(first.metric)} {low} to {high}"
+
+
+def _list_next_steps(result: RunResult) -> Lines:
+    yield "run", f"{quote_word(str(result.path))}: {SENSITIVE}"
+    anchor = [] if result.anchor is None else ["--anchor", str(result.anchor)]
+    yield "audit", command_line(["tclearn", "audit", str(result.path), *anchor])
+    yield "details", command_line(["tclearn", "report", str(result.path)])
+
+
+def _full_summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterator[Part]:
     facts = result.facts
     rows = [
-        (name, _STYLES.get(each.verdict, unsure)(each.verdict), each.expected, each.reason)
-        for name, each in (facts.verdicts or {}).items()
+        (name, _colour_status(each.verdict), each.expected, each.reason)
+        for name, each in facts.verdicts.items()
     ]
-    yield ""
-    yield from map(dim, _LEGEND)
     if facts.records is not None and facts.records.years:
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
+    yield _state_outcome(facts)
+    yield from _list_problems(facts, advice)
+    lines = [
+        *measurement_rows(facts),
+        *(("attack", each) for each in describe_poisoning(result)),
+        ("chain head", facts.chain_head or ""),
+        ("trace", facts.trace_digest or ""),
+        ("run", quote_word(str(result.path))),
+        ("", SENSITIVE),
+        ("repeat", repeat),
+        ("audit", command_line(["tclearn", "audit", str(result.path)])),
+    ]
+    if result.anchor is not None:
+        lines.append(
+            ("anchor", f"{quote_word(str(result.anchor))}: keep a copy for audit --anchor")
+        )
+    yield Facts(lines)
+
+
+def _colour_status(status: str) -> Span:
+    return _STYLES.get(status, unsure)(status)
+
+
+def _state_outcome(facts: Summary) -> tuple[Span, str]:
     if facts.status == Ending.INTERRUPTED:
-        yield unsure("interrupted"), ": the recorded blocks are on disk and can be audited"
-    elif facts.as_expected:
-        yield expectation(met=True)
-    else:
-        yield expectation(met=False), f": {', '.join(facts.unexpected)}"
+        return unsure("interrupted"), ": the recorded blocks are on disk and can be audited"
+    if facts.as_expected:
+        return expectation(met=True), ""
+    return expectation(met=False), f": {', '.join(facts.unexpected)}"
+
+
+def _list_problems(facts: Summary, advice: Sequence[Advice]) -> Iterator[Text]:
     if facts.reason:
         yield unsure(facts.reason)
     for each in advice:
@@ -134,23 +171,9 @@ def _summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> Iterat
         yield f"{nodes} is suspected of sending false decryption shares: {when}"
     for node in facts.quarantined_honest or ():
         yield f"{node} was quarantined although it is honest"
-    lines = [
-        *measurement_rows(facts),
-        ("chain head", facts.chain_head or ""),
-        ("trace", facts.trace_digest or ""),
-        ("run", quote_word(str(result.path))),
-        ("", SENSITIVE),
-        ("repeat", repeat),
-        ("audit", command_line(["tclearn", "audit", str(result.path)])),
-    ]
-    if result.anchor is not None:
-        lines.append(
-            ("anchor", f"{quote_word(str(result.anchor))}: keep a copy for audit --anchor")
-        )
-    yield Facts(lines)
 
 
-def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
+def counterexample(scenario: Scenario, facts: Summary, *, verbose: bool) -> Iterator[Part]:
     """Yield a minimal trace of an unexpected violation, if consensus alone reproduces it."""
     for invariant in (Invariant.AGREEMENT, Invariant.TERMINATION):
         unexpected = facts.unexpected.get(invariant)
@@ -167,9 +190,10 @@ def counterexample(scenario: Scenario, facts: Summary) -> Iterator[Part]:
             continue
         yield ""
         yield bold(f"the shortest trace that violates {invariant.value}"), " (agreement alone)"
-        yield from minimal.trace[:TRACE_LINES_MAX]
-        if (hidden := len(minimal.trace) - TRACE_LINES_MAX) > 0:
-            yield f"… and {hidden} more lines: use --trace"
+        if verbose:
+            yield from minimal.trace[:TRACE_LINES_MAX]
+            if (hidden := len(minimal.trace) - TRACE_LINES_MAX) > 0:
+                yield f"… and {hidden} more lines: use --trace"
         yield f"found in {minimal.run_count} trials; reproduce it with"
         yield Span(f"  {minimal.command}", code=True)
         return

@@ -33,7 +33,7 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
     """Summarise a run for a hospital's board: its gain, main event and the state of its ledger."""
     if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
         return describe_ledger(tree, audit)
-    stated = chain(_describe_violations(run), _describe_recalls(run), _describe_poisoning(run))
+    stated = chain(_describe_violations(run), _describe_recalls(run), describe_poisoning(run))
     events = chain(
         map(mark_stated, stated), map(mark_stated, _describe_outages(run)), _describe_decisions(run)
     )
@@ -82,7 +82,7 @@ def summarise_run(run: RunResult, charged: Sequence[ProvenFault]) -> str:
         *_describe_convictions(charged),
         *_describe_outages(run),
     ]
-    poisoned = list(_describe_poisoning(run))
+    poisoned = list(describe_poisoning(run))
     return " ".join(f"{each}." for each in (*sentences, *(poisoned or _describe_decisions(run))))
 
 
@@ -120,7 +120,8 @@ def _describe_convictions(charged: Sequence[ProvenFault]) -> Iterator[str]:
         yield f"{_name_or_count(names, 'hospital')} {verb} convicted by signed evidence"
 
 
-def _describe_poisoning(run: RunResult) -> Iterator[str]:
+def describe_poisoning(run: RunResult) -> Iterator[str]:
+    """Yield a sentence on who poisoned which rounds, and on what became of those updates."""
     try:
         updates, rounds = run.updates, run.rounds
     except ReportError:

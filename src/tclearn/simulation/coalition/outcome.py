@@ -56,6 +56,8 @@ class RoundRow:
     """Why the slot was lost; None if it was not."""
     late: tuple[str, ...] = ()
     """The hospitals whose update did not come in time."""
+    needed_scores: Mapping[str, tuple[int, int]] = field(default_factory=dict)
+    """By reason of rejection, the lowest and highest threshold that such verdicts state."""
 
     @property
     def is_empty(self) -> bool:

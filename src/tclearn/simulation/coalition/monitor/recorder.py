@@ -6,11 +6,13 @@ from dataclasses import replace
 from typing import Final
 
 from tclearn.consensus.statements import Statement, Verdict
+from tclearn.fl.validation.validate import Reason
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import EndCandidate, ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.notice import Notice, summary
+from tclearn.ledger.format.verdict_scores import THRESHOLDS
 from tclearn.ledger.state import ChainState
 
 from ..learning.update_log import Origin, UpdateLog
@@ -176,4 +178,16 @@ def _round_row(
         member_count,
         () if model is None else tuple(sorted(model.outranked)),
         round_count,
+        needed_scores=_find_needed_scores(block),
     )
+
+
+def _find_needed_scores(block: Block) -> dict[str, tuple[int, int]]:
+    """Find the thresholds that verdicts missed. A liar's score may lie above its own threshold."""
+    needed = {}
+    for reason, name in ((Reason.GLOBAL_SCORE, "global"), (Reason.LOCAL_SCORE, "local")):
+        stated = (dict(each.scores) for each in block.seal.verdicts if each.reason == reason)
+        pairs = ((each[name], each.get(THRESHOLDS[name], 0)) for each in stated if name in each)
+        if minima := [least for score, least in pairs if score < least]:
+            needed[reason.value] = min(minima), max(minima)
+    return needed

@@ -25,6 +25,13 @@ def describe_loss(loss: SlotLoss | LossAccount) -> str:
     return loss.cause.words + (f" ({'; '.join(details)})" if details else "")
 
 
+def count_undecided(accounts: Accounts | None) -> int:
+    """Count the rounds whose candidate was judged, but neither accepted nor rejected."""
+    losses = accounts.losses if accounts else ()
+    judged = (each for each in losses if each.cause.had_candidate)
+    return sum(each.rounds for each in judged if each.cause is not Cause.REJECTED)
+
+
 def loss_rows(accounts: Accounts) -> Lines:
     """Yield a line for each cause of lost rounds; the line on models counts plain rejections."""
     losses = (each for each in accounts.losses if each.rounds and each.cause is not Cause.REJECTED)

@@ -21,8 +21,11 @@ def cheat_rows(cheats: Cheats) -> Lines:
     """The success of one malicious member after the run, by name of the attack."""
     opened = f"{cheats.decrypted_updates} of {cheats.honest_updates} honest updates"
     yield (
-        "cheat 1",
+        "insider",
         f"tried after the run: a member's malformed ciphertext lets it decrypt {opened}",
     )
     effect = "costs the round" if cheats.round_lost else "has no effect"
-    yield "cheat 2", f"tried after the run: encrypting an update other than the proven one {effect}"
+    yield (
+        "sabotage",
+        f"tried after the run: encrypting an update other than the proven one {effect}",
+    )

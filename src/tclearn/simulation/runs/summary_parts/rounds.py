@@ -29,16 +29,22 @@ class Loss:
 
 
 def model_rows(
-    accepted: int | None, rejected: int | None, empty: int | None, score: Score | None
+    accepted: int | None,
+    rejected: int | None,
+    empty: int | None,
+    score: Score | None,
+    undecided: int,
 ) -> Lines:
     """Yield the line on the accepted and rejected models, and on their score on G.
 
-    `rejected` includes the `empty` rounds, which had no candidate. Early releases did not count
-    those separately.
+    `rejected` includes the `empty` rounds, which had no candidate, and the `undecided` ones. Early
+    releases did not count those separately.
     """
     if score is None:
         return
-    counts = f"{accepted} accepted, {(rejected or 0) - (empty or 0)} rejected"
+    counts = f"{accepted} accepted, {(rejected or 0) - (empty or 0) - undecided} rejected"
+    if undecided:
+        counts += f", {undecided} undecided"
     if empty:
         counts += f", {plural(empty, 'round')} without a candidate"
     elif rejected and empty is None:
