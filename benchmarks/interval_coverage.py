@@ -16,7 +16,7 @@ from typing import Any, Final, TypeAlias, get_args
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import ndtr
+from scipy.special import ndtr, ndtri
 
 from tclearn.config.units import PPM
 from tclearn.studies.estimation.means import estimate_difference, estimate_mean
@@ -79,9 +79,9 @@ def _run(origin: Origin, seeds: int, rng: np.random.Generator) -> tuple[Array, N
     return models, (patients[:, :TEST_PATIENTS] @ models[..., None])[..., 0] > 0
 
 
-def _score_exactly(models: Array) -> Array:
+def _score_exactly(models: Array, centre: Array = CENTRE) -> Array:
     """The mean accuracy of the honest and of the attacked models on all possible patients."""
-    return np.asarray(ndtr(models @ CENTRE / np.linalg.norm(models, axis=2)).mean(axis=1))
+    return np.asarray(ndtr(models @ centre / np.linalg.norm(models, axis=2)).mean(axis=1))
 
 
 @cache
@@ -90,16 +90,61 @@ def _score_population() -> Array:
     return _score_exactly(models)
 
 
-_SUBSETS: Final = leave_out_groups(np.arange(TEST_PATIENTS))
+@cache
+def _mark_subsets(patients: int) -> NDArray[np.int64]:
+    """Which patients remain without each group of the jackknife, as 0 or 1 in [groups, T]."""
+    everybody = np.arange(patients)
+    return np.array([np.isin(everybody, rows) for rows in leave_out_groups(everybody)], np.int64)
 
 
 def _make_row(origin: Origin, right: NDArray[np.bool_]) -> dict[str, Any]:
-    test_set = {"origin": origin, "patients": TEST_PATIENTS, "other_patients": OTHER_PATIENTS}
+    test_set = {"origin": origin, "patients": len(right), "other_patients": OTHER_PATIENTS}
     row = {"test_score": round(right.mean() * PPM), SAMPLING: {"T": test_set}}
     if origin == "given":
-        scores = [int(np.count_nonzero(right[rows])) * PPM // len(rows) for rows in _SUBSETS]
-        row[JACKKNIFE] = {"test_score": scores}
+        subsets = _mark_subsets(len(right))
+        row[JACKKNIFE] = {"test_score": (subsets @ right * PPM // subsets.sum(axis=1)).tolist()}
     return row
+
+
+SMALL_SIZES: Final = (20, 30, 50, 100)
+HIGH_SCORES: Final = (0.8, 0.9, 0.93, 0.97)
+
+
+def measure_small_coverage(
+    patients: int, accuracy: float, seeds: int, studies: int
+) -> dict[str, float]:
+    """How often the intervals of a score and of a drop are right, on a small given T.
+
+    The classes lie so far apart that the best model has this `accuracy`.
+    """
+    rng = np.random.default_rng([patients, seeds])
+    centre = CENTRE * ndtri(accuracy)
+
+    def train(count: int) -> Array:
+        honest = rng.normal(centre, (OTHER_PATIENTS / 2) ** -0.5, (count, len(centre)))
+        return np.stack([honest, honest + rng.normal(ERROR, NOISE, honest.shape)])
+
+    before, after = _score_exactly(train(5 * TRUTH_SEEDS), centre) * PPM
+    covered = Counter[str]()
+    for _ in range(studies):
+        right = train(seeds) @ rng.normal(centre, size=(patients, len(centre))).T > 0
+        honest, attacked = ([_make_row("given", each) for each in runs] for runs in right)
+        score = estimate_mean("test_score", honest, 0.95).interval
+        drop = estimate_difference("test_score", honest, attacked, 0.95).interval
+        covered["score"] += bool(score and score.low <= before <= score.high)
+        # Runs in which the attack changed no answer get no interval, and so claim nothing.
+        covered["drop"] += bool(drop is None or drop.low <= before - after <= drop.high)
+    return {kind: count / studies for kind, count in covered.items()}
+
+
+def _print_small(studies: int) -> None:
+    headings = (f"accuracy {100 * each:.0f} %" for each in HIGH_SCORES)
+    print(f"\n| patients in a given T | {' | '.join(headings)} |")
+    print("|---" * (len(HIGH_SCORES) + 1) + "|")
+    for patients in SMALL_SIZES:
+        found = (measure_small_coverage(patients, each, 20, studies) for each in HIGH_SCORES)
+        cells = (f"{100 * each['score']:.1f} ({100 * each['drop']:.1f})" for each in found)
+        print(f"| {patients} | {' | '.join(cells)} |", flush=True)
 
 
 UPDATES: Final = 20
@@ -156,6 +201,7 @@ def main() -> None:
         for patients in dict.fromkeys(patients for _, patients in found[0]):
             cells = (f"{100 * e[name, patients]:.1f}" for e in found for name in ("score", "drop"))
             print(f"| {origin} | {patients} | {' | '.join(cells)} |", flush=True)
+    _print_small(studies)
     _print_shares(studies)
 
 

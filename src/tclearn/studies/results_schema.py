@@ -119,6 +119,8 @@ class PatientSet(TypedDict):
     patients: int
     other_patients: int
     """The number of patients in all other sets of the run."""
+    class_patients: NotRequired[list[int]]
+    """The number of patients in each class that occurs; only for a given T with classes."""
 
 
 class CellResult(_Shape):
@@ -138,6 +140,8 @@ class CellResult(_Shape):
     """The learning curve; only for a mean with training."""
     sets: dict[str, PatientSet] = {}
     """G and T, whose origin decides what the intervals of scores cover; only with training."""
+    guided: bool = False
+    """Whether the runs have a guide, so that their baselines also train on the root set."""
 
     def read_mean(self, of: str) -> Estimate:
         """Return the mean of any measure, in a study that asks for means."""

@@ -4,7 +4,12 @@ from functools import cache
 
 import pytest
 
-from benchmarks.interval_coverage import CHANCES, measure_coverage, measure_share_coverage
+from benchmarks.interval_coverage import (
+    CHANCES,
+    measure_coverage,
+    measure_share_coverage,
+    measure_small_coverage,
+)
 from tests.support.campaign import CAMPAIGN, tries
 
 STUDIES = tries(100, 1000)
@@ -33,3 +38,8 @@ def test_an_interval_covers_the_truth(origin, patients, estimate, seeds):
 @pytest.mark.parametrize("case", CHANCES)
 def test_the_interval_of_a_share_of_updates_covers_the_truth(case, estimate, seeds):
     assert measure_share_coverage(case, seeds, STUDIES)[estimate] >= 0.95 - TOLERANCE
+
+
+@pytest.mark.parametrize(("patients", "accuracy"), [(20, 0.9), (30, 0.93), (50, 0.97)])
+def test_intervals_cover_a_high_score_on_a_small_given_test_set(patients, accuracy):
+    assert min(measure_small_coverage(patients, accuracy, 20, tries(200, 1000)).values()) >= 0.92

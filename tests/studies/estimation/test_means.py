@@ -51,7 +51,12 @@ def test_cached_baselines_give_the_same_rows(table, given):
 
 
 def test_a_given_fold_is_counted(given):
-    assert describe_set(given, "T") == {"origin": "given", "patients": 200, "other_patients": 400}
+    assert describe_set(given, "T") == {
+        "origin": "given",
+        "patients": 200,
+        "other_patients": 400,
+        "class_patients": [100, 100],
+    }
 
 
 def test_g_is_split_beside_a_given_fold(given):
@@ -90,6 +95,47 @@ def test_the_same_patients_cancel_in_a_difference(given):
 def test_a_score_that_needs_one_patient_has_no_interval():
     rows = [row | {"jackknife": {"test_score": [5, None]}} for row in rows_of("given", [5, 6])]
     assert estimate_mean("test_score", rows, 0.95).interval is None
+
+
+def score_answers(answers, of="test_score", **test_set):
+    """The rows of seeds that judge the patients of a given T rightly (1) or wrongly (0)."""
+    count = len(answers[0])
+    subsets = leave_out_groups(np.arange(count))
+    sampling = {"T": {"origin": "given", "patients": count, "other_patients": 400, **test_set}}
+    return [
+        {
+            of: 1e6 * each.mean(),
+            "sampling": sampling,
+            "jackknife": {of: [1e6 * each[rows].mean() for rows in subsets]},
+        }
+        for each in answers
+    ]
+
+
+def test_thirty_right_answers_of_thirty_get_the_limit_of_wilson():
+    rows = score_answers(np.ones((1, 30))) * 1000
+    assert estimate_mean("test_score", rows, 0.95).interval.low == pytest.approx(886_500, abs=200)
+
+
+@pytest.mark.parametrize(("of", "low"), [("test_recall", 565_500), ("test_auroc", 722_500)])
+def test_a_rare_class_bounds_the_scores_that_rest_on_it(of, low):
+    rows = score_answers(np.ones((1, 100)), of, class_patients=[95, 5]) * 1000
+    assert estimate_mean(of, rows, 0.95).interval.low == pytest.approx(low, abs=200)
+
+
+def test_a_few_patients_cannot_show_that_two_models_are_nearly_equal():
+    answers = np.ones((20, 30))
+    honest = score_answers(answers)
+    answers[0, 0] = 0
+    gap = estimate_difference("test_score", honest, score_answers(answers), 0.95)
+    assert gap.interval.high > 100_000
+
+
+def test_errors_that_no_two_seeds_share_are_not_counted_twice():
+    rows = score_answers(np.random.default_rng(0).random((10, 20_000)) < 0.5)
+    mean = estimate_mean("test_score", rows, 0.95)
+    # The variance of the mean in place of the covariance would give a factor of about 1.4.
+    assert mean.interval.width < 1.15 * mean.here.width
 
 
 def test_a_patient_is_left_out_with_all_rows():

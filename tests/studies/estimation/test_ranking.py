@@ -24,6 +24,10 @@ def summarise(means, plan=PLAN, shared=0.0, seed=0, seeds=6):
     """The results of cells with these means in percent, and noise that the cells partly share."""
     rng = np.random.default_rng(seed)
     scores = rng.normal(means, 0.5, (seeds, len(means))).T + rng.normal(0, shared, seeds)
+    return summarise_scores(scores, plan)
+
+
+def summarise_scores(scores, plan=PLAN):
     cells = [family.cell(None) for family in plan.families]
     rows = {
         cell.id: [{cell.question.of: round(each * 1e4)} for each in own]
@@ -58,6 +62,13 @@ def test_an_axis_that_sets_only_faults_holds_attacks_whatever_its_name():
     )
     results = summarise([95, 40] * 3 + [80, 70] * 3, planned(STUDY, knows))
     assert describe_finding(results).startswith("Of 2 methods, 'b'")
+
+
+def test_a_method_does_not_win_while_another_attack_may_be_its_worst():
+    steady = np.array([0.0, 0.1, -0.1, 0.2, -0.2, 0.0])
+    erratic = 81 + 90 * steady
+    results = summarise_scores([80 + steady, erratic, 95 + steady, *[75 - steady] * 3])
+    assert describe_finding(results).startswith(CANNOT_TELL)
 
 
 def test_one_seed_ranks_nothing():

@@ -8,16 +8,19 @@ s^2 / J plus the covariance of two seeds, and that depends on the origin of the 
                Generalization Error (2003).
     given      The data name the set. A jackknife over its patients estimates the covariance, as
                the method of Obuchowski and Rockette does for readers who rate the same cases.
+               It vanishes if few patients are misjudged, so their number also bounds the error.
     generated  Each seed has new data, so there is no covariance.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import hypot, inf, sqrt
-from statistics import fmean
+from statistics import NormalDist, fmean
 from typing import Any, TypeAlias
 
-from ..measures import JACKKNIFE, MEASURES, SAMPLING, Measure, Quantity
+from tclearn.config.units import PPM
+
+from ..measures import JACKKNIFE, MEASURES, METRIC, SAMPLING, Measure, Quantity
 from ..results_schema import Origin, PatientSet
 from ..statistics import (
     Interval,
@@ -91,8 +94,14 @@ def _estimate(
     most = quantity.most if quantity.least == 0 and quantity.most < inf else None
     here = mean_interval(values, confidence, most=most)
     interval = mean_interval(values, confidence, reuse=reuse, most=most) if reuse else here
-    if radius := _bound_patient_error(of, sides, confidence):
-        interval = _widen(interval or Interval(value, value), value, radius)
+    if jackknifed := [rows for rows in sides if _has_jackknife(of, rows)]:
+        radius = _bound_patient_error(of, jackknifed, confidence)
+        count = min(_count_deciding_patients(of, rows) for rows in jackknifed)
+        if radius == inf:
+            interval = None
+        elif radius or interval:  # two cells with the same answers get no interval
+            of_patients = _allow_for_unseen(value, radius, count, confidence, most)
+            interval = _combine(value, interval or Interval(value, value), of_patients)
     if origin == "generated":
         here = None
     return Mean(value, _clip(here, quantity), _clip(interval, quantity), origin)
@@ -108,13 +117,43 @@ def _bound_share(
     return None if is_own_reference else share_difference_interval(values, confidence)
 
 
+def _has_jackknife(of: str, rows: Rows) -> bool:
+    return all(of in row.get(JACKKNIFE, {}) for row in rows)
+
+
+def _count_deciding_patients(of: str, rows: Rows) -> int:
+    """The size of a plain sample in which a patient weighs as much as the weightiest one of T."""
+    test_set: PatientSet = rows[0][SAMPLING]["T"]
+    classes = test_set.get("class_patients") or [test_set["patients"]]
+    if of == "test_recall":
+        return min(classes)
+    if of == "test_auroc" or rows[0].get(METRIC) in ("auroc", "balanced-accuracy"):
+        return min(test_set["patients"], min(classes) * len(classes))
+    return test_set["patients"]
+
+
+def _allow_for_unseen(
+    value: float, radius: float, count: int, confidence: float, most: float | None
+) -> Interval:
+    """Widen `value` ± `radius` for kinds of patients that a sample of `count` may have missed.
+
+    A score from 0 to `most` gets Wilson's interval, with the jackknife's error in place of the
+    binomial one. For a difference, `most` is None.
+    """
+    z = NormalDist().inv_cdf((1 + confidence) / 2)
+    unseen = z**2 / (count + z**2)  # Wilson's upper limit for a share of 0 in `count`
+    if most is None:
+        # Two models may differ on all of the unseen patients, in either direction.
+        spread = max(radius, unseen * PPM)
+        return Interval(value - spread, value + spread)
+    middle = (1 - unseen) * value + unseen * most / 2
+    spread = hypot((1 - unseen) * radius, unseen * most / 2)
+    return Interval(min(middle - spread, value - radius), max(middle + spread, value + radius))
+
+
 def _bound_patient_error(of: str, sides: Sequence[Rows], confidence: float) -> float:
     """Half the width of the interval that the patients of a given set alone would cause."""
-    tables: list[_Jackknife] = [
-        [row[JACKKNIFE][of] for row in rows]
-        for rows in sides
-        if all(of in row.get(JACKKNIFE, {}) for row in rows)
-    ]
+    tables: list[_Jackknife] = [[row[JACKKNIFE][of] for row in rows] for rows in sides]
     if any(None in scores for table in tables for scores in table):
         return inf  # the score needs one particular patient, so nothing bounds its error
     if len(tables) == 2 and len(tables[0][0]) == len(tables[1][0]):
@@ -144,12 +183,10 @@ def _estimate_variance(scores: Sequence[float]) -> float:
     return (len(scores) - 1) * fmean([(each - middle) ** 2 for each in scores])
 
 
-def _widen(interval: Interval, value: float, radius: float) -> Interval | None:
-    """Add an independent error to both sides of an interval; None if the error has no bound."""
-    if radius == inf:
-        return None
-    low = value - hypot(value - interval.low, radius)
-    high = value + hypot(interval.high - value, radius)
+def _combine(value: float, one: Interval, other: Interval) -> Interval:
+    """The interval of a value with two independent errors, from the interval of each."""
+    low = value - hypot(value - one.low, value - other.low)
+    high = value + hypot(one.high - value, other.high - value)
     return Interval(low, high)
 
 

@@ -22,7 +22,7 @@ from . import (
     Row,
     Value,
 )
-from .patient_sets import count_patients, describe_sets, jackknife_test_set
+from .patient_sets import count_class_patients, count_patients, describe_sets, jackknife_test_set
 from .run_readings import RunReadings
 
 
@@ -56,6 +56,8 @@ def _measure_details(scenario: Scenario, outcome: Outcome, coalition: Coalition)
     details[METRIC] = reported
     if sets["T"]["origin"] == "given":
         details[JACKKNIFE] = jackknife_test_set(scenario, coalition, on_test, reported)
+        if plan.model.task.has_classes:
+            sets["T"]["class_patients"] = count_class_patients(coalition.cohort.test_set)
     return {**details, **_score_sites(on_test.rows, coalition.cohort, reported)}
 
 

@@ -53,6 +53,12 @@ def count_patients(samples: Samples, rows: NDArray[np.intp] | slice = slice(None
     return len(np.unique(_identify_patients(samples)[rows]))
 
 
+def count_class_patients(samples: Samples) -> list[int]:
+    """Count the patients of each class that occurs in a set."""
+    labels = samples.labels
+    return [count_patients(samples, np.flatnonzero(labels == each)) for each in np.unique(labels)]
+
+
 def _identify_patients(samples: Samples) -> NDArray[np.int64]:
     return np.arange(len(samples)) if samples.patients is None else samples.patients
 
