@@ -70,6 +70,24 @@ def test_a_model_finds_the_weights_beside_its_file_in_the_run_and_in_the_audit()
     assert "copy it there" in " ".join(called(*audit)[1].split())
 
 
+def test_a_run_keeps_a_model_folder_for_its_export():
+    Path("project/encoder").mkdir()
+    Path("project/encoder/config.json").touch()
+    Path("project/body.npy").rename("project/encoder/body.npy")
+    code = NETS.replace('"body.npy")', '"encoder") / ".".join(["body", "npy"])')
+    Path("project/nets.py").write_text(code)
+    assert "does not keep" not in called(*RUN, "--set", "rounds=1")[2]
+    Path("project/encoder").rename("elsewhere")
+    assert called("export-model", "out", "--allow-code")[0] == 0
+
+
+def test_a_run_names_the_checkpoints_that_it_cannot_keep():
+    Path("project/body.npy").rename("body.npy")
+    code = NETS.replace('with_name("body.npy")', 'parent / "../body.npy"')
+    Path("project/nets.py").write_text(code)
+    assert "does not keep ../body.npy" in called(*RUN, "--set", "rounds=1")[2]
+
+
 @pytest.mark.parametrize(("semantics", "is_constructed"), [(3, True), (4, False)])
 def test_only_earlier_semantics_construct_a_module_for_each_training(
     semantics, is_constructed, capsys

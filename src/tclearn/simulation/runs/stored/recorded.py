@@ -16,7 +16,7 @@ from tclearn.config.data_section import DataSection
 from tclearn.config.document import at, is_folder, read_file
 from tclearn.config.errors import ScenarioError
 from tclearn.config.models import ModuleModel
-from tclearn.config.plugin_checkpoints import find_checkpoints
+from tclearn.config.plugin_checkpoints import find_checkpoints, find_named
 from tclearn.config.plugin_refs import file_part
 from tclearn.config.plugins import read_content, read_siblings, read_sought
 from tclearn.config.scenario import Scenario
@@ -196,13 +196,35 @@ def _relative_path(run: Path, file: Path) -> str:
     return (Path(folder) / file.name).as_posix()
 
 
-def _read_checkpoints(file: Path, scenario: Scenario) -> dict[str, bytes]:
-    """The checkpoints of a user's file by their paths from its folder; none if too large."""
+def check_checkpoints(scenario: Scenario) -> str | None:
+    """Return a warning if the model names checkpoints that a run cannot keep."""
+    if not isinstance(scenario.model, ModuleModel):
+        return None
+    file = Path(scenario.model.file)
+    named = find_named(file, scenario.model.arguments.values())
+    kept = {(file.parent / path).resolve() for path in _list_kept(file, scenario)}
+    left = [path for path in named if (file.parent / path).resolve() not in kept]
+    if not left:
+        return None
+    what = left[0] if len(left) == 1 else f"{left[0]} and {len(left) - 1} more"
+    return (
+        f"warning: the run does not keep {what}: checkpoints must lie in the folder of "
+        f"{file.name}, and have at most {FILE_SIZE_MAX >> 30} GiB. Before an export or audit, copy "
+        f"them to the same place from the run's {INPUTS_FOLDER}/"
+    )
+
+
+def _list_kept(file: Path, scenario: Scenario) -> list[str]:
+    """The paths of the checkpoints of a user's file, from its folder; none if too large."""
     arguments = scenario.model.arguments if isinstance(scenario.model, ModuleModel) else {}
-    files = {path: file.parent / path for path in find_checkpoints(file, arguments.values())}
-    if sum(each.stat().st_size for each in files.values()) > FILE_SIZE_MAX:
-        return {}
-    return {path: read_content(each, FILE_SIZE_MAX) for path, each in files.items()}
+    paths = find_checkpoints(file, arguments.values())
+    size_bytes = sum((file.parent / path).stat().st_size for path in paths)
+    return paths if size_bytes <= FILE_SIZE_MAX else []
+
+
+def _read_checkpoints(file: Path, scenario: Scenario) -> dict[str, bytes]:
+    paths = _list_kept(file, scenario)
+    return {path: read_content(file.parent / path, FILE_SIZE_MAX) for path in paths}
 
 
 def _add_copy(file: Path, checkpoints: Mapping[str, bytes], files: dict[str, bytes | None]) -> str:

@@ -33,7 +33,7 @@ from ...engine.resume_point import Barrier
 from .. import RUNS_FOLDER
 from ..reading.anchoring import write_run_anchor
 from ..reading.results import RunResult
-from ..stored.recorded import pack_scenario, private_lists
+from ..stored.recorded import check_checkpoints, pack_scenario, private_lists
 from ..summary import (
     FAILED,
     Summary,
@@ -153,6 +153,8 @@ def run(
     beginning = begin_summary(scenario, coalition)
     if beginning.unscored:
         warn(f"votes {unscored_words(beginning.unscored)}")
+    if sentence := check_checkpoints(scenario):
+        warn(sentence)
     if sentence := check_draw(scenario):
         warn(sentence)
     if sentence := check_smallest_quorum(coalition.genesis):
