@@ -331,7 +331,7 @@ def _build_net(
         kept_in_training=template.frozen_parts,
     )
     _check_frozen_repeat(net)
-    with torch.random.fork_rng(devices=[]):
+    with torch.random.fork_rng(devices=[]), torch.enable_grad():
         return _try_training(net, net.load(weights))
 
 

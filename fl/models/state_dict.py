@@ -14,8 +14,10 @@ STATE_BYTES_MAX: Final = 2**30 - 2**21
 """With its header, a larger file could not be checked against its card."""
 
 
-def read_state(net: Net, weights: Tensors) -> tuple[Tensors, str | None]:
+def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors, str | None]:
     """Return the whole state of a model, and a caveat if a new module needs more than that.
+
+    A module from another seed loads the state, and is tried on the rows, float32[n, d].
 
     Raises:
         Error: The module fails, as its guard reports it.
@@ -34,11 +36,11 @@ def read_state(net: Net, weights: Tensors) -> tuple[Tensors, str | None]:
     state = {name: each.detach().clone() for name, each in state.items()}  # some may be tied
     try:
         net.guard(lambda: fresh.load_state_dict(state, strict=False), "in load_state_dict()")
-        outputs = evaluate_module(net, fresh, net.rows)
+        outputs = evaluate_module(net, fresh, rows)
     except Error as error:
         return state, f"a new module cannot load this file: {error}"
-    if not are_close(outputs, net.scores(weights, net.rows)):
-        return state, _explain_difference(net, weights)
+    if not are_close(outputs, net.scores(weights, rows)):
+        return state, _explain_difference(net, weights, rows)
     if left_out := whole.keys() - state.keys():
         what = f"'{min(left_out)}' and others" if len(left_out) > 1 else f"'{min(left_out)}'"
         return state, f"the constructor gives {what}; load this file with strict=False"
@@ -51,9 +53,9 @@ def _is_storable(value: object) -> bool:
     return value.layout == torch.strided and not (value.is_quantized or value.is_complex())
 
 
-def _explain_difference(net: Net, weights: Tensors) -> str:
-    with_own_seed = evaluate_module(net, net.load(weights), net.rows)
-    if not are_close(with_own_seed, net.scores(weights, net.rows)):
+def _explain_difference(net: Net, weights: Tensors, rows: torch.Tensor) -> str:
+    with_own_seed = evaluate_module(net, net.load(weights), rows)
+    if not are_close(with_own_seed, net.scores(weights, rows)):
         return "after eval(), this model gives other outputs than the votes saw; repeat the run"
     return (
         "the module has values outside its state_dict, so a new one gives other outputs; "

@@ -18,6 +18,7 @@ from tclearn.fl.models.frozen_trials import find_reuse, probe_rounding
 from tclearn.fl.models.model import describe_net, flatten, initial_weights, scores, unflatten
 from tclearn.fl.models.module_copies import is_copyable
 from tclearn.fl.models.net import build_net
+from tclearn.fl.models.plain_trial import choose_paths
 from tclearn.fl.training.by_autograd import train_module
 from tclearn.fl.training.numerics import pin
 from tclearn.fl.training.spec import TrainingSpec
@@ -275,6 +276,16 @@ class Branching(Tuned):
         return super().forward(rows) + rows[:, :2]
 
 
+class SwitchedBySetting(Tuned):
+    """The same part gets the same rows twice, so only its settings tell the outputs apart."""
+
+    def forward(self, rows):
+        self.body[1].eps = 1e-5
+        first = super().forward(rows)
+        self.body[1].eps = 1.0
+        return first + super().forward(rows)
+
+
 class Decorated(Tuned):
     def __init__(self):
         super().__init__()
@@ -296,7 +307,7 @@ class Collecting(Tuned):
     "kind",
     [
         *(AdaptedByHook, AdaptedByWeights, AdaptedByGlobal, SwitchedByHook),
-        *(Branching, Decorated, Collecting),
+        *(SwitchedBySetting, Branching, Decorated, Collecting),
     ],
 )
 def test_entangled_layers_give_the_results_of_a_module_that_is_built_anew(kind):
@@ -308,3 +319,18 @@ def test_entangled_layers_give_the_results_of_a_module_that_is_built_anew(kind):
         return torch.cat([train(spec), *scored])
 
     assert results(reuse=True).equal(results(reuse=False))
+
+
+@pytest.mark.parametrize(
+    ("before", "in_scoring", "in_training"),
+    [(nn.Identity, True, True), (nn.Dropout, True, False), (nn.PReLU, False, False)],
+)
+def test_outputs_are_kept_only_if_their_inputs_recur(before, in_scoring, in_training):
+    rows = torch.tensor(FEATURES[:8])
+    net = build_net("mine", lambda: nn.Sequential(before(), Tuned()), (400,), (2,), rows=rows)
+    spec = describe_net(choose_paths(net, rows))
+    for compute, is_kept in ((score, in_scoring), (train, in_training)):
+        compute(spec, 0)
+        PASSED.clear()
+        compute(spec, 0)
+        assert (not PASSED) == is_kept

@@ -38,7 +38,7 @@ from .register import (
     read_registrations,
     register,
 )
-from .serving import as_onnx, find_cut_off, fit_run_preprocessing, frozen_caveat
+from .serving import as_onnx, complete_model, find_cut_off, fit_run_preprocessing
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class Export:
     preprocessing: Mapping[str, Any] | None
     """Columns, classes and scaling; None if the data of the run were not found."""
     frozen_caveat: str | None = None
-    """Why the model's frozen weights were not compared with their commitment, if they were not."""
+    """What a newly constructed module needs besides the file, if anything."""
     cut_off: Mapping[str, Any] | None = None
     """The cut-off between two classes, chosen on G; None if there is none or it is unknown."""
 
@@ -89,7 +89,6 @@ def export_model(
     check_new(path)
     if onnx and path.suffix == ".onnx":
         raise MarkError(f"--out names the weights; {path.with_suffix('.safetensors')} writes both")
-    caveat = frozen_caveat(scenario, run, source)
     node = scenario.hospitals[0]
     signer = _signing_key(run, scenario, source, node)
     file, entry = source.file, None
@@ -97,10 +96,12 @@ def export_model(
     if copy_for is not None:
         secret = read_key(run / MARKS_FOLDER / KEY_FILE, make=True)
         file = to_bytes(add_fingerprint(from_bytes(read_model_spec(file), file), secret, copy_for))
+    exported, caveat = complete_model(scenario, run, source, file)
+    if copy_for is not None:
         entry = Registration(
-            0, "copy", copy_for, key_digest(secret), source.height, sha256(file).hex()
+            0, "copy", copy_for, key_digest(secret), source.height, sha256(exported).hex()
         )
-    files = {path: file}
+    files = {path: exported}
     fitted = fit_run_preprocessing(scenario, run)
     if onnx:
         files[path.with_suffix(".onnx")] = as_onnx(scenario, run, file, fitted)
@@ -112,7 +113,7 @@ def export_model(
     return Export(
         height=source.height,
         signer=node,
-        sha256=sha256(file).hex(),
+        sha256=sha256(exported).hex(),
         registration=None if entry is None else entry.number,
         preprocessing=described,
         frozen_caveat=caveat,

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.models import LogisticModel, MlpModel, ModuleModel
@@ -12,16 +12,21 @@ from tclearn.config.scenario import Scenario
 from tclearn.fl.data import FittedPreprocessing
 from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.evaluation.cut_off import choose_cut_off
-from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec
+from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec, to_bytes
 from tclearn.fl.models.onnx import to_onnx
 from tclearn.fl.models.pipeline import PreprocessingModel
+from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.training.numerics import pin
 from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
-from tclearn.simulation.coalition.learning.architecture import build_architecture
+from tclearn.simulation.coalition.learning.architecture import build_architecture, take_trial_rows
 from tclearn.simulation.runs.reading.models import RecordedModel, check_frozen
 from tclearn.simulation.runs.stored.recorded import locate_run_data
 
 from .errors import MarkError
+
+_INCOMPLETE: Final = (
+    "not in this file, and not checked without {}; a new module may give other outputs"
+)
 
 
 def fit_run_preprocessing(scenario: Scenario, run: Path) -> FittedPreprocessing | None:
@@ -56,21 +61,38 @@ def find_cut_off(scenario: Scenario, run: Path, file: bytes) -> dict[str, Any] |
     }
 
 
-def frozen_caveat(scenario: Scenario, run: Path, source: RecordedModel) -> str | None:
-    """Check the frozen weights of a run's model; return why that is not possible, if it is not.
+def complete_model(
+    scenario: Scenario, run: Path, source: RecordedModel, file: bytes
+) -> tuple[bytes, str | None]:
+    """Return the file to export for some weights, and a caveat if a new module needs more.
+
+    That of a user's module is its whole `state_dict`, if the module can be constructed.
 
     Raises:
-        ReportError: They are not the committed ones.
+        ReportError: The frozen weights are not the committed ones.
     """
-    if source.chain.genesis.frozen is None:
-        return None
-    if isinstance(scenario.model, ModuleModel) and not code_is_allowed():
-        return "not in this file, and not checked without --allow-code"
-    if locate_run_data(scenario, run, None) is None:
-        return "not in this file, and not checked without the data of the run"
+    is_own = isinstance(scenario.model, ModuleModel)
+    has_frozen = source.chain.genesis.frozen is not None
+    if not is_own and not has_frozen:
+        return file, None
+    if is_own and not code_is_allowed():
+        return file, _INCOMPLETE.format("--allow-code") if has_frozen else None
+    with_files = locate_run_data(scenario, run, None)
+    if with_files is None:
+        return file, _INCOMPLETE.format("the data of the run") if has_frozen else None
     pin()
-    check_frozen(_spec(scenario, run, source.file), source.chain)
-    return None
+    cohort = split_cohort(with_files)
+    try:
+        spec = build_architecture(scenario, cohort)
+    except ScenarioError:
+        if has_frozen:
+            raise
+        return file, None  # it has every tensor, so the constructor's checkpoint may be gone
+    check_frozen(spec, source.chain)
+    if not is_own or spec.net is None:
+        return file, None
+    state, caveat = read_state(spec.net, from_bytes(spec, file), take_trial_rows(cohort))
+    return to_bytes(state), caveat
 
 
 def as_onnx(

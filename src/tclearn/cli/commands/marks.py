@@ -63,6 +63,7 @@ def export_model(
         "for": member,
         "registration": export.registration,
         "sha256": export.sha256,
+        "caveat": export.frozen_caveat,
         "cut_off": export.cut_off,
         "preprocessing": export.preprocessing,
     }

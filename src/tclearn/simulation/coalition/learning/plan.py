@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 
 import torch
 
-from tclearn.config.rng import stream_seed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.aggregation.fedadam import FedAdam
 from tclearn.fl.data import Samples
@@ -31,6 +30,7 @@ from tclearn.ledger.format.selection import SelectionRule
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.ledger.poisoner_search import SearchStage
 
+from .architecture import first_model_seed
 from .guide import Guide
 from .norms import Norm
 from .plain_updates import LastUpdates
@@ -42,7 +42,7 @@ _MODELS_KEPT = 2
 
 def first_weights(seed: int, spec: ModelSpec) -> Weights:
     """The untrained weights of a run with this master seed."""
-    return initial_weights(spec, stream_seed(seed, "first-model"))
+    return initial_weights(spec, first_model_seed(seed))
 
 
 @dataclass(frozen=True, slots=True)
