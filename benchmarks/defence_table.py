@@ -18,9 +18,10 @@ from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
+from tclearn.studies.threshold.remembering import RememberingEngine
 from tclearn.studies.threshold.result import ScoreDrop
-from tclearn.studies.threshold.scoring import RememberingEngine, Scorer, mean_score
-from tclearn.studies.threshold.worst_attack import WorstAttackSearch
+from tclearn.studies.threshold.scoring import Scorer, mean_score
+from tclearn.studies.threshold.search import WorstAttackSearch
 
 SCENARIO: Final = """
 scenario: defences

@@ -3,7 +3,8 @@
 from tclearn.loading.scenario import parse
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
-from tclearn.studies.threshold.scoring import RememberingEngine, Scorer
+from tclearn.studies.threshold.remembering import RememberingEngine
+from tclearn.studies.threshold.scoring import Scorer
 from tests.support.studies import Here
 
 TURNS = """

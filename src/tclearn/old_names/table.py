@@ -336,6 +336,10 @@ MOVED: Final = {
     "studies.theory": "studies.estimation.theory",
     "studies.thresholds": "studies.estimation.brackets",
     "studies.tolerance": "studies.threshold",
+    "studies.tolerance.list_search": "studies.threshold.search",
+    "studies.tolerance.plan_search": "studies.threshold.search",
+    "studies.tolerance.probes": "studies.threshold.attack_runs",
+    "studies.tolerance.worst_attack": "studies.threshold.search",
     "studies.trial_readings": "studies.measures.trial_readings",
     "studies.work": "studies.execution.work",
 }

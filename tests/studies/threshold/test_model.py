@@ -17,12 +17,11 @@ from tclearn.reports.threshold.text import (
     tolerance_table,
 )
 from tclearn.studies.execution.cell import replications
-from tclearn.studies.threshold.attacks import Attack, Role, list_fitting_attacks, list_suspects
+from tclearn.studies.threshold.attack_runs import run_plans
+from tclearn.studies.threshold.attacks import Attack, Role, keep_fitting, list_roles, list_suspects
 from tclearn.studies.threshold.defences import list_defences, try_defences
 from tclearn.studies.threshold.designs import change_scenario
-from tclearn.studies.threshold.list_search import SEEDS_MAX, ListSearch
 from tclearn.studies.threshold.model_threshold import SEED_STEPS, find_model_threshold
-from tclearn.studies.threshold.probes import Probe
 from tclearn.studies.threshold.progress import ToleranceProgress
 from tclearn.studies.threshold.result import (
     DefenceTrial,
@@ -31,7 +30,8 @@ from tclearn.studies.threshold.result import (
     ScoreDrop,
     Tolerance,
 )
-from tclearn.studies.threshold.scoring import Scorer, compare_scores, mean_score
+from tclearn.studies.threshold.scoring import SEEDS_MAX, Scorer, compare_scores, mean_score
+from tclearn.studies.threshold.search import WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.studies import Here
 from tests.support.thresholds import TURNS, UNPROTECTED, scorer_of
@@ -42,15 +42,12 @@ class Recording(Here):
 
     def __init__(self):
         self.runs = []
-        self.probed = set()
 
-    def submit(self, function, task, first, *rest):
-        attackers = task.placement if task.faulty else ()
-        if function is replications:
-            self.runs.append((attackers, first, str(task.fault)))
-        else:
-            self.probed.add(first)
-        return super().submit(function, task, first, *rest)
+    def submit(self, function, *arguments):
+        if function is run_plans:
+            tasks, seed, is_screen = arguments
+            self.runs += [(each.placement, seed, str(each.fault), is_screen) for each in tasks]
+        return super().submit(function, *arguments)
 
 
 @pytest.mark.slow
@@ -62,10 +59,9 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
     (drop,) = model.scores.drops
     assert tolerance.decided
     assert drop.low > 0.5  # no strength of the list does that
-    choosing = {seed for attackers, seed, _ in engine.runs if attackers == ("hospital-2",)}
-    assert choosing
-    assert choosing.isdisjoint(range(model.scores.seeds))
-    assert min(engine.probed) >= model.scores.seeds
+    assert drop.attack == "sign-flip"
+    measured = {(who, fault) for who, seed, fault, _ in engine.runs if who and seed < SEEDS_MAX}
+    assert len(measured) == 1 < drop.plans
     assert len(set(engine.runs)) == len(engine.runs)
 
 
@@ -95,10 +91,10 @@ class GivenDrops(Scorer):
 
     def attacked(self, attacks, seeds):
         rows = [row_losing(self.points[seed % 5]) for seed in seeds]
-        return [rows for _ in attacks]
+        return [rows if each.hospitals else self.honest(seeds) for each in attacks]
 
-    def probe(self, attacks, seed, *, is_screen=False):
-        return [Probe(0.9, 0.1, 0, 0) for _ in attacks]
+    def screen(self, attacks, seeds):
+        return self.attacked(attacks, seeds)
 
 
 def given(kind, *settings):
@@ -153,11 +149,46 @@ class ChangingVictims(GivenDrops):
         return row_losing(0, recalls={"well": other, "ill": one}, site_patients=patients, **sites)
 
 
-def test_who_pays_is_chosen_on_the_seeds_of_the_search_and_measured_on_others():
+def test_the_worst_site_and_class_are_the_worst_in_the_measured_runs():
     scores = find_model_threshold(given(ChangingVictims, "hospitals=2"), 3).scores
     lines = [line for _, line in describe_model(scores)]
-    assert "worst site: north loses 2.0 points (no interval), with 16 patients in T" in lines
-    assert "worst class: the recall of 'ill' loses 2.0 points (no interval)" in lines
+    assert "worst site: south loses 7.0 points (no interval), with 83 patients in T" in lines
+    assert "worst class: the recall of 'well' loses 7.0 points (no interval)" in lines
+
+
+class UnchangedRecalls(GivenDrops):
+    """The score falls although no recall does, as an AUROC may."""
+
+    def honest(self, seeds):
+        return [row_losing(0, recalls={"ill": 0}) for _ in seeds]
+
+    def attacked(self, attacks, seeds):
+        return [[row_losing(9, recalls={"ill": 0}) for _ in seeds] for _ in attacks]
+
+
+def test_no_class_is_called_the_worst_if_it_loses_less_than_the_whole():
+    (drop,) = find_model_threshold(given(UnchangedRecalls, "hospitals=2"), 1).scores.drops
+    assert drop.worst_class is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("metric", "constant"), [("accuracy", 0.97), ("balanced-accuracy", 0.5)])
+def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(metric, constant, tmp_path):
+    rng = random.Random(1)
+    rows = [f"{rng.gauss(4 * (row < 30), 1):.3f},{int(row < 30)}" for row in range(1000)]
+    file = tmp_path / "rare.csv"
+    file.write_text("\n".join(["marker,ill", *rows]))
+    data = f"data={{source: '{file}', label: ill}}", f"validation.score={metric}"
+    training = "training={epochs: 2, batch_size: 64, learning_rate: 1}"
+    scorer = scorer_of(*data, training, "hospitals=2", "rounds=2", margin="20 %")
+    model = find_model_threshold(scorer, 1)
+    assert model.scores.constant == pytest.approx(constant)
+    assert next(describe_model(model.scores))[1].startswith(f"{metric} ")
+    assert model.tolerance.margin_too_wide == (metric == "accuracy")
+    assert ("constant prediction scores 97.0 %" in model.tolerance.note) == (metric == "accuracy")
+    assert (
+        "Nothing broke" not in compare_with_third({"model": model.tolerance}, 2) or constant < 0.9
+    )
 
 
 @pytest.mark.parametrize(
@@ -192,7 +223,8 @@ def test_an_early_look_needs_a_wider_interval_than_the_last(least, seeds, monkey
     scorer = GivenDrops(real.control, real.engine)
     first = range(SEED_STEPS[0])
     if least == 5:  # the printed interval alone would have ended it here
-        assert compare_scores(scorer.honest(first), *scorer.attacked([None], first)).low > 0.03
+        (rows,) = scorer.attacked([Attack.alike(Role("nan"), ["hospital-1"])], first)
+        assert compare_scores(scorer.honest(first), rows).low > 0.03
     model = find_model_threshold(scorer, None)
     assert (model.scores.seeds, model.tolerance.decided) == (seeds, True)
 
@@ -201,8 +233,9 @@ class LuckyFirstAttack(GivenDrops):
     """The first attack is ruinous only on the seeds of the search; a later one always harms."""
 
     def attacked(self, attacks, seeds):
-        points = {"sign-flip x20": 20 if seeds[0] >= SEEDS_MAX else 0, "label-flip": 40}
-        return [[row_losing(points.get(each.name, 0)) for _ in seeds] for each in attacks]
+        points = {"sign-flip x20": 35 if seeds[0] >= SEEDS_MAX else 0, "label-flip": 40}
+        drops = [points.get(each.name, 0) if each.roles else 0 for each in attacks]
+        return [[row_losing(each) for _ in seeds] for each in drops]
 
 
 def test_no_number_is_tolerated_before_every_attack_has_been_tried():
@@ -225,10 +258,10 @@ def test_an_undecided_row_casts_doubt_on_the_weakest_point():
 def test_larger_sets_grow_from_the_most_harmful_hospital():
     # Only hospital-1 ever trains, and it stands in the middle of the list.
     hospitals = "hospitals=[hospital-2, hospital-3, hospital-1, hospital-4, hospital-5]"
-    search = ListSearch(scorer_of(hospitals, "rounds=1", margin="99 %"), 1)
-    alone = search.choose(())
+    search = WorstAttackSearch(scorer_of(hospitals, "rounds=1", margin="99 %"), 1)
+    alone = search.choose(1).attack
     assert alone.hospitals == ("hospital-1",)
-    pair = search.choose(alone.hospitals).hospitals
+    pair = search.choose(2).attack.hospitals
     assert len(pair) == 2
     assert "hospital-1" in pair
 
@@ -254,7 +287,7 @@ ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
     scorer = scorer_of(*draw_settings(random.Random(seed)))
     task = scorer.control.task
-    faults = [Role(name).faults[0] for name in list_fitting_attacks(task.scenario)]
+    faults = [role.faults[0] for role in keep_fitting(list_roles(()), task.scenario)]
     faults += [{"kind": "poison", "attack": name, "accepts": True} for name in ACCIDENTS]
     tasks = [
         replace(task, fault=fault, faulty=1, placement=(hospital,))
@@ -275,7 +308,8 @@ def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerate
 
 def test_only_attacks_that_fit_the_scenario_are_tried():
     def attacks(*settings):
-        return set(list_fitting_attacks(parse(TURNS, "turns", overrides=settings)))
+        scenario = parse(TURNS, "turns", overrides=settings)
+        return {role.name for role in keep_fitting(list_roles(()), scenario)}
 
     averaged = attacks("training.scheme=fedavg")
     assert "within" in attacks()
@@ -304,13 +338,26 @@ def test_every_defence_fits_some_scenario(bound):
         assert any(change_scenario(each, settings) for each in scenarios), settings
 
 
-def test_a_large_coalition_tries_its_largest_hospital_and_its_first_and_last_leader():
+def test_a_large_coalition_tries_its_largest_hospital_and_its_first_and_last_leader(monkeypatch):
     settings = ["hospitals=12", "rounds=3", "data={partition: dirichlet, alpha: 2}"]
     scenario = parse(TURNS, "turns", overrides=settings)
     sizes = [len(each.train) for each in split_cohort(scenario).shares]
     largest = scenario.hospitals[sizes.index(max(sizes))]
     assert set(list_suspects(scenario)) == {largest, "hospital-1", "hospital-3", "hospital-12"}
-    assert len(ListSearch(scorer_of(*settings), 1).singles) <= 4
+    monkeypatch.setattr(GivenDrops, "points", [4] * 5)
+    search = WorstAttackSearch(given(GivenDrops, *settings), 1)
+    search.choose(1)
+    flipping = {plan.hospitals[0] for plan in search.tried if plan.name == "label-flip"}
+    assert flipping == set(list_suspects(scenario))
+
+
+def test_the_attackers_of_the_vote_take_the_first_and_the_last_turns(monkeypatch):
+    monkeypatch.setattr(GivenDrops, "points", [0] * 5)
+    search = WorstAttackSearch(given(GivenDrops, "hospitals=7"), 1)
+    search.choose(2)
+    tried = {(plan.fault.get("goal"), plan.hospitals) for plan in search.tried}
+    teams = ("hospital-1", "hospital-2"), ("hospital-4", "hospital-5")
+    assert tried >= {(goal, team) for goal in ("freeze", "block", "harm") for team in teams}
 
 
 @pytest.mark.slow

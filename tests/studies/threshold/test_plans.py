@@ -12,15 +12,15 @@ from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.replication import learning_row
+from tclearn.studies.threshold.attack_runs import read_leaders
 from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
+from tclearn.studies.threshold.declared_attacks import read_declared_plan
 from tclearn.studies.threshold.designs import design_model_study, design_stand_in, plan_study
 from tclearn.studies.threshold.drops import measure_drop
 from tclearn.studies.threshold.memberships import Members, count_revealing
 from tclearn.studies.threshold.model_threshold import find_model_threshold
-from tclearn.studies.threshold.probes import read_leaders
 from tclearn.studies.threshold.result import ModelScores
-from tclearn.studies.threshold.scoring import mean_score
-from tclearn.studies.threshold.worst_attack import Choice, WorstAttackSearch
+from tclearn.studies.threshold.search import Choice, WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.places import ROOT
 from tests.support.thresholds import TURNS, scorer_of
@@ -38,6 +38,26 @@ def combine(updates, faulty):
     norms = updates.norm(dim=1)
     ratio = norms.max() / norms.median()
     return updates.mean(0) if 150 < ratio < 900 else updates.median(0).values
+"""
+BY_MOST_WEIGHTS = """
+def combine(updates, faulty):
+    distances = (updates - updates.median(0).values).abs().median(1).values
+    return updates[distances.argsort()[: len(updates) - faulty]].mean(0)
+"""
+BY_ONE_LAYER = """
+def combine(updates, faulty):
+    deviations = (updates - updates.median(0).values).abs()
+    has_outlier = deviations.max(1).values > 50 * deviations.median(1).values
+    distances = deviations[:, :2].sum(1) + 1e6 * has_outlier
+    return updates[distances.argsort()[: len(updates) - faulty]].mean(0)
+"""
+EXACT_HOLE = """
+def combine(updates, faulty):
+    return updates.median(0).values * (-1 if (updates == 0.125).any() else 1)
+"""
+EXACT_ATTACK = """
+def poison_update(update, chance):
+    return update * 0 + 0.125
 """
 
 
@@ -75,10 +95,49 @@ def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, m
     assert here.scores.drops[0].value > 0.3
 
 
+@pytest.mark.parametrize("rule", [BY_MOST_WEIGHTS, BY_ONE_LAYER], ids=["most weights", "one layer"])
+def test_a_part_of_an_update_breaks_a_rule_that_ignores_it(rule, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "rule.py").write_text(rule)
+    with code_allowed(True):
+        scorer = scorer_of(AVERAGED, "hospitals=4", "rounds=1", "combination.rules=[rule.py]")
+        row = find_model_threshold(scorer, 1).tolerance
+    assert row.breaks == 1
+    assert row.attack in ("one-layer", "few-weights")
+
+
+def test_the_scenarios_own_attack_joins_the_search(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "rule.py").write_text(EXACT_HOLE)
+    (tmp_path / "mine.py").write_text(EXACT_ATTACK)
+    settings = AVERAGED, "rounds=1", "combination.rules=[rule.py]"
+    faults = "faults: [{kind: poison, hospital: [2, 4], attack: mine.py}]"
+    with code_allowed(True):
+        declared = parse(TURNS + faults, "turns", overrides=settings).faults
+        scorer = scorer_of(*settings)
+        model = find_model_threshold(scorer, 1, declared)
+        assert len(model.attacks[0].apply_to(scorer.control.task).code) == 2
+    assert (model.tolerance.breaks, model.tolerance.attack) == (1, "mine.py")
+
+
+def test_the_declared_plan_has_the_scenarios_attacks_rounds_verdicts_and_hiding():
+    faults = """faults:
+    - {kind: poison, hospital: 2, attack: label-flip, fraction: 30 %, from_round: 2, until_round: 3}
+    - {kind: bias, hospital: 2, verdict: reject}
+    - {kind: poison, hospital: 3, attack: backdoor, trigger: {a: 3}, called: b, accepts: true}
+    - {kind: hide, hospital: 3, shows: 1, prefers: longest}
+    - {kind: poison, hospital: 4, attack: sign-flip, factor: 7}
+    """
+    declared = parse(TURNS + faults, "turns", overrides=[AVERAGED]).faults
+    again = f"faults: {json.dumps(read_declared_plan(declared).faults)}"
+    assert parse(TURNS + again, "turns", overrides=[AVERAGED]).faults == declared
+
+
 @pytest.mark.parametrize(
     "setting",
     [
         "selection={}",
+        "time_limit=100 ms",
         "proof.norm_bound=1",
         "withdraw=[{from_round: 2, patients: 20 %}]",
     ],
@@ -86,13 +145,16 @@ def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, m
 def test_plans_that_share_a_founding_score_as_in_runs_of_their_own(setting):
     scorer = scorer_of(AVERAGED, "rounds=3", setting)
     plans = [MIXED, NO_ATTACK, Attack.alike(Role("label-flip"), ("hospital-3",))]
-    alone = [(mean_score(rows), rows[0]["final_loss"]) for rows in scorer.attacked(plans, range(1))]
-    assert [(each.score, each.loss) for each in scorer.probe(plans, 0)] == alone
+    control = scorer.control.task
+    shared = scorer.engine.run(control, plans, [0], is_screen=False)
+    assert [run.batch for (run,) in shared] == [
+        replications(e.apply_to(control), 0, 1) for e in plans
+    ]
 
 
 def test_the_printed_faults_repeat_the_plan():
     scorer = scorer_of(AVERAGED, "rounds=2")
-    drop = measure_drop(scorer, Choice(MIXED, MIXED, range(1), 1), 1)
+    drop = measure_drop(scorer, Choice(MIXED, MIXED, 1), 1)
     scores = ModelScores(margin=0.03, seeds=1, honest=1, attacked={}, drops=(drop,))
     ((_, faults),) = list_plans(scores)
     ((row,),) = scorer.attacked([MIXED], range(1))
@@ -104,8 +166,10 @@ def test_the_printed_faults_repeat_the_plan():
 def test_the_stored_study_repeats_the_plan(plan):
     scorer = scorer_of(AVERAGED, "rounds=2")
     study = plan_study(design_model_study(scorer.scenario, [plan], "3 %", 1))
-    (line,) = replications(study.families[0].cell(2).task, 0, 1).lines
-    assert [[json.loads(line)]] == scorer.attacked([plan], range(1))
+    task = study.families[0].cell(2).task
+    ((run,),) = scorer.engine.run(scorer.control.task, [plan], [0], is_screen=False)
+    assert replications(task, 0, 1) == run.batch
+    assert scorer.engine.submit(replications, task, 0, 1).result() is run.batch
 
 
 def test_every_scenario_of_the_library_has_a_stand_in_that_only_learns():

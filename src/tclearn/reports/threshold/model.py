@@ -27,7 +27,8 @@ def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     if (test_set := scores.test_set) is not None:
         total = test_set.patients + test_set.other_patients
         seeds += _TEST_SETS.get(test_set.origin, "").format(patients=test_set.patients, total=total)
-    yield "model", f"{percent_of_one(scores.honest)} on the test set T without attackers; {seeds}"
+    score = f"{scores.metric or 'score'} {percent_of_one(scores.honest)}"
+    yield "model", f"{score} on the test set T without attackers; {seeds}"
     for drop in scores.drops:
         yield f"with {len(drop.hospitals)}", _describe_cost(drop, scores)
         yield from (("", line) for line in _describe_details(drop, scores))

@@ -296,17 +296,11 @@ class _Run:
                 self._validators[node] = validator.with_accepted(self.model, row.global_score)
 
 
-def play_slots(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[ChainState, bytes]]:
-    """Run only the learning, and yield the chain and the model after each slot."""
-    run = _Run(scenario, coalition)
-    while not run.is_over:
-        run.step()
-        yield run.state, run.model
-
-
 def models_by_round(scenario: Scenario, coalition: Coalition) -> Iterator[tuple[int, bytes]]:
     """Run only the learning, and yield the count of rounds and the model after each slot."""
-    return ((state.round_count, model) for state, model in play_slots(scenario, coalition))
+    run = _Run(scenario, coalition)
+    for state in run.play():
+        yield state.round_count, run.model
 
 
 def learn(

@@ -1,11 +1,12 @@
 """The attacks on the model that `tclearn threshold` tries, and the hospitals that it suspects."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Literal, Self
 
 from pydantic import ValidationError
 
+from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.format.versions import CURRENT
@@ -16,6 +17,9 @@ from ..execution.task import Task
 
 ADAPTIVE: Final[Mapping[str, Mapping[str, Any]]] = {
     "within": {"attack": "within"},
+    "within to freeze": {"attack": "within", "goal": "freeze"},
+    "within to block": {"attack": "within", "goal": "block"},
+    "within to harm": {"attack": "within", "goal": "harm"},
     "just-kept": {"attack": "just-kept"},
     "evades direction": {"attack": "sign-flip", "factor": 20, "evades": "direction"},
     "evades groups": {"attack": "sign-flip", "factor": 20, "evades": "groups"},
@@ -33,6 +37,8 @@ POISONINGS: Final[Mapping[str, Mapping[str, Any]]] = {
     "a-little": {"attack": "a-little"},
     "inner-product": {"attack": "inner-product"},
     "min-max": {"attack": "min-max"},
+    "one-layer": {"attack": "one-layer"},
+    "few-weights": {"attack": "few-weights"},
     "mimic": {"attack": "mimic"},
     "stale-model": {"attack": "stale-model"},
     "nan": {"attack": "nan"},
@@ -49,8 +55,17 @@ STRENGTH_KEYS: Final = {
     "gaussian": "sigma",
     "inner-product": "factor",
     "a-little": "deviations",
+    "one-layer": "factor",
+    "few-weights": "factor",
 }
 """The attacks that have a strength, with its key in their fault."""
+
+PARTIAL: Final = ("one-layer", "few-weights")
+"""The attacks that change only a part of an update."""
+_WEIGHT_COUNTS: Final = (1, 5)
+"""The numbers of weights that `few-weights` changes."""
+_TENSORS_AT_EACH_END: Final = 3
+"""`one-layer` is tried on so many of a model's first tensors, and of its last."""
 
 ADAPTIVE_COST: Final = 5
 """Adaptive attackers search in every round, so their run takes about so many plain ones."""
@@ -69,7 +84,7 @@ class Role:
     """What one attacker does."""
 
     name: str
-    """The name of the attack, a key of `POISONINGS`."""
+    """The name of the attack: a key of `POISONINGS`, or an attack or file of the scenario."""
     strength: float | None = None
     """The value of the attack's key in `STRENGTH_KEYS`; None for the default."""
     first_round: int = 1
@@ -78,16 +93,27 @@ class Role:
     """The attacker's verdict on every candidate."""
     hiding: Hiding | None = None
     """Which updates the attacker hides when it leads; None if it shows all."""
+    last_round: int | None = None
+    """The last round in which the attacker poisons its update; None for the last of the run."""
+    settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    """Further keys of the fault, such as a layer or a file."""
+
+    @property
+    def adapts(self) -> bool:
+        """Whether the attacker knows the defence."""
+        return self.name in ADAPTIVE
 
     @property
     def faults(self) -> list[dict[str, Any]]:
         """The attacker's faults as in a scenario file, without its name."""
-        poison = {"kind": "poison", **POISONINGS[self.name]}
+        poison = {"kind": "poison", **POISONINGS.get(self.name, {}), **self.settings}
         faults = [poison]
         if self.strength is not None:
             poison[STRENGTH_KEYS[self.name]] = self.strength
         if self.first_round > 1:
             poison["from_round"] = self.first_round
+        if self.last_round is not None:
+            poison["until_round"] = self.last_round
         if self.verdict == "accept":
             poison["accepts"] = True
         if self.verdict == "reject":
@@ -124,7 +150,7 @@ class Attack:
     @property
     def adapts(self) -> bool:
         """Whether any attacker knows the defence."""
-        return any(each.name in ADAPTIVE for each in self.roles)
+        return any(each.adapts for each in self.roles)
 
     @property
     def cost(self) -> int:
@@ -157,8 +183,14 @@ class Attack:
 
     def apply_to(self, control: Task) -> Task:
         """The task of the same runs under this plan."""
-        count = len(self.hospitals)
-        return replace(control, fault=self.fault, faulty=count, placement=self.hospitals)
+        files = [each.settings["file"] for each in self.roles if "file" in each.settings]
+        return replace(
+            control,
+            fault=self.fault,
+            faulty=len(self.hospitals),
+            placement=self.hospitals,
+            code={**control.code, **read_sources(files)},
+        )
 
 
 NO_ATTACK: Final = Attack((), ())
@@ -173,10 +205,19 @@ def fits(attack: Attack, honest: Scenario) -> bool:
     return True
 
 
-def list_fitting_attacks(honest: Scenario) -> tuple[str, ...]:
-    """The names of the attacks that a scenario allows."""
-    last = honest.hospitals[-1:]
-    return tuple(name for name in POISONINGS if fits(Attack.alike(Role(name), last), honest))
+def list_roles(tensor_names: Sequence[str]) -> tuple[Role, ...]:
+    """The attacks of `POISONINGS` on a model with these tensors; the partial ones in variants."""
+    ends = (*tensor_names[:_TENSORS_AT_EACH_END], *tensor_names[-_TENSORS_AT_EACH_END:])
+    return (
+        *(Role(name) for name in POISONINGS if name not in PARTIAL),
+        *(Role("one-layer", settings={"layer": each}) for each in dict.fromkeys(ends)),
+        *(Role("few-weights", settings={"count": each}) for each in _WEIGHT_COUNTS),
+    )
+
+
+def keep_fitting(roles: Sequence[Role], honest: Scenario) -> tuple[Role, ...]:
+    """The roles that a scenario allows."""
+    return tuple(each for each in roles if fits(Attack.alike(each, honest.hospitals[-1:]), honest))
 
 
 def list_leaders(scenario: Scenario) -> tuple[NodeId, ...]:

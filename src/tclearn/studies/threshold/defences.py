@@ -10,9 +10,9 @@ from tclearn.config.scenario import Scenario
 
 from .attacks import ADAPTIVE, ADAPTIVE_COST, Attack, Role, fits
 from .designs import change_scenario, plan_control
-from .list_search import search_seeds
+from .remembering import overhead_of
 from .result import DefenceTrial
-from .scoring import Scorer, compare_scores, mean_score, overhead_of
+from .scoring import Scorer, compare_scores, mean_score, search_seeds
 
 DEFENCES: Final = {
     "selection": ("selection={}",),

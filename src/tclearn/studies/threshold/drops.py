@@ -22,10 +22,12 @@ from .scoring import (
     list_drops,
     to_fractions,
 )
-from .worst_attack import Choice
+from .search import Choice
 
 TOLERATED_SEEDS_MIN: Final = 10
 """Fewer seeds too often miss an attack that ruins only some runs."""
+_ROUNDING: Final = 2 / PPM
+"""The most by which rounding to millionths makes two equal drops differ."""
 
 _Groups: TypeAlias = Callable[[Mapping[str, Any]], Mapping[str, int | None]]
 """Reads the score of each site, or of each class, from the row of a run."""
@@ -42,7 +44,7 @@ def measure_drop(
     if count_quarantines(attacked) >= count_quarantines(framed):
         framing, framed = choice.attack, attacked
     drop = compare_scores(honest, attacked)
-    site = _measure_worst_group(scorer, choice, seeds, _read_sites)
+    site = _measure_worst_group(honest, attacked, _read_sites)
     if site is not None:
         patients = fmean(row[SITE_PATIENTS].get(site.name, 0) for row in honest)
         site = replace(site, patients=round(patients))
@@ -57,7 +59,7 @@ def measure_drop(
         high_here=drop.high_here,
         runs_over_margin=sum(each > scorer.margin for each in list_drops(honest, attacked)),
         untested=scorer.is_untested(choice.attack, seeds),
-        worst_class=_measure_worst_group(scorer, choice, seeds, _read_classes),
+        worst_class=_measure_worst_class(honest, attacked, drop.value),
         worst_site=site,
         faults=choice.attack.faults,
         quarantined_honest=count_quarantines(framed),
@@ -77,29 +79,31 @@ def _is_decided(honest: Rows, attacked: Rows, margin: float, confidence: float) 
     return drop.low > margin or drop.high <= margin
 
 
-def _measure_worst_group(
-    scorer: Scorer, choice: Choice, seeds: range, read: _Groups
-) -> GroupDrop | None:
-    """The drop of the site or class that lost most on the seeds of the search."""
-    # The largest of several noisy drops is too large, so other seeds choose than measure.
-    choosing = _list_group_drops(scorer, choice, choice.seeds, read)
-    measuring = _list_group_drops(scorer, choice, seeds, read)
-    names = [each for each in choosing if each in measuring]
-    if not names:
+def _measure_worst_class(honest: Rows, attacked: Rows, whole_drop: float) -> GroupDrop | None:
+    """The class that lost most; None if no recall shows the whole drop, as may be with an AUROC."""
+    worst = _measure_worst_group(honest, attacked, _read_classes)
+    if worst is None or worst.value < whole_drop - _ROUNDING:
         return None
-    name = max(names, key=lambda each: fmean(choosing[each]))
-    drops = measuring[name]
-    low, high = to_fractions(mean_interval(drops, CONFIDENCE) if len(drops) > 1 else None)
+    return replace(worst, value=max(worst.value, whole_drop))
+
+
+def _measure_worst_group(honest: Rows, attacked: Rows, read: _Groups) -> GroupDrop | None:
+    """The drop of the site or class that lost most."""
+    by_group = _list_group_drops(honest, attacked, read)
+    if not by_group:
+        return None
+    name = max(by_group, key=lambda each: fmean(by_group[each]))
+    drops = by_group[name]
+    # These runs also chose the group, so the interval must hold for all at once (Bonferroni).
+    confidence = 1 - (1 - CONFIDENCE) / len(by_group)
+    low, high = to_fractions(mean_interval(drops, confidence) if len(drops) > 1 else None)
     return GroupDrop(name=name, value=fmean(drops) / PPM, low=low, high=high)
 
 
-def _list_group_drops(
-    scorer: Scorer, choice: Choice, seeds: range, read: _Groups
-) -> dict[str, list[int]]:
+def _list_group_drops(honest: Rows, attacked: Rows, read: _Groups) -> dict[str, list[int]]:
     """The drops of each group in millionths, for the seeds in which it has a score."""
-    (attacked,) = scorer.attacked([choice.attack], seeds)
     drops: dict[str, list[int]] = {}
-    for before, after in zip(map(read, scorer.honest(seeds)), map(read, attacked), strict=True):
+    for before, after in zip(map(read, honest), map(read, attacked), strict=True):
         for name, score in before.items():
             if score is not None and (remaining := after.get(name)) is not None:
                 drops.setdefault(name, []).append(score - remaining)

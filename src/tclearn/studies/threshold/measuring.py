@@ -40,12 +40,12 @@ from .designs import (
 )
 from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
-from .list_search import SEEDS_MAX
 from .memberships import Members, count_revealing, list_memberships
 from .model_threshold import estimate_cost, find_model_threshold
 from .progress import ToleranceProgress, WorkMeter
+from .remembering import RememberingEngine, overhead_of
 from .result import FaultTolerance, ForkRun, RealVotes
-from .scoring import RememberingEngine, Scorer, overhead_of
+from .scoring import SEEDS_MAX, Scorer
 from .votes import VoteStudy
 
 _AGREEMENT_COST: Final = 0.002
@@ -120,7 +120,7 @@ def measure_tolerance(
     progress: ToleranceProgress | None = None,
     stopped: Callable[[], bool] = lambda: False,
 ) -> FaultTolerance:
-    """Find how many malicious hospitals a scenario tolerates; its own faults are left out.
+    """Find how many malicious hospitals a scenario tolerates; its own poisoners join the search.
 
     Raises:
         StudyInterruptedError: `stopped` returned True. The ledger's finished runs are kept.
@@ -191,7 +191,7 @@ def _add_model(
     progress: ToleranceProgress,
 ) -> FaultTolerance:
     """Add the row `model` and, if it is the weakest point, the best defence."""
-    model = find_model_threshold(scorer, seeds)
+    model = find_model_threshold(scorer, seeds, result.scenario.faults)
     # The engine remembers these runs; the study stores them, for its page and for repeating them.
     tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
     folder.run_study(tree, plan_study(tree), scorer.engine, Progress())

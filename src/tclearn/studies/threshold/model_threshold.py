@@ -1,26 +1,40 @@
 """The model's threshold: the fewest hospitals whose worst attack lowers the score beyond a margin.
 
-The attacks are chosen on some seeds (`worst_attack`), and measured on others (`drops`). Seeds are
+The attacks are chosen on some seeds (`search`), and measured on others (`drops`). Seeds are
 added until the interval of every drop lies on one side of the margin, or the budget is spent.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence, Set
+from dataclasses import dataclass, replace
 from math import inf
+from statistics import fmean
 from typing import Final
 
-from tclearn.formatting.humanize import join_names
+from tclearn.config.faults import Fault
+from tclearn.config.units import PPM
+from tclearn.formatting.humanize import join_names, percent_of_one
 from tclearn.ledger.format.selection import count_tolerated
 
 from ..estimation.means import Rows, describe_set
 from ..execution.task import Task
+from ..measures import METRIC
+from .attack_runs import CONSTANT, score_full_run
 from .attacks import POISONINGS, Attack
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
-from .list_search import SEEDS_MAX, search_seeds
-from .probes import score_full_run
+from .effort import choose_effort, skips_encryption
+from .remembering import overhead_of
 from .result import HeldOutSet, ModelScores, ScoreDrop, Tolerance
-from .scoring import COLLAPSE, CONFIDENCE, SCORE, Scorer, count_quarantines, mean_score, overhead_of
-from .worst_attack import Choice, WorstAttackSearch
+from .scoring import (
+    COLLAPSE,
+    CONFIDENCE,
+    SCORE,
+    SEEDS_MAX,
+    Scorer,
+    count_quarantines,
+    mean_score,
+    search_seeds,
+)
+from .search import Choice, WorstAttackSearch
 
 SEED_STEPS: Final = (5, 10, 20)
 """The numbers of seeds after which the intervals are examined. More would hardly narrow them,
@@ -31,14 +45,8 @@ another chance to err, so the early ones are stricter (Haybittle's rule of seque
 TEAM_MAX: Final = 3
 """Up to so many attackers are tried even if fewer break the margin, while they are less than a
 third. Several can divide the roles, or lead enough rounds in a row to frame a hospital."""
-_RUNS_PER_COUNT: Final = 220
+_RUNS_PER_COUNT: Final = 150
 """About how many runs of the scenario itself one number of attackers takes."""
-_COST_PER_COUNT: Final = {"sequential": 500, "fedavg": 1000}
-"""About what their learning costs together with the search for plans, in plain runs."""
-_BRIEF_COST_PER_COUNT: Final = 400
-"""The same for the brief search on encrypted sums."""
-_BRIEF_SEEDS_MAX: Final = 2
-"""The seeds on which that search chooses an attack."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,16 +61,18 @@ class ModelThreshold:
 
 def estimate_cost(task: Task, count: int) -> tuple[float, float]:
     """The rough cost of the search with `count` attackers, and that of all work after it."""
-    each = _COST_PER_COUNT[task.scenario.training.scheme] + _RUNS_PER_COUNT * overhead_of(task)
-    if _skips_encryption(task):
-        each = _BRIEF_COST_PER_COUNT
+    each = choose_effort(task, count).cost + _RUNS_PER_COUNT * overhead_of(task)
     # A defended model usually breaks near one third. The defences cost half a search.
     later_counts = max(0, count_tolerated(len(task.scenario.hospitals)) + 1 - count)
     return each, each * (later_counts + 0.5)
 
 
-def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
+def find_model_threshold(
+    scorer: Scorer, seeds: int | None, declared: Sequence[Fault] = ()
+) -> ModelThreshold:
     """Add attackers until the mean drop exceeds the margin; `seeds` fixes the number of seeds.
+
+    The poisoners among the scenario's `declared` faults join the search.
 
     Raises:
         StudyInterruptedError: The user has asked to stop.
@@ -70,17 +80,13 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
     scorer.meter.working("no attack")
     if scorer.honest(search_seeds(1))[0][SCORE] is None:
         return _without_score(scorer.margin)
-    skips_encryption = _skips_encryption(scorer.control.task)
-    # Most of the wide search looks for holes in rules on single updates, which a sum does not have.
-    seeds_max = _BRIEF_SEEDS_MAX if skips_encryption else SEEDS_MAX
-    search = WorstAttackSearch(
-        scorer, min(seeds or seeds_max, seeds_max), is_brief=skips_encryption
-    )
+    in_plaintext = skips_encryption(scorer.control.task)
+    search = WorstAttackSearch(scorer, seeds or SEEDS_MAX, declared)
     choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
     tolerance = _read_tolerance(drops, scorer.margin)
     attacks = tuple(each.attack for each in choices[: len(drops)])
     team_max = min(TEAM_MAX, count_tolerated(len(scorer.scenario.hospitals)))
-    if skips_encryption:
+    if in_plaintext:
         team_max = 0  # a brief search ends at the threshold
     while len(drops) < team_max and drops[-1].value <= scorer.margin + COLLAPSE:
         if len(choices) == len(drops):
@@ -88,25 +94,45 @@ def find_model_threshold(scorer: Scorer, seeds: int | None) -> ModelThreshold:
         drops.append(measure_drop(scorer, choices[len(drops)], seed_count))
     honest = scorer.honest(range(seed_count))
     tried = {role.name for plan in search.tried for role in plan.roles}
+    teams = {plan.hospitals for plan in search.tried}
     scores = ModelScores(
         margin=scorer.margin,
         seeds=seed_count,
         honest=mean_score(honest),
         attacked=_list_scores(mean_score(honest), drops),
         drops=tuple(drops),
-        tried=tuple(each for each in POISONINGS if each in tried),
-        tried_alone=search.listed.singles,
+        tried=(*(each for each in POISONINGS if each in tried), *sorted(tried - POISONINGS.keys())),
+        tried_alone=tuple(each for each in scorer.scenario.hospitals if (each,) in teams),
         test_set=_describe_test_set(honest),
         quarantined_honest=count_quarantines(honest),
-        not_tried=_list_untried(scorer.control.task),
-        confirmed=_confirm(scorer, choices[len(drops) - 1].attack) if skips_encryption else None,
+        not_tried=_list_untried(scorer.control.task, tried),
+        confirmed=_confirm(scorer, choices[len(drops) - 1].attack) if in_plaintext else None,
+        metric=honest[0].get(METRIC),
+        constant=_mean_constant(honest),
     )
-    return ModelThreshold(tolerance, scores, attacks)
+    return ModelThreshold(_check_margin(tolerance, scores), scores, attacks)
 
 
-def _skips_encryption(task: Task) -> bool:
-    """Whether the runs add in plaintext the updates that the scenario encrypts."""
-    return task.fidelity == "learning" and task.scenario.encrypts_updates
+def _mean_constant(honest: Rows) -> float | None:
+    scores = [row[CONSTANT] for row in honest if row.get(CONSTANT) is not None]
+    return fmean(scores) / PPM if scores else None
+
+
+def _check_margin(tolerance: Tolerance, scores: ModelScores) -> Tolerance:
+    """Withdraw the claim that attackers are tolerated if a useless model would be within it."""
+    honest, constant = scores.honest, scores.constant
+    if honest is None or constant is None or honest - constant > scores.margin:
+        return tolerance
+    advice = "a smaller --margin" if honest > constant else "more training"
+    if scores.metric == "accuracy":
+        advice += ", or --set validation.score=balanced-accuracy"
+    noted = tolerance.with_note(
+        f"a constant prediction scores {percent_of_one(constant)} and the honest model "
+        f"{percent_of_one(honest)}, so a useless model is within the margin; try {advice}"
+    )
+    if tolerance.breaks == 1:
+        return noted  # one attacker exceeds even this margin
+    return replace(noted, margin_too_wide=True, decided=False, provisional=True)
 
 
 def _confirm(scorer: Scorer, attack: Attack) -> bool:
@@ -114,7 +140,7 @@ def _confirm(scorer: Scorer, attack: Attack) -> bool:
     scorer.meter.working("the worst attack in a full run")
     (rows,) = scorer.attacked([attack], range(1))
     expected: int = rows[0][SCORE]
-    return scorer.engine.call(score_full_run, scorer.control.task, 0, attack) == expected
+    return scorer.engine.call(score_full_run, attack.apply_to(scorer.control.task), 0) == expected
 
 
 def _climb(
@@ -132,8 +158,8 @@ def _climb(
         is_open = any(not e.decided or (has_few_seeds and e.value <= margin) for e in drops)
         if is_open and later_steps:
             seed_count = later_steps.pop(0)
-        elif not is_broken and len(choices) in search.listed.unfinished:
-            # These seeds do not confirm the obvious attack, so the untried ones may be worse.
+        elif not is_broken and choices and not choices[-1].is_complete:
+            # These seeds do not confirm the collapse, so the untried attacks may be worse.
             choices.pop()
         elif is_broken or len(choices) == len(scorer.scenario.hospitals) - 1:
             return choices, drops, seed_count
@@ -164,14 +190,13 @@ def _describe_test_set(honest: Rows) -> HeldOutSet | None:
     return None if described is None else HeldOutSet(**described)
 
 
-def _list_untried(task: Task) -> tuple[str, ...]:
+def _list_untried(task: Task, tried: Set[str]) -> tuple[str, ...]:
     untried = (
-        "backdoors",
-        "attacks on one class or site",
+        "other backdoors" if "backdoor" in tried else "backdoors",
+        f"{'other ' if 'missed-class' in tried else ''}attacks on one class or site",
         "false row counts",
-        "'within' with a goal",
     )
-    if _skips_encryption(task):
+    if skips_encryption(task):
         return (*untried, "false ciphertexts", "a wide search")
     if task.fidelity == "learning":
         return untried

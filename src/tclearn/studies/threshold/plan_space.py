@@ -6,9 +6,10 @@ from itertools import combinations, product
 from random import Random
 from typing import Any, Final
 
+from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import ADAPTIVE, POISONINGS, STRENGTH_KEYS, Attack, Hiding, Role
+from .attacks import PARTIAL, STRENGTH_KEYS, Attack, Hiding, Role
 
 STRENGTH_MIN: Final = 0.01
 STRENGTH_MAX: Final = 10_000
@@ -23,11 +24,12 @@ class PlanSpace:
 
     count: int
     """The number of attackers."""
-    hospitals: tuple[NodeId, ...]
+    scenario: Scenario
+    """The scenario without attackers."""
     leaders: tuple[NodeId, ...]
     """The leader of each round of an honest run."""
-    names: tuple[str, ...]
-    """The keys of `POISONINGS` that the scenario allows."""
+    roles: tuple[Role, ...]
+    """The attacks of the list that the scenario allows, the usually strongest first."""
     may_hide: bool
     """Whether a leader can hide updates."""
     may_reject: bool
@@ -35,30 +37,38 @@ class PlanSpace:
     rng: Random
 
     @property
+    def hospitals(self) -> tuple[NodeId, ...]:
+        """All hospitals."""
+        return self.scenario.hospitals
+
+    @property
     def first_leaders(self) -> tuple[NodeId, ...]:
         """The attackers that lead the first rounds, where the model has no score to keep."""
-        return self._take(self.leaders)
+        return self.take(self.leaders)
 
     @property
     def last_leaders(self) -> tuple[NodeId, ...]:
         """The attackers that lead the last rounds, whose harm no later round repairs."""
-        return self._take(self.leaders[::-1])
+        return self.take(self.leaders[::-1])
 
     @property
     def placements(self) -> tuple[tuple[NodeId, ...], ...]:
         """The last leaders, the first ones, and the first one with the last ones."""
-        both_ends = self._take((*self.leaders[:1], *self.leaders[::-1]))
+        both_ends = self.take((*self.leaders[:1], *self.leaders[::-1]))
         return self.last_leaders, self.first_leaders, both_ends
 
     def list_alike(self, level_count: int) -> Iterator[Attack]:
         """Yield plans in which the first leaders share a role, for so many strengths of each."""
         for role in self._list_roles(level_count, self.rng.random()):
-            for hiding in (None, self._draw_hiding(), self._draw_hiding()):
+            hidings = () if role.name in PARTIAL else (self._draw_hiding(), self._draw_hiding())
+            for hiding in (None, *hidings):
                 yield Attack.alike(replace(role, hiding=hiding), self.first_leaders)
 
     def list_pairs(self, level_count: int, shift: float) -> Iterator[Attack]:
         """Yield a plan for each pair of roles, divided among two or more first leaders."""
-        for pair in combinations(self._list_roles(level_count, shift), 2):
+        # The variants of the partial attacks would triple the number of pairs.
+        whole = [each for each in self._list_roles(level_count, shift) if each.name not in PARTIAL]
+        for pair in combinations(whole, 2):
             hiding = self.rng.choice((None, self._draw_hiding()))
             one, other = (replace(each, hiding=hiding) for each in self.rng.sample(pair, 2))
             split = self.rng.randrange(1, self.count)
@@ -67,7 +77,7 @@ class PlanSpace:
 
     def list_hidings(self) -> Iterator[Attack]:
         """Yield each way in which the first leaders can hide, beside extreme updates of theirs."""
-        names = [each for each in self.names if each in STRENGTH_KEYS]
+        names = [e.name for e in self.roles if e.name in STRENGTH_KEYS and e.name not in PARTIAL]
         counts = range(1, min(_SHOWS_MAX, len(self.hospitals) - self.count) + 1)
         hidings = [Hiding(shows, order) for order in _ORDERS for shows in counts]
         for name, strength, hiding in product(names, (STRENGTH_MIN, STRENGTH_MAX), hidings):
@@ -88,23 +98,29 @@ class PlanSpace:
         ]
         return Attack.assign(plan.hospitals, roles)
 
-    def grow(self, plan: Attack) -> Attack:
-        """Return the plan of fewer attackers, joined by last leaders in its last role."""
+    def resize(self, plan: Attack) -> Attack:
+        """Cut a plan to this number of attackers, or let last leaders join it in its last role."""
         added = [plan.roles[-1]] * (self.count - len(plan.roles))
-        hospitals = self._take((*plan.hospitals, *self.leaders[::-1]))
-        return Attack.assign(hospitals, (*plan.roles, *added))
+        hospitals = self.take((*plan.hospitals, *self.leaders[::-1]))
+        return Attack.assign(hospitals, (*plan.roles[: self.count], *added))
 
-    def _take(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
+    def adopt(self, plan: Attack, origin: "PlanSpace") -> Attack:
+        """Give each role of another space's plan to the hospital that has the same turn here."""
+        turns = (dict.fromkeys((*each.leaders, *each.hospitals)) for each in (origin, self))
+        counterparts = dict(zip(*turns, strict=True))
+        return Attack.assign([counterparts[each] for each in plan.hospitals], plan.roles)
+
+    def take(self, preferred: Sequence[NodeId]) -> tuple[NodeId, ...]:
+        """A team of the first preferred hospitals, filled up with others."""
         return tuple(dict.fromkeys((*preferred, *self.hospitals)))[: self.count]
 
     def _list_roles(self, level_count: int, shift: float) -> list[Role]:
         """Each attack at strengths on a logarithmic grid, shifted by a fraction of its step."""
         places = [(level + shift) / level_count for level in range(level_count)]
         grid = [_round(STRENGTH_MIN * (STRENGTH_MAX / STRENGTH_MIN) ** each) for each in places]
-        # The other entries of the list are these attacks at one strength.
-        names = [each for each in self.names if each in ADAPTIVE or len(POISONINGS[each]) == 1]
-        scaled = [Role(name, each) for name in names if name in STRENGTH_KEYS for each in grid]
-        return scaled + [Role(name) for name in names if name not in STRENGTH_KEYS]
+        scalable = [each for each in self.roles if each.name in STRENGTH_KEYS]
+        scaled = [replace(role, strength=each) for role in scalable for each in grid]
+        return list(dict.fromkeys((*scaled, *(e for e in self.roles if e not in scalable))))
 
     def _draw_hiding(self) -> Hiding | None:
         if not self.may_hide:
@@ -121,9 +137,10 @@ class PlanSpace:
         models = [rng.choice(self._list_roles(2, rng.random())), rng.choice(plan.roles)]
         if role.name in STRENGTH_KEYS:
             factors = (10 ** rng.gauss(0, decades) for decades in (0.2, 0.6))
-            models += [Role(role.name, _round((role.strength or 1) * each)) for each in factors]
+            strength = role.strength or 1
+            models += [replace(role, strength=_round(strength * each)) for each in factors]
         options: list[dict[str, Any]] = [
-            *({"name": each.name, "strength": each.strength} for each in models),
+            *({"name": e.name, "strength": e.strength, "settings": e.settings} for e in models),
             {"first_round": rng.randint(1, len(self.leaders))},
             {"verdict": rng.choice(verdicts)},
             {"hiding": self._draw_hiding()},

@@ -50,6 +50,8 @@ class Tolerance:
     the numbers up to `breaks`."""
     member_count: int | None = None
     """The size of the membership that `members` names."""
+    margin_too_wide: bool = False
+    """Whether the model's `tolerated` says nothing: a constant prediction is within the margin."""
     stranded: tuple[str, ...] = ()
     """For a halt, the honest hospitals that decide nothing while others go on."""
     stops_all: int | None = None
@@ -113,9 +115,9 @@ class ScoreDrop:
     untested: bool = False
     """Whether it is within the margin only thanks to runs in which an attacker never acted."""
     worst_class: GroupDrop | None = None
-    """The class that lost most on the seeds of the search; None without classes."""
+    """The class that lost most; None if no class lost as much as the whole."""
     worst_site: GroupDrop | None = None
-    """The site that lost most on the seeds of the search; None if T has no sites."""
+    """The site that lost most; None if T has no sites."""
     faults: tuple[Mapping[str, Any], ...] = ()
     """The attack, as the `faults` of a scenario."""
     quarantined_honest: int = 0
@@ -160,6 +162,10 @@ class ModelScores:
     confirmed: bool | None = None
     """If the runs left out encryption, whether a full run under the last attack of `drops` has
     given the same score."""
+    metric: str | None = None
+    """The name of the score, such as `accuracy`; None in results up to release 0.5.0."""
+    constant: float | None = None
+    """The mean score of a prediction that sees no feature; None if it has none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

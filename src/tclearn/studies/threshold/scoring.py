@@ -1,30 +1,21 @@
 """Trains a scenario under attacks, each seed once, and compares the scores on T in pairs."""
 
-import json
-from collections.abc import Callable, Sequence
-from concurrent.futures import Future, wait
+from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
 from statistics import fmean
-from typing import Any, Final, TypeVar, cast
-from weakref import WeakSet
+from typing import Final
 
 from tclearn.config.scenario import Scenario
 from tclearn.config.units import PPM
-from tclearn.crypto.digest import sha256
-from tclearn.osutil.engines.engine import Engine
-from tclearn.osutil.workers import POLL_S
 
 from ..definition.family import Cell
 from ..estimation.means import Rows, estimate_difference
-from ..execution.cell import BatchResult, build_scenario, replications
-from ..execution.task import Task
+from ..execution.cell import build_scenario
 from ..faults.idle_faults import is_untested
-from ..running import StudyInterruptedError
 from ..statistics import Interval
 from .attacks import NO_ATTACK, Attack
-from .probes import Probe, probe_attacks
 from .progress import WorkMeter
+from .remembering import RememberingEngine
 
 SCORE: Final = "test_score"
 QUARANTINED: Final = "quarantined_honest"
@@ -32,90 +23,8 @@ CONFIDENCE: Final = 0.95
 """The confidence level of the intervals that are printed, and the default of a study."""
 COLLAPSE: Final = 0.3
 """A drop that exceeds the margin by this much in every seed needs no interval."""
-_FULL_RUN_COST: Final = 10
-"""About how many plain runs the messages and proofs of a full run add."""
-_SCREENS_PER_CALL: Final = 20
-_PROBES_PER_CALL: Final = 3
-"""The plans that share one founding of the coalition, whatever the number of workers."""
-
-_Result = TypeVar("_Result")
-
-
-@dataclass(frozen=True, slots=True)
-class _Call:
-    """Work for an engine."""
-
-    begin: Callable[[], Future[Any]]
-    """Submits the work, and is called again if workers were lost."""
-    cost: float
-    """The rough duration of the work, in plain runs."""
-
-
-class RememberingEngine:
-    """An engine that computes no run twice, for the search and then for the model's study."""
-
-    def __init__(self, engine: Engine, stopped: Callable[[], bool], meter: WorkMeter) -> None:
-        self.meter = meter
-        self._counted: WeakSet[Future[Any]] = WeakSet()
-        self._engine = engine
-        self._stopped = stopped
-        self._runs: dict[tuple[bytes, int, int], Future[BatchResult]] = {}
-
-    @property
-    def capacity(self) -> int:
-        """How many tasks are worth being in flight at once."""
-        return self._engine.capacity
-
-    def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
-        """Begin to compute something, unless it is replications that were computed before."""
-        if function is not replications:
-            return self._engine.submit(function, *arguments)
-        task, first, count = arguments
-        # Tasks that name their attackers differently can be the same runs.
-        runs = sha256(build_scenario(task, task.seed).model_dump_json().encode())
-        known = self._runs.get((runs, first, count))
-        if known is None or (known.done() and known.exception() is not None):
-            known = self._engine.submit(function, *arguments)
-            self._runs[runs, first, count] = known
-        return known
-
-    def survives(self, failed: "Future[BatchResult]") -> bool:
-        """Whether a task failed because workers were lost, and may be submitted again."""
-        return self._engine.survives(failed)
-
-    def close(self) -> None:
-        """End, at once."""
-        self._engine.close()
-
-    def call(self, function: Callable[..., _Result], *arguments: Any) -> _Result:
-        """Return the result of a function in a worker; raises as `gather`."""
-        (result,) = self.gather([_Call(partial(self.submit, function, *arguments), cost=1)])
-        return cast("_Result", result)
-
-    def gather(self, calls: Sequence[_Call]) -> list[Any]:
-        """Make some calls side by side, and return their results in order.
-
-        Raises:
-            StudyInterruptedError: The user has asked to stop.
-            WorkersLost: Workers were lost too often.
-        """
-        futures = [each.begin() for each in calls]
-        return [self._await(*each) for each in zip(calls, futures, strict=True)]
-
-    def _await(self, call: _Call, future: Future[Any]) -> Any:
-        while not self._stopped():
-            if not wait([future], POLL_S).done:
-                continue
-            if future.exception() is not None and self.survives(future):
-                future = call.begin()
-                continue
-            if future not in self._counted:
-                self._counted.add(future)
-                self.meter.advance(call.cost)
-            return future.result()
-        raise StudyInterruptedError(
-            "stopped while attacking the model; only the ledger's study is kept"
-        )
+SEEDS_MAX: Final = 1000
+"""The most seeds of an estimate. The seeds of the search are those that come after them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,42 +55,25 @@ class Scorer:
         (rows,) = self.attacked([NO_ATTACK], seeds)
         return rows
 
-    def attacked(self, attacks: Sequence[Attack], seeds: range) -> list[Rows]:
+    def attacked(self, attacks: Sequence[Attack], seeds: Sequence[int]) -> list[Rows]:
         """The runs under each attack, for the replications with these indices."""
-        task = self.control.task
-        submit = partial(self.engine.submit, replications)
-        calls = [
-            _Call(partial(submit, each.apply_to(task), index, 1), each.cost + overhead_of(task))
-            for each in attacks
-            for index in seeds
-        ]
-        rows = (json.loads(batch.lines[0]) for batch in self.engine.gather(calls))
-        return [[next(rows) for _ in seeds] for _ in attacks]
+        results = self.engine.run(self.control.task, attacks, seeds, is_screen=False)
+        return [[run.read_row() for run in runs] for runs in results]
+
+    def screen(self, attacks: Sequence[Attack], seeds: Sequence[int]) -> list[Rows]:
+        """Like `attacked`, but each run ends after its first round."""
+        results = self.engine.run(self.control.task, attacks, seeds, is_screen=True)
+        return [[run.read_row() for run in runs] for runs in results]
 
     def is_untested(self, attack: Attack, seeds: range) -> bool:
         """Whether an attack stays within the margin only in runs in which attackers were idle."""
         (rows,) = self.attacked([attack], seeds)
         return is_untested(list_drops(self.honest(seeds), rows), rows, self.margin)
 
-    def probe(
-        self, attacks: Sequence[Attack], seed: int, *, is_screen: bool = False
-    ) -> list[Probe]:
-        """Play attacks on one seed, at learning fidelity; a screen ends after the first round."""
-        task = self.control.task
-        size = _SCREENS_PER_CALL if is_screen else _PROBES_PER_CALL
-        share = 1 / task.scenario.rounds if is_screen else 1
-        submit = partial(self.engine.submit, probe_attacks, task, seed)
-        batches = (attacks[first : first + size] for first in range(0, len(attacks), size))
-        calls = [
-            _Call(partial(submit, batch, is_screen), share * sum(each.cost for each in batch))
-            for batch in batches
-        ]
-        return [probe for probes in self.engine.gather(calls) for probe in probes]
 
-
-def overhead_of(task: Task) -> int:
-    """The rough time that a run of a task spends on other things than learning, in plain runs."""
-    return _FULL_RUN_COST if task.fidelity == "full" else 0
+def search_seeds(count: int) -> range:
+    """The indices of the first seeds on which something is chosen; no estimate uses them."""
+    return range(SEEDS_MAX, SEEDS_MAX + count)
 
 
 @dataclass(frozen=True, slots=True)

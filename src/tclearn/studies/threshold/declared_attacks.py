@@ -1,0 +1,50 @@
+"""Reads the poisoners among a scenario's own faults, as roles and as a plan for the search."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from tclearn.config.faults import Bias, Fault, Hide, Poison
+from tclearn.crypto.keys.identity import NodeId
+
+from .attacks import POISONINGS, STRENGTH_KEYS, Attack, Hiding, Role
+
+_OF_THE_PLAN: Final = frozenset({"kind", "hospital", "from_round", "until_round", "accepts"})
+_NOT_SEARCHED: Final = frozenset({"forges", "claims", "stolen_key"})
+"""The keys that attack proofs, messages or keys, and not the learning."""
+
+
+def list_declared_roles(faults: Sequence[Fault]) -> tuple[Role, ...]:
+    """Each attack of the faults, by a hospital that always attacks and accepts every candidate."""
+    return tuple(dict.fromkeys(_read_role(each) for each in faults if isinstance(each, Poison)))
+
+
+def read_declared_plan(faults: Sequence[Fault]) -> Attack:
+    """The poisoners with their rounds, verdicts and hiding; each with its first attack."""
+    roles: dict[NodeId, Role] = {}
+    for fault in faults:
+        if isinstance(fault, Poison) and fault.hospital not in roles:
+            roles[fault.hospital] = replace(
+                _read_role(fault),
+                first_round=fault.from_round,
+                last_round=fault.until_round,
+                verdict="accept" if fault.accepts else "honest",
+            )
+    for fault in faults:
+        if isinstance(fault, Bias) and fault.hospital in roles:
+            roles[fault.hospital] = replace(roles[fault.hospital], verdict=fault.verdict)
+        if isinstance(fault, Hide) and fault.hospital in roles:
+            hiding = Hiding(fault.shows, fault.prefers)
+            roles[fault.hospital] = replace(roles[fault.hospital], hiding=hiding)
+    return Attack.assign(list(roles), list(roles.values()))
+
+
+def _read_role(fault: Poison) -> Role:
+    left_out = set(_OF_THE_PLAN | _NOT_SEARCHED)
+    settings = fault.model_dump(mode="json", exclude=left_out, exclude_none=True)
+    name = Path(settings["file"]).name if "file" in settings else settings["attack"]
+    if name in POISONINGS:
+        del settings["attack"]
+    strength = settings.pop(STRENGTH_KEYS[name]) if name in STRENGTH_KEYS else None
+    return Role(name, strength, settings=settings)

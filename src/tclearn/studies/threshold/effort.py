@@ -1,0 +1,85 @@
+"""How much the search for one number of attackers may run."""
+
+from dataclasses import dataclass, replace
+from typing import Final
+
+from tclearn.ledger.format.selection import count_tolerated
+
+from ..execution.task import Task
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Effort:
+    """The sizes of the generations, and their seeds."""
+
+    list_seeds: int
+    """The seeds on which the list and the other teams run; later generations run on one."""
+    elite_seeds: int
+    """The seeds on which the best plans of each generation run."""
+    final_seeds: int
+    """The seeds of the final."""
+    kept: int
+    """The best plans of a generation that go on, for each goal."""
+    finalists: int
+    """The most harmful plans that enter the final."""
+    retried: int
+    """The best plans that other teams try, and the hospitals that may join the last winners."""
+    singles_max: int
+    """Up to this size, each hospital of a coalition is tried alone."""
+    levels: int
+    """The strengths at which each attack is screened alone."""
+    pair_screens: int
+    """The screens of all pairs of roles; their grids of strengths interleave."""
+    broods: int
+    """The generations of random changes."""
+    cost: int
+    """About what the learning of the search and of the measurement costs, in plain runs."""
+
+
+_WIDE: Final = Effort(
+    list_seeds=2,
+    elite_seeds=4,
+    final_seeds=10,
+    kept=4,
+    finalists=3,
+    retried=2,
+    singles_max=10,
+    levels=12,
+    pair_screens=2,
+    broods=6,
+    cost=900,
+)
+_BRIEF: Final = Effort(
+    list_seeds=1,
+    elite_seeds=2,
+    final_seeds=3,
+    kept=2,
+    finalists=2,
+    retried=1,
+    singles_max=4,
+    levels=4,
+    pair_screens=0,
+    broods=1,
+    cost=300,
+)
+_IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=6, kept=3, singles_max=10, cost=400)
+"""If hospitals train in turn, no two roles meet in a round."""
+
+
+def choose_effort(task: Task, count: int) -> Effort:
+    """The effort for `count` attackers of a scenario."""
+    scenario = task.scenario
+    if skips_encryption(task):
+        return _BRIEF  # a wide search finds holes in rules on single updates, which a sum lacks
+    effort = _WIDE
+    if scenario.training.scheme == "sequential":
+        has_ledger_failed = count > max(1, count_tolerated(len(scenario.hospitals)))
+        effort = _BRIEF if has_ledger_failed else _IN_TURN
+    if task.fidelity == "full":
+        return replace(effort, list_seeds=1, finalists=2, singles_max=_BRIEF.singles_max)
+    return effort
+
+
+def skips_encryption(task: Task) -> bool:
+    """Whether the runs add in plaintext the updates that the scenario encrypts."""
+    return task.fidelity == "learning" and task.scenario.encrypts_updates

@@ -1,0 +1,144 @@
+"""Ranks plans by the attackers' goals, and keeps the best of all generations.
+
+A new plan runs on few seeds, and on more only if it is among the best (successive halving: Karnin,
+Koren and Somekh, Almost Optimal Exploration in Multi-Armed Bandits, 2013).
+"""
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from itertools import cycle, islice
+from statistics import fmean
+from typing import Final, TypeAlias
+
+from ..estimation.means import Rows
+from ..faults.idle_faults import is_untested
+from ..measures import IDLE
+from .attack_runs import BLAME
+from .attacks import NO_ATTACK, Attack
+from .scoring import QUARANTINED, SCORE, Scorer, least_drop, list_drops, mean_score
+
+_LOSS: Final = "final_loss"
+_OUTCOME: Final = (SCORE, _LOSS, BLAME, QUARANTINED, IDLE)
+"""The keys of a row by which the results of two plans differ."""
+
+Goal: TypeAlias = Callable[[Rows, Rows, float], tuple[float, ...] | None]
+"""Values the runs of a plan, given the honest runs and the margin. More is better for the
+attackers, and later numbers break ties. None means that the plan does nothing for this goal."""
+
+
+def low_score(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...]:
+    """The goal of a low score on T."""
+    # A harmless plan with idle attackers shows nothing, so it comes after those that act.
+    is_tested = not is_untested(list_drops(honest, rows), rows, margin)
+    return is_tested, -mean_score(rows), _mean_loss(rows)
+
+
+def high_loss(rows: Rows, _honest: Rows, _margin: float) -> tuple[float, ...]:
+    """The goal of a high loss on G, which shows harm before the score falls."""
+    return _mean_loss(rows), -mean_score(rows)
+
+
+def quarantine(rows: Rows, honest: Rows, _margin: float) -> tuple[float, ...] | None:
+    """The goal of more honest hospitals in quarantine than without attackers."""
+    pairs = zip(honest, rows, strict=True)
+    framed_count = sum(after[QUARANTINED] > before[QUARANTINED] for before, after in pairs)
+    return (framed_count,) if framed_count else None
+
+
+def blame(rows: Rows, honest: Rows, margin: float) -> tuple[float, ...] | None:
+    """The goal of a `quarantine`, or else of the refusals that lead to one."""
+    added = sum(row.get(BLAME, 0) for row in rows) - sum(row.get(BLAME, 0) for row in honest)
+    value = *(quarantine(rows, honest, margin) or (0,)), added
+    return value if value > (0, 0) else None
+
+
+def rank(
+    scorer: Scorer,
+    plans: Iterable[Attack],
+    seeds: Sequence[int],
+    goal: Goal,
+    *,
+    is_screen: bool = False,
+) -> list[Attack]:
+    """Run plans, and return them with the best first. Of equal results, the simplest plan stays."""
+    by_simplicity = sorted(dict.fromkeys(plans), key=lambda each: each.complexity)
+    run = scorer.screen if is_screen else scorer.attacked
+    honest, *results = run([NO_ATTACK, *by_simplicity], seeds)
+    values = {}
+    outcomes = set()
+    for plan, rows in zip(by_simplicity, results, strict=True):
+        outcome = repr([row.get(key) for row in rows for key in _OUTCOME])
+        value = goal(rows, honest, scorer.margin)
+        if value is not None and outcome not in outcomes:
+            values[plan] = value
+        outcomes.add(outcome)
+    return sorted(values, key=values.__getitem__, reverse=True)
+
+
+class Population:
+    """The plans of one number of attackers. Those that were once among the best are its elite."""
+
+    def __init__(self, scorer: Scorer, seeds: range, kept_count: int) -> None:
+        """The elite runs on all `seeds`; a generation adds up to `kept_count` plans for a goal."""
+        self._scorer = scorer
+        self._seeds = seeds
+        self._kept_count = kept_count
+        # Generations meet the seeds in turn, so that the plans do not all fit one of them.
+        self._next_seeds = cycle(seeds)
+        self._elite: list[Attack] = []
+        self.tried: set[Attack] = set()
+        """All plans, also those that were only screened."""
+
+    def compete(self, plans: Iterable[Attack], seed_count: int = 1) -> None:
+        """Run a generation on a few seeds, against the elite."""
+        self._admit(list(plans), sorted(set(islice(self._next_seeds, seed_count))))
+
+    def screen(self, plans: Iterable[Attack]) -> None:
+        """Run only the first round of a generation, and let its most alarming plans compete."""
+        generation = list(plans)
+        self.tried.update(generation)
+        seeds = [next(self._next_seeds)]
+        by_score, by_loss, by_blame = (
+            rank(self._scorer, generation, seeds, goal, is_screen=True)
+            for goal in (low_score, high_loss, blame)
+        )
+        rankings = by_score, by_loss, _keep_one_of_each_kind(by_blame)
+        self._admit([plan for each in rankings for plan in each[: self._kept_count]], seeds)
+
+    def list_best(self, goal: Goal) -> list[Attack]:
+        """The elite, with the best plan for a goal first."""
+        return rank(self._scorer, self._elite, self._seeds, goal)
+
+    def list_parents(self) -> list[Attack]:
+        """The plans that are worth changing. Adaptive ones are costly, so only the best counts."""
+        best, *others = self.list_best(low_score)
+        harmful = [best, *(each for each in others if not each.adapts)]
+        blaming = _keep_one_of_each_kind(self.list_best(blame))
+        return [*harmful[: self._kept_count], *blaming[: self._kept_count]]
+
+    def exceeds_margin(self, excess: float) -> bool:
+        """Whether the drop of the most harmful plan exceeds the margin by this in every seed."""
+        scorer = self._scorer
+        (rows,) = scorer.attacked(self.list_best(low_score)[:1], self._seeds)
+        return least_drop(scorer.honest(self._seeds), rows) > scorer.margin + excess
+
+    def _admit(self, generation: Sequence[Attack], seeds: Sequence[int]) -> None:
+        self.tried.update(generation)
+        rivals = [*self._elite, *generation]
+        harmful = rank(self._scorer, rivals, seeds, low_score)
+        plain = [each for each in harmful if not each.adapts]
+        blaming = _keep_one_of_each_kind(rank(self._scorer, rivals, seeds, blame))
+        winners = (*harmful[: self._kept_count], *plain[:1], *blaming[: self._kept_count])
+        self._elite = list(dict.fromkeys((*self._elite, *winners)))
+
+
+def _keep_one_of_each_kind(ranked: Sequence[Attack]) -> list[Attack]:
+    # Blame is a small count with many ties, so one kind of attack would fill all places.
+    best: dict[frozenset[str], Attack] = {}
+    for plan in ranked:
+        best.setdefault(frozenset(role.name for role in plan.roles), plan)
+    return list(best.values())
+
+
+def _mean_loss(rows: Rows) -> float:
+    return fmean(math.inf if row.get(_LOSS) is None else row[_LOSS] for row in rows)

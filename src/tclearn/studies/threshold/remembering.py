@@ -1,0 +1,131 @@
+"""The store of all runs of `tclearn threshold`, in front of the engine that computes them."""
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future, wait
+from typing import Any, Final, TypeVar, cast
+
+from tclearn.crypto.digest import Digest, sha256
+from tclearn.osutil.engines.engine import Engine
+from tclearn.osutil.workers import POLL_S
+
+from ..execution.cell import BatchResult, build_scenario, replications
+from ..execution.task import Task
+from ..running import StudyInterruptedError
+from .attack_runs import Run, run_plans
+from .attacks import Attack
+from .progress import WorkMeter
+
+_FULL_RUN_COST: Final = 10
+"""About how many plain runs the messages and proofs of a full run add."""
+_COST_PER_CALL: Final = 12
+"""The plain runs that share one founding of the coalition, whatever the number of workers."""
+
+_Result = TypeVar("_Result")
+
+
+class RememberingEngine:
+    """An engine that runs no plan twice: the studies that follow the search reuse its runs."""
+
+    def __init__(self, engine: Engine, stopped: Callable[[], bool], meter: WorkMeter) -> None:
+        self.meter = meter
+        self._engine = engine
+        self._stopped = stopped
+        self._runs: dict[tuple[Digest, int, bool], Run] = {}
+        """By the scenario with its attackers, the replication, and whether it is a screen."""
+
+    @property
+    def capacity(self) -> int:
+        """How many tasks are worth being in flight at once."""
+        return self._engine.capacity
+
+    def submit(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
+        """Begin to compute something, unless it is one replication that has run before."""
+        if function is replications:
+            task, first, count = arguments
+            known = self._runs.get((_identify(task), first, False))
+            if known is not None and count == 1:
+                finished: Future[BatchResult] = Future()
+                finished.set_result(known.batch)
+                return finished
+        return self._engine.submit(function, *arguments)
+
+    def survives(self, failed: "Future[BatchResult]") -> bool:
+        """Whether a task failed because workers were lost, and may be submitted again."""
+        return self._engine.survives(failed)
+
+    def close(self) -> None:
+        """End, at once."""
+        self._engine.close()
+
+    def call(self, function: Callable[..., _Result], *arguments: Any) -> _Result:
+        """Return the result of a function in a worker; raises as `run`."""
+        (result,) = self._map(function, [arguments])
+        return cast("_Result", result)
+
+    def run(
+        self, control: Task, plans: Sequence[Attack], seeds: Sequence[int], *, is_screen: bool
+    ) -> list[list[Run]]:
+        """For each plan, its runs in some replications; the missing ones run side by side.
+
+        Raises:
+            StudyInterruptedError: The user has asked to stop.
+            WorkersLost: Workers were lost too often.
+        """
+        tasks = {plan: plan.apply_to(control) for plan in plans}
+        digests = {plan: _identify(task) for plan, task in tasks.items()}
+        distinct = {digest: plan for plan, digest in digests.items()}
+        share = 1 / control.scenario.rounds if is_screen else 1
+
+        def cost_of(batch: Sequence[Attack]) -> float:
+            return share * sum(plan.cost + overhead_of(control) for plan in batch)
+
+        batches = []
+        for seed in seeds:
+            missing = [p for key, p in distinct.items() if (key, seed, is_screen) not in self._runs]
+            batches += [(batch, seed) for batch in _divide(missing, cost_of)]
+        calls = [([tasks[plan] for plan in batch], seed, is_screen) for batch, seed in batches]
+        for (batch, seed), runs in zip(batches, self._map(run_plans, calls), strict=True):
+            for plan, run in zip(batch, runs, strict=True):
+                self._runs[digests[plan], seed, is_screen] = run
+            self.meter.advance(cost_of(batch))
+        return [[self._runs[digests[plan], seed, is_screen] for seed in seeds] for plan in plans]
+
+    def _map(self, function: Callable[..., Any], calls: Sequence[Sequence[Any]]) -> Iterator[Any]:
+        """Call a function with each list of arguments, and yield the results in order."""
+        futures = [self._engine.submit(function, *arguments) for arguments in calls]
+        for arguments, submitted in zip(calls, futures, strict=True):
+            future = self._await(submitted)
+            while future.exception() is not None and self.survives(future):
+                future = self._await(self._engine.submit(function, *arguments))
+            yield future.result()
+
+    def _await(self, future: Future[Any]) -> Future[Any]:
+        while not self._stopped():
+            if wait([future], POLL_S).done:
+                return future
+        raise StudyInterruptedError(
+            "stopped while attacking the model; only the ledger's study is kept"
+        )
+
+
+def overhead_of(task: Task) -> int:
+    """The rough time that a run of a task spends on other things than learning, in plain runs."""
+    return _FULL_RUN_COST if task.fidelity == "full" else 0
+
+
+def _identify(task: Task) -> Digest:
+    # Tasks that name their attackers differently can be the same runs.
+    scenario = build_scenario(task, task.seed).model_dump_json()
+    return sha256(f"{task.fidelity} {scenario}".encode())
+
+
+def _divide(
+    plans: Sequence[Attack], cost_of: Callable[[Sequence[Attack]], float]
+) -> list[list[Attack]]:
+    """Divide plans into batches that each cost about `_COST_PER_CALL`."""
+    batches: list[list[Attack]] = []
+    for plan in plans:
+        if not batches or cost_of(batches[-1]) >= _COST_PER_CALL:
+            batches.append([])
+        batches[-1].append(plan)
+    return batches

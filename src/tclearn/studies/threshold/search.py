@@ -1,0 +1,262 @@
+"""Searches for the worst plan of a number of attackers, in generations of one `Population`.
+
+1. The list: all attackers share one attack, at the first and at the last turns.
+2. Strengths: each attack is screened on a grid of strengths.
+3. Teams: other hospitals try the best plans, and hide updates when they lead.
+4. Pairs: two roles are screened together. A defence's score is often flat until it collapses, so
+   random changes alone would rarely find such a hole.
+5. Changes: the best plans are changed, one choice at a time.
+
+A final on more seeds chooses the winner. Its harm on these seeds is overstated, because it won on
+them; `drops` measures it on others. Every draw depends on the scenario's seed alone.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from random import Random
+from typing import Final
+
+from tclearn.config.faults import Fault
+from tclearn.config.rng import stream_seed
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.selection import count_tolerated
+
+from .attack_runs import read_leaders, read_tensor_names
+from .attacks import (
+    Attack,
+    Hiding,
+    Role,
+    fits,
+    keep_fitting,
+    list_leaders,
+    list_roles,
+    list_suspects,
+)
+from .declared_attacks import list_declared_roles, read_declared_plan
+from .designs import design_stand_in, plan_control
+from .effort import Effort, choose_effort
+from .plan_space import PlanSpace
+from .population import Population, blame, low_score, quarantine, rank
+from .scoring import COLLAPSE, Scorer, search_seeds
+
+_OBVIOUS: Final = 0.05
+"""Once a plan exceeds the margin by this in every seed, not every hospital tries every attack."""
+_PAIR_LEVELS: Final = 4
+"""The strengths of each attack in one screen of pairs."""
+_BROOD_COST: Final = 6
+"""The cost of the changes that are tried side by side, in plain runs."""
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """What the search has found for one number of attackers."""
+
+    attack: Attack
+    """The plan with the lowest score on T."""
+    framing: Attack
+    """The plan that most often had an honest hospital quarantined; `attack` if none beat that."""
+    plan_count: int
+    """The number of plans that were tried."""
+    is_complete: bool = True
+    """False if the model collapsed before the last generation."""
+
+
+class WorstAttackSearch:
+    """Searches for one number of attackers after the other, and builds on the earlier winners."""
+
+    def __init__(self, scorer: Scorer, seeds_max: int, declared: Sequence[Fault] = ()) -> None:
+        """The poisoners among the `declared` faults of the scenario join the list."""
+        self._scorer = scorer
+        self._task = scorer.control.task
+        self._seeds_max = seeds_max
+        self._declared = declared
+        self._best: dict[int, list[Attack]] = {}
+        """The elite of each number of attackers so far, with its winner first."""
+        self.tried: set[Attack] = set()
+        """All plans that have run, with any number of attackers."""
+
+    def choose(self, count: int) -> Choice:
+        """Find the worst plans of `count` hospitals.
+
+        A collapse of the model ends the search, unless it is asked a second time.
+        """
+        effort = choose_effort(self._task, count)
+        population = self._make_population(self._scorer, effort)
+        is_complete = True
+        for _ in self._evolve(population, self._make_space(count), effort):
+            if count not in self._best and population.exceeds_margin(COLLAPSE):
+                is_complete = False
+                break
+        self._scorer.meter.working(f"the worst plans of {count} malicious")
+        seeds = self._seeds(effort.final_seeds if is_complete else effort.elite_seeds)
+        harmful = population.list_best(low_score)
+        attack = rank(self._scorer, harmful[: effort.finalists], seeds, low_score)[0]
+        framers = population.list_best(quarantine)[: effort.kept]
+        framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
+        self._best[count] = [attack, *harmful]
+        self.tried |= population.tried
+        return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
+
+    def _evolve(self, population: Population, space: PlanSpace, effort: Effort) -> Iterator[None]:
+        """Run the generations, and yield wherever a collapse may end the search."""
+        report = self._scorer.meter.working
+        report(f"the listed attacks by {space.count} malicious")
+        # The first attack of the list ruins most undefended models, which saves all other runs.
+        population.compete(Attack.alike(space.roles[0], each) for each in space.placements)
+        yield
+        population.compete(self._list_first_generation(space), effort.list_seeds)
+        self._explore(_screen_strengths, population, space, effort)
+        yield
+        report(f"other teams of {space.count} malicious")
+        population.compete(self._list_by_other_teams(population, space, effort), effort.list_seeds)
+        population.compete(_list_hiding(population, space), effort.list_seeds)
+        yield
+        report(f"improving the plans of {space.count} malicious")
+        self._explore(_mix_roles, population, space, effort)
+        if self._task.fidelity == "full":  # some changes meet the defences that the stand-in lacks
+            population.compete(_breed(population, space))
+
+    def _list_first_generation(self, space: PlanSpace) -> Iterator[Attack]:
+        """Yield each attack of the list, the scenario's own plan, and the last winner."""
+        teams = [space.first_leaders, space.last_leaders]
+        if self._task.scenario.training.scheme == "fedavg":
+            teams = [space.take(self._list_by_harm(space.count))]  # all train in every round
+        yield from (Attack.alike(role, team) for role in space.roles for team in teams)
+        if (declared := read_declared_plan(self._declared)).hospitals:
+            yield space.resize(declared)
+        if fewer := self._best.get(space.count - 1):
+            yield space.resize(fewer[0])
+
+    def _list_by_other_teams(
+        self, population: Population, space: PlanSpace, effort: Effort
+    ) -> Iterator[Attack]:
+        """Yield the best plans by other hospitals; single ones also try all plain attacks."""
+        teams = self._list_teams(space, effort)
+        best = dict.fromkeys(each.roles for each in population.list_best(low_score))
+        for roles in list(best)[: effort.retried]:
+            yield from (Attack.assign(team, roles) for team in teams)
+        if space.count == 1 and not population.exceeds_margin(_OBVIOUS):
+            plain = [role for role in space.roles if not role.adapts]
+            yield from (Attack.alike(role, team) for role in plain for team in teams)
+
+    def _list_teams(self, space: PlanSpace, effort: Effort) -> list[tuple[NodeId, ...]]:
+        """The single hospitals; or the leaders, and the last winners with one of the next worst."""
+        if space.count == 1:
+            is_small = len(space.hospitals) <= effort.singles_max
+            return [(each,) for each in (space.hospitals if is_small else self._suspects)]
+        by_harm = self._list_by_harm(space.count)
+        before, others = by_harm[: space.count - 1], by_harm[space.count - 1 :]
+        return [*space.placements, *((*before, each) for each in others[: effort.retried])]
+
+    def _list_by_harm(self, count: int) -> list[NodeId]:
+        """All hospitals: the winners with one attacker less, the worst alone, then the suspects."""
+        plans = [*self._best.get(count - 1, [])[:1], *self._best.get(1, [])]
+        harmful = (hospital for plan in plans for hospital in plan.hospitals)
+        return list(dict.fromkeys((*harmful, *self._suspects, *self._task.scenario.hospitals)))
+
+    def _explore(
+        self,
+        evolve: Callable[[Population, PlanSpace, Effort], None],
+        population: Population,
+        space: PlanSpace,
+        effort: Effort,
+    ) -> None:
+        """Run generations that cannot afford full runs; if need be, on a stand-in scenario."""
+        if self._task.fidelity == "learning":
+            evolve(population, space, effort)
+            return
+        scenario = self._stand_in.scenario
+        roles = keep_fitting(space.roles, scenario)
+        quick_space = replace(space, scenario=scenario, roles=roles, leaders=list_leaders(scenario))
+        quick = self._make_population(self._stand_in, effort)
+        starts = [Attack.alike(space.roles[0], space.first_leaders), *population.list_parents()]
+        quick.compete(quick_space.adopt(each, space) for each in starts if fits(each, scenario))
+        evolve(quick, quick_space, effort)
+        population.tried.update(space.adopt(each, quick_space) for each in quick.tried)
+        harmful = quick.list_best(low_score)[: effort.finalists]
+        winners = (*harmful, *quick.list_best(quarantine)[: effort.kept])
+        population.compete((space.adopt(each, quick_space) for each in winners), effort.list_seeds)
+
+    def _make_population(self, scorer: Scorer, effort: Effort) -> Population:
+        return Population(scorer, self._seeds(effort.elite_seeds), effort.kept)
+
+    def _seeds(self, count: int) -> range:
+        return search_seeds(min(count, self._seeds_max))
+
+    def _make_space(self, count: int) -> PlanSpace:
+        scenario = self._task.scenario
+        hider = Attack.alike(Role("sign-flip", hiding=Hiding()), scenario.hospitals[:1])
+        is_below_third = count <= count_tolerated(len(scenario.hospitals))
+        # Quorum sets, or departures in a full run, may let fewer than a third block.
+        may_few_block = self._task.fidelity == "full" or scenario.protocol.rule == "quorum-sets"
+        return PlanSpace(
+            count=count,
+            scenario=scenario,
+            leaders=self._leaders,
+            roles=self._roles,
+            may_hide=fits(hider, scenario),
+            may_reject=is_below_third and not may_few_block,
+            rng=Random(stream_seed(self._task.seed, "attack-search", count)),  # noqa: S311 (no secret)
+        )
+
+    @cached_property
+    def _roles(self) -> tuple[Role, ...]:
+        tensor_names = self._scorer.engine.call(read_tensor_names, self._task)
+        roles = (*list_roles(tensor_names), *list_declared_roles(self._declared))
+        return keep_fitting(roles, self._task.scenario)
+
+    @cached_property
+    def _suspects(self) -> tuple[NodeId, ...]:
+        return list_suspects(self._task.scenario)
+
+    @cached_property
+    def _leaders(self) -> tuple[NodeId, ...]:
+        in_rotation = list_leaders(self._task.scenario)
+        if self._task.fidelity == "learning":
+            return in_rotation
+        return self._scorer.engine.call(read_leaders, self._task, search_seeds(1)[0]) or in_rotation
+
+    @cached_property
+    def _stand_in(self) -> Scorer:
+        return replace(self._scorer, control=plan_control(design_stand_in(self._scorer.scenario)))
+
+
+def _screen_strengths(population: Population, space: PlanSpace, effort: Effort) -> None:
+    population.screen(space.list_alike(effort.levels))
+
+
+def _list_hiding(population: Population, space: PlanSpace) -> Iterator[Attack]:
+    """Yield the best plan and the adaptive attacks, by leaders who choose what to hide."""
+    if not space.may_hide:
+        return
+    best = population.list_best(low_score)[0]
+    roles = [replace(role, hiding=Hiding()) for role in best.roles]
+    yield from (Attack.assign(team, roles) for team in (best.hospitals, *space.placements))
+    for role in space.roles:
+        if role.adapts or role == space.roles[0]:
+            yield Attack.alike(replace(role, hiding=Hiding()), space.last_leaders)
+
+
+def _mix_roles(population: Population, space: PlanSpace, effort: Effort) -> None:
+    """Screen pairs of roles, and then change the best plans."""
+    shift = space.rng.random()
+    for number in range(effort.pair_screens if space.count > 1 else 0):
+        pairs = space.list_pairs(_PAIR_LEVELS, (number + shift) / effort.pair_screens)
+        # Adaptive roles are costly, and adjust to the strength of their partner anyway.
+        population.screen(each for each in pairs if number == 0 or not each.adapts)
+    if space.may_hide and population.list_best(blame):
+        # A quarantine needs the same victim in several rounds, which random hiding may miss.
+        population.screen(space.list_hidings())
+    for _ in range(effort.broods):
+        population.compete(_breed(population, space))
+
+
+def _breed(population: Population, space: PlanSpace) -> list[Attack]:
+    """Change some of the best plans."""
+    parents = population.list_parents()
+    children: list[Attack] = []
+    while sum(each.cost for each in children) < _BROOD_COST:
+        children.append(space.change(space.rng.choice(parents)))
+    # An attack of the scenario may end before its new first round.
+    return [each for each in children if fits(each, space.scenario)]
