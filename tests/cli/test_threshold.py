@@ -7,6 +7,7 @@ from contextlib import nullcontext
 import pytest
 
 import tclearn as api
+from tclearn.formatting.terminal import plain
 from tclearn.studies.threshold import measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
@@ -72,6 +73,11 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     page = (tmp_path / result["page"]).read_text()
     assert "With 1 malicious of 4 hospitals, the model goes bad and the ledger halts." in page
     assert page.index('data-chart="threshold"') < page.index("</header>")
+    assert "one third" in (tmp_path / result["picture"]).read_text()
+    assert [each["liars"] for each in result["votes"]["lost"]] == [0, 1, 2]
+    assert result["votes"]["adopted_worst"][0]["faults"] == scores["drops"][0]["faults"]
+    assert [name for name in pairs if thresholds[name]["assumes_unanimity"]] == ["reject", "accept"]
+    assert 'id="real-votes"' in page
     assert 'id="fork"' in page
     assert "<pre>faults:\n- {kind: poison" in page
     assert f"The audit convicts {' and '.join(result['fork_run']['culprits'])}: slot" in page
@@ -89,7 +95,11 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     result = api.threshold(text, seeds=1)
     assert (result.thresholds["fork"].agrees, result.thresholds["halt"].agrees) == (True, True)
     assert result.thresholds["fork"].hospitals == ("hospital-2",)
-    assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", repr(result))
+    assert result.thresholds["halt"].stranded == ("hospital-1",)
+    assert "the silence of hospital-2 cuts off hospital-1" in repr(result)
+    assert len(repr(result).splitlines()) <= 25
+    details = plain(result.parts(verbose=True))
+    assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", details)
 
 
 def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
@@ -111,14 +121,14 @@ def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(tmp_pa
 
 def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
-    words += "--set", UNPROTECTED
+    words += "--set", UNPROTECTED, "--verbose"
     done = tclearn(
         "threshold", "small.yaml", *words, "--seeds", "2", "--margin", "40", "--out", "out"
     )
     assert done.returncode == 3, done.stderr
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert not stored["thresholds"]["model"]["decided"]
-    assert re.search(r"^model +\d (or|to) \d \(\d+.\d+ %\) +\d \(", done.stdout, re.MULTILINE)
+    assert re.search(r"^model .* \d (or|to) \d \(\d+.\d+ %\) +\d \(", done.stdout, re.MULTILINE)
     doubt = "the model goes bad (other patients may give another result)"
     assert re.search(
         rf"With \d[^.<]*{re.escape(doubt)}", (tmp_path / "out/threshold.html").read_text()

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from tclearn.formatting.markup import Displayable
 from tclearn.formatting.parts import Part
 from tclearn.reports.threshold.report import write_tolerance
-from tclearn.reports.threshold.text import tolerance_parts
+from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.studies.threshold.result import FaultTolerance
 
 from .analyses import convert
@@ -14,9 +14,9 @@ from .analyses import convert
 class PrintedTolerance(Displayable, FaultTolerance):
     """The malicious hospitals that a scenario tolerates."""
 
-    def parts(self) -> Iterable[Part]:
-        """Return what ``tclearn threshold`` prints."""
-        return tolerance_parts(self)
+    def parts(self, *, verbose: bool = False) -> Iterable[Part]:
+        """Return what ``tclearn threshold`` prints, or prints with ``--verbose``."""
+        return tolerance_parts(self, verbose=verbose)
 
 
 def present_tolerance(result: FaultTolerance) -> PrintedTolerance:

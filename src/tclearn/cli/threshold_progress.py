@@ -1,6 +1,6 @@
 """Progress of ``tclearn threshold``: the current attack, the time left, and each new table."""
 
-from tclearn.reports.threshold.text import tolerance_table
+from tclearn.reports.threshold.text import UNANIMITY, tolerance_table
 from tclearn.studies.threshold.progress import ToleranceProgress
 from tclearn.studies.threshold.result import FaultTolerance
 
@@ -31,5 +31,5 @@ class ThresholdProgress(ToleranceProgress):
             table = tolerance_table(
                 result.thresholds, len(result.scenario.hospitals), result.scores
             )
-            for part in "provisional:", table, "":
+            for part in "provisional:", table, UNANIMITY, "":
                 self._bar.tell(part)

@@ -11,7 +11,7 @@ from tclearn.osutil.signals import stop_on_signal
 
 from ..bar import progress_bar
 from ..command import command
-from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption
+from ..options import QuietOption, ScenarioArgument, SeedOption, SetOption, VerboseOption
 
 commands = typer.Typer()
 
@@ -45,18 +45,20 @@ def threshold(
     overrides: SetOption = None,
     seed: SeedOption = None,
     quiet: QuietOption = False,
+    verbose: VerboseOption = False,
 ) -> Output:
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
     More and more attackers replace the scenario's own faults. They attack the votes, and the model
-    with the most harmful plan that a search finds, which is printed as faults for a scenario.
-    A full run shows the fork.
+    with the most harmful plan that a search finds, which --verbose prints as a scenario's faults.
+    Runs on the scenario's data count the models that liars block or pass. A full run shows the
+    fork.
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
     from tclearn.loading.scenario import load
     from tclearn.reports.threshold.report import write_tolerance
-    from tclearn.reports.threshold.text import tolerance_parts
+    from tclearn.reports.threshold.summary import tolerance_parts
     from tclearn.studies.running import StudyInterruptedError
     from tclearn.studies.threshold.measuring import measure_tolerance
 
@@ -83,4 +85,4 @@ def threshold(
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)
     status = 1 if differs else 0 if all(each.decided for each in measured) else 3
-    return Output(() if quiet else tolerance_parts(result), data, status)
+    return Output(() if quiet else tolerance_parts(result, verbose=verbose), data, status)

@@ -126,6 +126,8 @@ class BarChart:
     """Whether the bars are horizontal, for categories with long names."""
     dots: bool = False
     """Whether each bar is drawn as a point at its end, so that the axis need not start at 0."""
+    reference: tuple[str, float] | None = None
+    """The label and the value of a dashed line across horizontal bars."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.files import read_input
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
+from tclearn.studies.presentation.captions import capitalise
 from tclearn.studies.storage.store import THRESHOLD_FILE
 from tclearn.studies.threshold.result import (
     FAILURES,
@@ -31,20 +32,26 @@ from ..chain.branches import read_tree
 from ..chain.ledger_part import ledger_section
 from ..charts.address_space import explain_address_limit
 from ..charts.chart import BarChart, Bars, ChartAxis, Line, LineChart
+from ..charts.one_third import ONE_THIRD
 from ..charts.palette import series
 from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
 from ..sequence.slots import draw_slots, link_slots
 from .model import describe_attack, list_plans
+from .summary import state_answer
 from .text import (
     PAGE_FILE,
     PICTURE_FILE,
+    UNANIMITY,
     advise,
     compare_with_third,
     describe_evidence,
+    fails_below_third,
+    name_failure,
     tolerance_table,
 )
+from .votes import chart_votes, tabulate_counts
 
 
 def write_tolerance(result: FaultTolerance) -> dict[str, str | None]:
@@ -87,12 +94,10 @@ def tolerance_page(folder: Path) -> Page:
         StoreError: It cannot be read.
     """
     facts = _read_facts(folder)
-    table = replace(
-        tolerance_table(facts.thresholds, facts.hospitals, facts.scores), key="thresholds"
-    )
+    table = tolerance_table(facts.thresholds, facts.hospitals, facts.scores, names_attackers=True)
+    table = replace(table, key="thresholds", about=UNANIMITY)
     advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
-    third = "one third", compare_with_third(facts.thresholds, facts.hospitals)
-    rows = [third, *describe_evidence(facts, folder), *advice]
+    rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
     words = "The scenario's own faults are replaced by more and more malicious hospitals."
     return Page(
@@ -104,10 +109,11 @@ def tolerance_page(folder: Path) -> Page:
         facts=(),
         sections=(
             PageSection("thresholds", "Thresholds", words, (table, evidence)),
+            *_show_votes(facts),
             PageSection(
                 "model",
                 "Attacks on the model",
-                "Each of the two studies, ledger and model, has a page of its own:",
+                "Each study in this folder has a page of its own:",
                 (_chart_scores(facts), *_show_plans(facts)),
                 command_line(["tclearn", "report", str(folder / "model")]),
             ),
@@ -116,6 +122,18 @@ def tolerance_page(folder: Path) -> Page:
         repeat=(("seed", str(facts.seed)),),
         picture=_chart_thresholds(facts),
     )
+
+
+def _show_votes(facts: ToleranceFacts) -> Iterator[PageSection]:
+    if facts.votes is None:
+        return
+    words = (
+        "Each honest hospital judges on its own patients. Liars reject every model, or flip their "
+        "labels and accept every model, or play the worst attack found. A lost or poisoned model "
+        "need not lower the score on T."
+    )
+    parts = chart_votes(facts.votes, facts.hospitals), tabulate_counts(facts.votes)
+    yield PageSection("real-votes", "Real votes", words, parts)
 
 
 def _show_plans(facts: ToleranceFacts) -> Iterator[Listing]:
@@ -149,7 +167,7 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
     by_count: dict[int, list[str]] = {}
     for name, each in facts.thresholds.items():
         if each.breaks is not None:
-            by_count.setdefault(each.breaks, []).append(_name_failure(name, each))
+            by_count.setdefault(each.breaks, []).append(_qualify_failure(name, each))
     for number, (count, effects) in enumerate(sorted(by_count.items())):
         cause = f"With {count}" if count else "Without any attacker"
         if count and number == (0 in by_count):
@@ -161,13 +179,14 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
         yield "For the model, other patients may give another result."
 
 
-def _name_failure(name: str, tolerance: Tolerance) -> str:
+def _qualify_failure(name: str, tolerance: Tolerance) -> str:
     """A way to fail in words, with the doubt about its threshold."""
+    failure = name_failure(name, tolerance)
     if tolerance.decided:
-        return FAILURES[name]
+        return failure
     if name == "model" and tolerance.is_measured:
-        return f"{FAILURES[name]} (other patients may give another result)"
-    return f"{FAILURES[name]} (not decided)"
+        return f"{failure} (other patients may give another result)"
+    return f"{failure} (not decided)"
 
 
 def _depends_on_patients(facts: ToleranceFacts) -> bool:
@@ -176,17 +195,20 @@ def _depends_on_patients(facts: ToleranceFacts) -> bool:
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
-    thresholds = facts.thresholds
-    if differing := [f"'{name}'" for name, each in thresholds.items() if each.agrees is False]:
-        return Verdict("bad", "Not as theory predicts", f"It differs for {join_names(differing)}.")
-    if undecided := [f"'{name}'" for name, each in thresholds.items() if not each.decided]:
-        reason = f"These runs do not decide {join_names(undecided)}."
-        if _depends_on_patients(facts):
-            reason += " For other patients, the model's drop may lie on either side of the margin."
-        return Verdict("unsure", "Undecided", reason)
-    agreeing = plural(sum(bool(each.agrees) for each in thresholds.values()), "threshold")
-    limit = "Attacks that were not tried may need fewer hospitals."
-    return Verdict("good", "Measured", f"Theory agrees with {agreeing}. {limit}")
+    """The answer; it is favourable only if everything is known to hold below one third."""
+    rows = facts.thresholds
+    answer = capitalise(state_answer(rows, facts.hospitals))
+    reason = compare_with_third(rows, facts.hospitals)
+    if differing := [f"'{name}'" for name, each in rows.items() if each.agrees is False]:
+        return Verdict("bad", answer, f"{reason} Theory differs for {join_names(differing)}.")
+    if fails_below_third(rows, facts.hospitals) or any(e.breaks == 1 for e in rows.values()):
+        return Verdict("bad", answer, reason)
+    if undecided := [f"'{name}'" for name, each in rows.items() if not each.decided]:
+        doubt = f"These runs do not decide {join_names(undecided)}."
+        return Verdict("unsure", answer, f"{reason} {doubt}")
+    return Verdict(
+        "good", answer, f"{reason} Attacks that were not tried may need fewer hospitals."
+    )
 
 
 def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
@@ -201,11 +223,12 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",
-        about="A green bar ends at the most that were tolerated.",
+        about="A green bar ends at the most that were tolerated. The bars for refused and for "
+        "bad models assume unanimous honest verdicts.",
         x=ChartAxis(""),
         y=ChartAxis(axis, 0, count, whole=True),
         categories=tuple(
-            FAILURES[name] + ("" if each.decided else "?")
+            name_failure(name, each) + ("" if each.decided else "?")
             for name, each in facts.thresholds.items()
         ),
         bars=(
@@ -214,6 +237,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
         ),
         stacked=True,
         horizontal=True,
+        reference=(ONE_THIRD, count / 3),
     )
 
 

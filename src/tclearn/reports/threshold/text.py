@@ -5,40 +5,47 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
-from tclearn.formatting.parts import Facts, Part, Span, Table, Text, bad, unsure
-from tclearn.formatting.shell import command_line, quote_word
+from tclearn.formatting.parts import Table, Text, bad, unsure
+from tclearn.formatting.shell import command_line
+from tclearn.studies.threshold.ledger_thresholds import OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
     DefenceTrial,
     FaultTolerance,
+    ForkRun,
     ModelScores,
     Tolerance,
     ToleranceFacts,
 )
 
-from ..charts.address_space import explain_address_limit
 from .model import (
     describe_model,
     describe_points,
     group_attackers,
     list_hospitals,
-    list_plans,
 )
 
 PICTURE_FILE: Final = "threshold.svg"
 PAGE_FILE: Final = "threshold.html"
+UNANIMITY: Final = "* With unanimous honest verdicts. In real votes, honest hospitals may disagree."
+"""The footnote of the table."""
 _EMPTY: Final = "\N{EN DASH}"
 
 
 def tolerance_table(
-    thresholds: Mapping[str, Tolerance], hospital_count: int, scores: ModelScores | None = None
+    thresholds: Mapping[str, Tolerance],
+    hospital_count: int,
+    scores: ModelScores | None = None,
+    *,
+    names_attackers: bool = False,
 ) -> Table:
     """One row for each way to fail; those that are not measured yet say so."""
     rows: list[tuple[Text, ...]] = []
     for name in FAILURES:
         each = thresholds.get(name)
+        effect = _describe_effect(name, each, scores)
         if each is None:
-            rows.append((name, _EMPTY, _EMPTY, _EMPTY, unsure("not measured yet"), _EMPTY))
+            rows.append((name, effect, _EMPTY, _EMPTY, _EMPTY, unsure("not measured yet"), _EMPTY))
             continue
         has_theory = each.theory is not None or each.agrees is not None
         theory = _or_never(each.theory) if has_theory else _EMPTY
@@ -47,6 +54,7 @@ def tolerance_table(
         rows.append(
             (
                 name,
+                effect,
                 _describe_tolerated(each, size),
                 breaks if each.is_measured else _EMPTY,
                 bad(f"{theory}, differs") if each.agrees is False else theory,
@@ -54,7 +62,21 @@ def tolerance_table(
                 list_hospitals(each.hospitals) if each.hospitals else _EMPTY,
             )
         )
-    return Table(["failure", "tolerated", "breaks", "theory", "attack", "by"], rows)
+    columns = ["failure", "", "tolerated", "breaks", "theory", "attack", "by"]
+    if names_attackers:
+        return Table(columns, rows)
+    return Table(columns[:-1], [row[:-1] for row in rows])
+
+
+def _describe_effect(name: str, row: Tolerance | None, scores: ModelScores | None) -> str:
+    if name == "model" and scores is not None:
+        return f"it loses over {scores.margin * 100:g} points"
+    return name_failure(name, row) + "*" * (name in OF_UNANIMOUS_VOTES)
+
+
+def name_failure(name: str, row: Tolerance | None) -> str:
+    """A way to fail, in words."""
+    return "a hospital is cut off" if row is not None and row.stranded else FAILURES[name]
 
 
 def _name_attacks(model: Tolerance, scores: ModelScores | None) -> str:
@@ -65,49 +87,40 @@ def _name_attacks(model: Tolerance, scores: ModelScores | None) -> str:
     return ", ".join(f"'{name}'" for name in names if name)
 
 
-def tolerance_parts(result: FaultTolerance) -> Iterator[Part]:
-    """Yield the table, the evidence, the files, the plans, and the weakest point with advice."""
-    scenario = result.scenario
-    yield f"{scenario.name}: malicious hospitals of {len(scenario.hospitals)}"
-    yield from (tolerance_table(result.thresholds, len(scenario.hospitals), result.scores), "")
-    rows = list(describe_evidence(result, result.path))
-    if scenario.faults:
-        rows.append(("faults", "the scenario's own were left out"))
-    studies = (quote_word(str(result.path / f"{name}.yaml")) for name in ("ledger", "model"))
-    rows.append(("studies", ", ".join(studies)))
-    if obstacle := explain_address_limit():
-        rows.append(("picture", obstacle))
-    else:
-        rows.append(("picture", str(result.path / PICTURE_FILE)))
-        rows.append(("page", str(result.path / PAGE_FILE)))
-    yield from (Facts(rows), "")
-    for heading, faults in list_plans(result.scores):
-        yield f"{heading}, to repeat in a scenario:"
-        yield from (Span(line, code=True) for line in faults.splitlines())
-        yield ""
-    yield compare_with_third(result.thresholds, len(scenario.hospitals))
-    yield describe_weakest(result)
-    yield from advise(result).splitlines()
-
-
 def describe_evidence(
     result: FaultTolerance | ToleranceFacts, folder: Path
 ) -> Iterator[tuple[str, str]]:
     """Yield the scores, the limits of each threshold and the forking run, each with a name."""
     yield from describe_model(result.scores)
-    yield from ((name, each.note) for name, each in result.thresholds.items() if each.note)
-    yield from _describe_members(result.thresholds)
-    if (count := result.revealing_colluders) is not None:
-        yield "masks", f"{plural(count, 'colluding member')} can reveal a masked update, in theory"
+    yield from list_caveats(result)
     halt = result.thresholds.get("halt")
     if halt is not None and halt.case is not None and not halt.members:
         replay = command_line(["--termination", "--case", halt.case])
         yield "replay", f"tclearn explore SCENARIO {replay}"
     if (run := result.fork_run) is not None:
-        audit = command_line(["tclearn", "audit", str(folder / run.path.name)])
-        culprits = join_names(run.culprits) if run.culprits else "nobody"
-        outcome = "forks" if run.forked else "did not fork, although agreement alone does"
-        yield "fork", f"a full run {outcome}; its audit convicts {culprits}: {audit}"
+        yield "fork", describe_fork(run, folder)
+
+
+def list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
+    """Yield what limits the thresholds; a note that several rows share stands once."""
+    notes = [each.note for each in result.thresholds.values()]
+    named = {
+        each.note: name if notes.count(each.note) == 1 else "ledger"
+        for name in FAILURES
+        if (each := result.thresholds[name]).note
+    }
+    yield from ((name, note) for note, name in named.items())
+    yield from _describe_members(result.thresholds)
+    if (count := result.revealing_colluders) is not None:
+        yield "masks", f"{plural(count, 'colluding member')} can reveal a masked update, in theory"
+
+
+def describe_fork(run: ForkRun, folder: Path) -> str:
+    """The outcome of the forking run, with the command that audits it."""
+    audit = command_line(["tclearn", "audit", str(folder / run.path.name)])
+    culprits = join_names(run.culprits) if run.culprits else "nobody"
+    outcome = "forks" if run.forked else "did not fork, although agreement alone does"
+    return f"a full run {outcome}; its audit convicts {culprits}: {audit}"
 
 
 def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> str:
@@ -130,6 +143,14 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
     return f"{answer} below one third of the hospitals{': ' if clauses else ''}{clauses}{doubt}."
 
 
+def fails_below_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> bool:
+    """Whether fewer than one third of the hospitals broke any row."""
+    return any(
+        each.breaks is not None and 3 * each.breaks < (_count_members(each, hospital_count) or 0)
+        for each in thresholds.values()
+    )
+
+
 def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
     """The clause that keeps a sentence from stating the model's row as a fact."""
     if model is None or not model.is_measured:
@@ -149,7 +170,7 @@ def describe_weakest(result: FaultTolerance) -> str:
     if not result.weakest:
         return "No attack that was tried breaks this coalition."
     first = result.thresholds[result.weakest[0]]
-    effects = join_names([FAILURES[each] for each in result.weakest])
+    effects = join_names([name_failure(each, result.thresholds[each]) for each in result.weakest])
     cause = "without any attacker"
     if first.breaks:
         cause = f"with {plural(first.breaks, 'malicious hospital')}"
@@ -159,11 +180,11 @@ def describe_weakest(result: FaultTolerance) -> str:
     return f"Weakest point{doubt}: {cause}, {effects}."
 
 
-def advise(result: FaultTolerance) -> str:
+def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     """The changes that help against the weakest point, with their effects, as lines."""
     lines = []
     if "model" in result.weakest:
-        lines.append(_describe_defence(result.defence))
+        lines.append(_describe_defence(result.defence, is_brief=is_brief))
     if (change := result.quorum_change) is not None:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
         lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
@@ -172,11 +193,14 @@ def advise(result: FaultTolerance) -> str:
     return "\n".join(lines)
 
 
-def _describe_defence(trial: DefenceTrial | None) -> str:
+def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:
     if trial is None:
         return "No defence was tried: the others do not fit this scenario, or would need full runs."
     gain = describe_points(trial.after - trial.before, trial.low, trial.high)
     tried = plural(len(trial.tried), "defence")
+    if trial.helps and is_brief:
+        score = percent_of_one(trial.after)
+        return f"Try {_as_options(trial.settings)}: {score} under a few attacks, not yet searched."
     if trial.helps:
         return (
             f"Of {tried} tried, the best is {trial.best}. "

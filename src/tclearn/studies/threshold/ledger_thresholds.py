@@ -27,6 +27,9 @@ from .stranding import add_stranding
 ACTIVE_ATTACK: Final = "persistent lies"
 """The attack of the row `halt` if it takes fewer hospitals than silence."""
 
+OF_UNANIMOUS_VOTES: Final = ("reject", "accept")
+"""The failures whose thresholds assume that all honest hospitals give the same verdict."""
+
 _ATTACKS: Final = {
     "halt": "silence",
     "reject": "always reject",
@@ -166,7 +169,7 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
         decided=threshold.decided,
         provisional=is_open,
         note=note,
-        assumes_unanimity=failure in ("reject", "accept"),
+        assumes_unanimity=failure in OF_UNANIMOUS_VOTES,
         members=str(family.axes.get(MEMBERS_AXIS, "")),
     )
 

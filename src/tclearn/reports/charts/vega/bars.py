@@ -39,10 +39,24 @@ def bar_chart(chart: BarChart, width_px: int) -> Spec:
         mark = {"type": "rule", "aria": False, "color": colour_of("text"), "opacity": 0.7}
         layers.insert(0 if chart.dots else 1, {"mark": mark, "encoding": ends})
     spec: Spec = {"data": {"values": rows}, "encoding": encoding, "layer": layers}
+    if chart.reference is not None:
+        # Beside the bars' layers, whose categories it must not inherit.
+        spec = {"layer": [spec, _reference_line(*chart.reference)]}
     if chart.horizontal:
         thick = (9 if chart.dots else 14) * (1 if chart.stacked else len(chart.bars)) + 8
         spec["height"] = max(40, len(chart.categories) * max(24, thick))
     return spec
+
+
+def _reference_line(label: str, value: float) -> Spec:
+    style = {"color": colour_of("text"), "aria": False}
+    rule = {"type": "rule", "strokeDash": [6, 4], "strokeWidth": 1.5, **style}
+    text = {"type": "text", "text": label, "y": -7, **style}
+    return {
+        "data": {"values": [{}]},
+        "encoding": {"x": {"datum": value}},
+        "layer": [{"mark": rule}, {"mark": text}],
+    }
 
 
 def _marks(chart: BarChart) -> Spec:

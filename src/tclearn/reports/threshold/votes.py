@@ -1,0 +1,80 @@
+"""The real votes of `tclearn threshold`, as tables and as a chart."""
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.formatting.parts import Span, Table
+from tclearn.studies.threshold.result import RealVotes, VoteShare
+
+from ..charts.chart import Line, LineChart
+from ..charts.one_third import chart_by_liars
+from ..charts.palette import series
+
+_EMPTY: Final = "\N{EN DASH}"
+
+
+def tabulate_shares(votes: RealVotes) -> Table:
+    """A row for each kind of lie, and a column for each number of liars."""
+    named = _name_series(votes)
+    counts = sorted({each.liars for shares in named.values() for each in shares})
+    rows = []
+    for name, shares in named.items():
+        cells = {each.liars: _format_share(each.share) for each in shares}
+        rows.append((name, *(Span(cells.get(count, _EMPTY), number=True) for count in counts)))
+    return Table([f"real votes in {plural(votes.seeds, 'run')}; liars:", *map(str, counts)], rows)
+
+
+def tabulate_counts(votes: RealVotes) -> Table:
+    """A row for each share, with its counts, its interval and the score on T."""
+    rows = [
+        (
+            name,
+            str(each.liars),
+            f"{each.count} of {each.models}",
+            _describe_share(each),
+            _EMPTY if each.score is None else percent_of_one(each.score),
+        )
+        for name, shares in _name_series(votes).items()
+        for each in shares
+    ]
+    columns = ("real votes", "liars", "models", "share (95 % interval)", "on T")
+    return Table(columns, rows, key="vote-counts")
+
+
+def chart_votes(votes: RealVotes, hospital_count: int) -> LineChart:
+    """Each share against the share of liars."""
+    lines = []
+    for number, (name, shares) in enumerate(_name_series(votes).items()):
+        points = [each for each in shares if each.models]
+        line = Line(
+            name=name,
+            x=tuple(each.liars / hospital_count for each in points),
+            y=tuple(each.share for each in points),
+            role=series(number),
+            low=tuple(each.low for each in points),
+            high=tuple(each.high for each in points),
+            notes=tuple(f"{plural(e.liars, 'liar')}: {_describe_share(e)}" for e in points),
+        )
+        lines.append(line)
+    about = f"Each share comes from {plural(votes.seeds, 'run')}, and has a 95 % interval."
+    return chart_by_liars("votes", "Models lost and adopted", about, "share of models", lines)
+
+
+def _name_series(votes: RealVotes) -> Mapping[str, Sequence[VoteShare]]:
+    named = {
+        "honest models lost": votes.lost,
+        "label flips adopted": votes.adopted,
+        "worst attacks adopted": votes.adopted_worst,
+    }
+    return {name: shares for name, shares in named.items() if shares}
+
+
+def _format_share(share: float | None) -> str:
+    return _EMPTY if share is None else percent_of_one(share, 0)
+
+
+def _describe_share(vote: VoteShare) -> str:
+    if vote.share is None:
+        return _EMPTY
+    return f"{_format_share(vote.share)} ({vote.low * 100:.0f} to {vote.high * 100:.0f})"
