@@ -132,6 +132,7 @@ STUDY_GROUPS: Final[Mapping[str, tuple[str, ...]]] = {
     "Attacks and defences": (
         "selection",
         "honest-majority",
+        "real-votes",
         "rules-against-attacks",
         "checks-against-attacks",
         "validation-ablation",

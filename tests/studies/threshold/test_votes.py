@@ -6,7 +6,7 @@ import pytest
 
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import parse
-from tclearn.studies.execution.replication import full_outcome, full_row, learning_row
+from tclearn.studies.execution.replication import full_outcome, learning_row
 from tclearn.studies.execution.task import replication_seed
 from tclearn.studies.running import run_study
 from tclearn.studies.threshold.designs import plan_study
@@ -59,7 +59,9 @@ def test_a_tolerated_liar_blocks_models_with_an_honest_dissenter_as_in_a_full_ru
 
 def test_a_model_that_splits_the_vote_is_lost():
     faults = "[{kind: bias, hospital: 1, verdict: reject}, {kind: crash, hospital: 4, at: 0 s}]"
-    row = full_row(parse(STRICT, "s", overrides=["hospitals=4", "rounds=2", f"faults={faults}"]))
+    row = learning_row(
+        parse(STRICT, "s", overrides=["hospitals=4", "rounds=2", f"faults={faults}"])
+    )
     assert (row["honest_models"], row["lost_rate"], row["adopted_rate"]) == (2, 1, None)
 
 

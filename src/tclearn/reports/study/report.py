@@ -26,6 +26,7 @@ from ..sequence.replications import failure_sections
 from .charts import estimate_parts, heat_map_parts, other_parts, rate_parts
 from .curves import curve_parts
 from .thresholds import threshold_parts
+from .votes import chart_votes
 
 CELLS_MAX = 2000
 """The most cells that the page lists one by one."""
@@ -58,7 +59,11 @@ def study_page(study: StudyResults) -> Page:
     # Where scores are compared, tables say what a heat map and dozens of charts would.
     compares_scores = bool(tables) and find_measure(results.question.of).unit == "ppm"
     estimates = [*estimate_parts(results), *(() if compares_scores else heat_map_parts(results))]
-    picture = tables.pop(0) if tables else _take_figure(thresholds or curves or estimates)
+    votes: list[Part] = list(chart_votes(results.cells))
+    estimates = votes or estimates
+    picture = (
+        tables.pop(0) if tables and not votes else _take_figure(thresholds or curves or estimates)
+    )
     if worst := worst_table(results):
         tables.insert(0, worst)
     sections = []

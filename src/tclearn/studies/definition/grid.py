@@ -14,6 +14,7 @@ from tclearn.config.checks import Problem, suggest_known, unknown_hospital
 from tclearn.config.document import Document, anchor_paths, put, report
 from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
+from tclearn.config.faults import Crash
 from tclearn.config.fields import Section
 from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
@@ -148,6 +149,9 @@ class Combination:
             return
         from tclearn.simulation.coalition.fl_only import unsupported_reason
 
+        # A replication with a crash takes a full run, as do all in which time matters.
+        if any(isinstance(each, Crash) for each in scenario.faults):
+            return
         more = unsupported_reason(scenario)
         if more is not None:
             raise self._fault(f"{self._scenario.file}: {more}; use the fidelity 'full'")

@@ -63,13 +63,15 @@ def learning_row(scenario: Scenario) -> Row:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
     """
-    from tclearn.simulation.coalition.fl_only import learn
+    from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
     from tclearn.simulation.coalition.timeouts import find_untimely_setting
 
     from ..measures.outcomes import measure_run
 
     coalition = found_coalition(scenario)
-    setting = find_untimely_setting(scenario, coalition)
+    setting = (
+        "faults" if unsupported_reason(scenario) else find_untimely_setting(scenario, coalition)
+    )
     if setting is None:
         return measure_run(scenario, learn(scenario, coalition), coalition, "learning")
     row = measure_run(scenario, _simulate(scenario, coalition), coalition, "learning")
