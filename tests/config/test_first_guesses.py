@@ -34,6 +34,16 @@ LINES = {
     "zkp: true": "proof: {norm_bound: 10}",
     "secure_aggregation: true": "protection: {aggregation: masking}",
     "latency: 50 ms": "network: {latency: {distribution: constant, value: 50 ms}}",
+    "slices: [[1, 2, 3]]": "protocol: {quorum_sets: {default:",
+    "quorum_slices: {1: [2]}": "protocol: {quorum_sets: {default:",
+    "protocol: {slices: [[1, 2]]}": "protocol: {quorum_sets: {default:",
+    "protocol: {quorum_sets: {threshold: 5}}": "protocol: {quorum_sets: {default:",
+    "protocol: {quorum_sets: [[1, 2]]}": "protocol: {quorum_sets: {default:",
+    "encryption: true": "protection: {aggregation: he-threshold}",
+    "protection: homomorphic": "protection: {aggregation: he-threshold}",
+    "outage: {hospital: 3}": "faults: [{kind: crash",
+    "regions: [eu, us]": "network: {regions: {preset: europe}}",
+    "network: {regions: [eu, us]}": "network: {regions: {preset: europe}}",
     "network: ring": "network: {graph: ring}",
 }
 """Guesses whose message ends with a whole line, and how that line begins."""
@@ -48,6 +58,10 @@ HINTS = {
     "model: {kind: mlp, hidden: 16}": "write [16]",
     "privacy: false": "leave the key out",
     "faults: {kind: silence, hospital: 1}": "begin each entry with '- '",
+    "faults: [{kind: outage, hospital: 3}]": "did you mean 'crash'?",
+    "faults: [{kind: silence, count: 2}]": "'hospital: [1, 2]'",
+    "faults: [{kind: silence, hospital: 6, 7}]": "a list, such as [6, 7]",
+    "faults: [{hospital: 5,6,7, kind: silence}]": "a list, such as [6, 7]",
     "faults: [crash]": "for example: {kind: crash",
     "faults: [{kind: label_flip, hospital: [6, 7]}]": "'kind: poison' and 'attack: label-flip'",
     "faults: [{kind: poison, hospital: [6, 7], attack: noise}]": "did you mean 'gaussian'?",
@@ -73,7 +87,7 @@ def refuse(text: str) -> list[str]:
 
 def load_line(line: str):
     """Load a line with the settings that defences and masks need."""
-    needed = ["training.scheme=fedavg", *(["proof.norm_bound=1"] if "masking" in line else [])]
+    needed = ["training.scheme=fedavg", *(["proof.norm_bound=1"] if "protection" in line else [])]
     return parse(SEVEN + line, "second.yaml", overrides=needed)
 
 
@@ -89,6 +103,20 @@ def test_a_guess_gets_one_message_with_a_line_that_loads(guess, beginning):
 def test_a_guess_gets_one_message_with_its_hint(guess, hint):
     (message,) = refuse(SEVEN + guess)
     assert hint in message
+
+
+@pytest.mark.parametrize("guess", ["encryption: true", "secure_aggregation: true"])
+def test_hidden_updates_take_one_refusal(guess):
+    (message,) = refuse(SEVEN + guess)
+    lines = [*message.split("'")[1::2], message.partition("such as ")[2]]
+    assert parse(SEVEN + "\n".join(lines), "second.yaml").protection.aggregation != "clear"
+
+
+def test_quorum_sets_choose_their_rule():
+    sets = "quorum_sets: {default: {threshold: 3, validators: [1, 2, 3, 4]}}"
+    assert load_line(f"protocol: {{{sets}}}") == load_line(
+        f"protocol: {{rule: quorum-sets, {sets}}}"
+    )
 
 
 def test_a_misnamed_key_is_not_also_missing():

@@ -324,7 +324,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
     ),
     # quorum sets
     (
-        {"protocol": {"quorum_sets": {"default": nested(1)}}},
+        {"protocol": {"rule": "two-thirds", "quorum_sets": {"default": nested(1)}}},
         "protocol.quorum_sets: requires rule 'quorum-sets', found 'two-thirds'",
     ),
     (

@@ -17,7 +17,7 @@ from .fields import describe_value
 from .grammar import Grammar, follow
 from .guesses import advise_on_key, advise_on_list, advise_on_section, advise_on_tag, show_example
 
-_NO_MAPPING: Final = frozenset({"model_type", "model_attributes_type"})
+_NO_MAPPING: Final = frozenset({"dict_type", "mapping_type", "model_type", "model_attributes_type"})
 """pydantic's errors for another value in the place of a section."""
 
 _ADVISED_MAX: Final = 100

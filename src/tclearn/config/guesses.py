@@ -12,7 +12,15 @@ from typing import Final, NamedTuple
 from .checks import Path
 from .errors import sanitise_input, standard_value
 from .grammar import Grammar, follow, list_choices, list_keys, list_paths, list_schemas
-from .vocabulary import FAULT_EXAMPLES, KEY_SYNONYMS, SECTION_EXAMPLES, TOPICS
+from .vocabulary import (
+    COUNT_WORDS,
+    FAULT_EXAMPLES,
+    KEY_SYNONYMS,
+    NESTED_EXAMPLES,
+    PREREQUISITES,
+    SECTION_EXAMPLES,
+    TOPICS,
+)
 
 _TYPO_SIMILARITY: Final = 0.8
 """From this similarity on, a key counts as misspelled before any other meaning is tried."""
@@ -38,12 +46,14 @@ def advise_on_key(loc: Path, value: object, grammar: Grammar) -> KeyAdvice:
     meanings = [key, *(name for name, words in KEY_SYNONYMS.items() if key in words.split())]
     if meant := next((each for each in meanings if each in allowed), None):
         return KeyAdvice(f"; did you mean '{meant}'?{show_example(loc, ' For')}", meant)
+    if key in COUNT_WORDS and "hospital" in allowed:  # `hospital: 2` would be the second one
+        return KeyAdvice("; name the hospitals instead, such as 'hospital: [1, 2]'", "hospital")
     in_list = any(isinstance(step, int) for step in section)
     of_other_kind = not set(meanings).isdisjoint(list_keys(list_schemas(section, grammar)))
     is_typo = get_close_matches(key, allowed, cutoff=_TYPO_SIMILARITY)
     may_be_misplaced = not (in_list or of_other_kind or is_typo)
     if may_be_misplaced and (line := next(_find_lines(meanings, value, grammar), None)):
-        return KeyAdvice(f"; {'at the top level, ' if section else ''}write {line}")
+        return KeyAdvice(f"; {'at the top level, ' if section else ''}{_advise_line(line)}")
     if near := get_close_matches(key, allowed, n=1):
         return KeyAdvice(f"; did you mean '{near[0]}'?", near[0])
     return KeyAdvice(f"; known names: {', '.join(allowed)}")
@@ -58,7 +68,10 @@ def advise_on_section(path: Path, value: object, grammar: Grammar) -> str:
         return "; leave the key out to get its default"
     below = [each for each in list_paths(grammar) if each[:-1] == path]
     if line := next(_lines_by_value(value, below, grammar), None):
-        return f"; write {line}"
+        return f"; {_advise_line(line)}"
+    for section, example in NESTED_EXAMPLES.items():
+        if path[:2] == section and len(path) <= 3:
+            return f"; write a line such as {_write_line(section, example)}"
     if len(path) == 1 and path[0] in SECTION_EXAMPLES:
         return f"; write a line such as {path[0]}: {SECTION_EXAMPLES[str(path[0])]}"
     return f"; its keys are {', '.join(str(each[-1]) for each in below)}" if below else ""
@@ -96,6 +109,12 @@ def show_example(loc: Path, opening: str = "; for") -> str:
             return f"{opening} example: {FAULT_EXAMPLES[kind]}"
         case _:
             return ""
+
+
+def _advise_line(line: str) -> str:
+    """Say what to write, and what that needs, which would otherwise cost two more refusals."""
+    needs = next((needs for start, needs in PREREQUISITES.items() if start in line), None)
+    return f"write {line}" if needs is None else f"beside {needs}, write {line}"
 
 
 def _standard_key(typed: str) -> str:

@@ -101,7 +101,7 @@ class ProtocolSection(Section):
     """The quorum size, instead of a rule."""
 
     quorum_sets: Mapping[str, QuorumSetSection] = Field(default={})
-    """With the rule `quorum-sets`, the quorum set of each hospital; `default` covers the rest."""
+    """The quorum set of each hospital, instead of a rule; `default` covers the rest."""
 
     authority: HospitalRef | None = None
     """The hospital that decides for all; with the protocol `authority` only."""
@@ -131,11 +131,13 @@ class ProtocolSection(Section):
 
     @model_validator(mode="before")
     @classmethod
-    def _rule_of_quorum(cls, value: Any) -> Any:
-        """A quorum size implies the rule `quorum`, so that the rule can be omitted."""
-        if isinstance(value, Mapping) and "quorum" in value and "rule" not in value:
+    def _imply_rule(cls, value: Any) -> Any:
+        """A quorum size or quorum sets imply their rule, so that the rule can be omitted."""
+        if not isinstance(value, Mapping) or "rule" in value:
+            return value
+        if "quorum" in value:
             return {**value, "rule": QUORUM}
-        return value
+        return {**value, "rule": "quorum-sets"} if value.get("quorum_sets") else value
 
 
 class AdaptiveSection(Section):

@@ -10,7 +10,7 @@ from typing import Final
 KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "scenario": "name id title experiment",
     "hospitals": "hospital clients nodes sites participants parties peers members",
-    "hospital": "hospitals client clients node nodes site sites target targets who attackers count",
+    "hospital": "hospitals client clients node nodes site sites target targets who attackers",
     "rounds": "iterations communication_rounds global_rounds",
     "seed": "random_seed random_state",
     "data": "dataset data_set",
@@ -51,7 +51,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "mlp": "nn neural-network dense",
     "poison": "malicious attack attacker adversary data-poisoning model-poisoning",
     "equivocate": "byzantine",
-    "crash": "offline down dropout failure",
+    "crash": "offline down dropout failure outage",
     "partition": "network-partition netsplit",
     "delay": "slow straggler",
     "label-flip": "label-flipping flip-labels",
@@ -60,6 +60,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "a-little": "alie a-little-is-enough",
     "inner-product": "ipm",
     "ML-DSA-65": "dilithium ml-dsa",
+    "he-threshold": "he fhe homomorphic encryption encrypted homomorphic-encryption",
     "complete": "full mesh fully-connected",
 }
 """The other words for each value."""
@@ -71,6 +72,24 @@ FAULT_EXAMPLES: Final[Mapping[str, str]] = {
     "delay": "{kind: delay, hospital: 3, extra: 200 ms}",
 }
 """A whole fault of each common kind."""
+
+_QUORUM_SETS: Final = "{default: {threshold: 3, validators: [1, 2, 3, 4]}}"
+_REGIONS: Final = "{preset: europe}"
+
+NESTED_EXAMPLES: Final[Mapping[tuple[str, str], str]] = {
+    ("protocol", "quorum_sets"): _QUORUM_SETS,
+    ("network", "regions"): _REGIONS,
+}
+"""A short valid value of each inner section whose form is hard to guess."""
+
+PREREQUISITES: Final[Mapping[str, str]] = dict.fromkeys(
+    ("protection: {aggregation: he-threshold}", "protection: {aggregation: masking}"),
+    "'training: {scheme: fedavg}' and 'proof: {guide: root}'",
+)
+"""The other lines that an advised line needs."""
+
+COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share"})
+"""Keys by which people say how many hospitals have a fault, instead of naming them."""
 
 SECTION_EXAMPLES: Final[Mapping[str, str]] = {
     "admission": "{}",
@@ -89,12 +108,15 @@ SECTION_EXAMPLES: Final[Mapping[str, str]] = {
 TOPICS: Final[Mapping[str, str]] = {
     f"faults: [{FAULT_EXAMPLES['poison']}]": "malicious byzantine faulty dishonest attack attacker "
     "adversary adversaries poison poisoning poisoner",
-    f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashes failure dropout offline",
+    f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashes failure dropout offline outage",
     f"faults: [{FAULT_EXAMPLES['partition']}]": "partition",
     f"faults: [{FAULT_EXAMPLES['delay']}]": "straggler",
     "protocol: scp": "consensus fba scp",
+    f"protocol: {{quorum_sets: {_QUORUM_SETS}}}": "slice",
+    f"network: {{regions: {_REGIONS}}}": "region location",
     "selection: {}": "defence defense",
-    "protection: {aggregation: masking}": "secure secagg masking encryption",
+    "protection: {aggregation: masking}": "secure secagg masking",
+    "protection: {aggregation: he-threshold}": "encryption encrypt encrypted homomorphic fhe",
     "combination: {rules: [median]}": "aggregation aggregator",
     "privacy: {level: record, epsilon: 8}": "dp differential",
     "proof: {norm_bound: 10}": "zk zkp knowledge",

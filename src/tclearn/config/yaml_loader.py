@@ -72,6 +72,7 @@ _TYPING_FAULTS: Final[Mapping[str, str]] = {
     r"^```": "found a Markdown code fence; remove it",
     r"^\s*\w+ *= *\S": "expected 'key: value', found '='",
     r"decimal: *,": 'put the comma in quotes: decimal: ","',
+    r"\bhospitals?: *[\w-]+ *, *[\w-]+ *[,}]": "several hospitals are a list, such as [6, 7]",
     r"\{.*: \d+,\d": "between braces a comma separates entries; write a decimal point",
 }
 _LINE_SEARCHED_MAX: Final = 500

@@ -395,3 +395,8 @@ def test_a_study_written_out_loads_back_to_an_equal_one(name: str) -> None:
     again = parse(resolved_yaml(file), "again.yaml", file.folder)
     assert resolved(again) == resolved(file)
     assert compute_identity(plan(again)) == compute_identity(plan(file))
+
+
+def test_a_single_number_of_faulty_hospitals_needs_no_list():
+    study = parse(ASKED + "faulty: {count: 2, fault: {kind: silence}}\n", "x.yaml").study
+    assert study.faulty.count == (2,)

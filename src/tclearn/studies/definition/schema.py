@@ -10,6 +10,7 @@ from pydantic import (
     BeforeValidator,
     Discriminator,
     Field,
+    NonNegativeInt,
     Tag,
     ValidationError,
     WithJsonSchema,
@@ -86,13 +87,17 @@ class CountRange(Section):
     """The step between two numbers of the range."""
 
 
+def _list_single_count(value: object) -> object:
+    return [value] if isinstance(value, int | float) else value
+
+
 def _form_of_count(value: object) -> str:
     if isinstance(value, Mapping | CountRange):
         return "(range)"
     return "(list)" if isinstance(value, (list, tuple)) else "(word)"
 
 
-Counts: TypeAlias = Annotated[
+_CountForms: TypeAlias = Annotated[
     Annotated[Literal["all", "theory"], Tag("(word)")]
     | Annotated[
         tuple[Annotated[int, Field(ge=0, le=HOSPITALS_MAX)], ...],
@@ -102,6 +107,10 @@ Counts: TypeAlias = Annotated[
     ]
     | Annotated[CountRange, Tag("(range)")],
     Discriminator(_form_of_count),
+]
+Counts: TypeAlias = Annotated[
+    _CountForms,
+    BeforeValidator(_list_single_count, json_schema_input_type=_CountForms | NonNegativeInt),
 ]
 
 
@@ -131,7 +140,7 @@ class FaultySection(Section):
 
     count: Counts = "all"
     """The values of the axis `faulty`: `all` (0 to n - 1), `theory` (0 and the two numbers around
-    the theoretical threshold), a list, or a range. A threshold is searched among them."""
+    the theoretical threshold), a number, a list, or a range. A threshold is searched among them."""
 
     fault: Mapping[str, Any] | None = None
     """The fault of each faulty hospital, as in a scenario but without `hospital`, `hospitals` or
