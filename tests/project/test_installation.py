@@ -139,7 +139,7 @@ def test_the_wheel_has_one_name_and_all_files(built: dict[str, Path]) -> None:
     expected = {
         f"{place}/{path.relative_to(ROOT / folder).as_posix()}"
         for folder, place in PLACES.items()
-        for pattern in ("*.py", "*.pyi", "*.yaml", "*.json", "*.js", "*.css")
+        for pattern in ("*.py", "*.yaml", "*.json", "*.js", "*.css")
         for path in (ROOT / folder).rglob(pattern)
     }
     expected.remove("tclearn/old_names/startup.py")  # it is the module at the top

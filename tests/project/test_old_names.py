@@ -20,9 +20,10 @@ DOCUMENTED = sorted(
         line.split()[1]
         for path in ROOT.glob("tests/releases/*/public.txt")
         for line in path.read_text("utf-8").splitlines()
-        if line.startswith("import ")
+        if line.startswith("import ") and "scenarios." not in line
     }
 )
+"""The package `scenarios` exists only at run time, where `test_releases` imports its names."""
 
 IMPORT_ALL = """
 import sys, warnings

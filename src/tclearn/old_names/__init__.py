@@ -1,7 +1,7 @@
 """Module names of earlier releases: each still imports, with a warning that gives the new name.
 
 `table` lists them, `finder` resolves them, and `startup` loads the finder for names without
-``tclearn.``. The stubs in `scenarios/` lead editors to the documented ones.
+``tclearn.``.
 """
 
 from .finder import Finder, install

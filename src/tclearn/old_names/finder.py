@@ -17,8 +17,7 @@ from .table import PACKAGES, new_name
 
 _HOME: Final = (Path(__file__).parents[1] / "ledger").resolve().parent
 """The folder with the core packages: the root of a checkout, or the installed `tclearn`."""
-_PROGRAM: Final = Path(__file__).parents[1]
-_STUBS: Final = Path(__file__).with_name("scenarios") / "__init__.py"
+_SCENARIOS: Final = Path(__file__).with_name("scenarios") / "__init__.py"
 """What remains of `tclearn.scenarios`, which no single package has replaced."""
 _STARTUP_FINDERS: Final = ("TclearnStartupFinder", __name__)
 """The finder of `startup`, and its name in an editable installation that was made before 0.5.0."""
@@ -33,12 +32,11 @@ class Finder:
     ) -> ModuleSpec | None:
         """Find our module that had this name, unless the name is another package's."""
         if name == "tclearn.scenarios":
-            return util.spec_from_file_location(name, _STUBS)
+            return util.spec_from_file_location(name, _SCENARIOS)
         top = name.partition(".")[0]
         if top in PACKAGES:
             if name == top and path is not None:  # editors ask for submodules by their last word
-                is_ours = name == "scenarios" and _PROGRAM in map(Path, path)
-                return util.spec_from_file_location(name, _STUBS) if is_ours else None
+                return None
             parent = sys.modules.get(name.rpartition(".")[0])
             if parent is None or parent.__name__.partition(".")[0] != "tclearn":
                 theirs = _find_elsewhere(name, path, target)

@@ -1,4 +1,4 @@
-"""A package of 0.2.0: stubs for editors. `tclearn.old_names` imports its modules."""
+"""A package of 0.2.0, which is empty now. `tclearn.old_names` imports its modules."""
 
 from tclearn.old_names.finder import warn_importer
 

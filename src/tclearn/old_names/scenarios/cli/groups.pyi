@@ -1,1 +1,0 @@
-from tclearn.cli.groups import SCENARIO_GROUPS as SCENARIO_GROUPS

@@ -1,1 +1,0 @@
-from tclearn.reports.charts.chart import Chart as Chart

@@ -1,1 +1,0 @@
-from tclearn.reports.page.parts import Choice as Choice

@@ -1,1 +1,0 @@
-from tclearn.loading.scenario import json_schema as json_schema

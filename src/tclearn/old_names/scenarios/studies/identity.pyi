@@ -1,1 +1,0 @@
-from tclearn.studies.storage.identity import differences as differences

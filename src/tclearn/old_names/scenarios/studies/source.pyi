@@ -1,2 +1,0 @@
-from tclearn.studies.definition.source import parse as parse
-from tclearn.studies.definition.source import resolved as resolved

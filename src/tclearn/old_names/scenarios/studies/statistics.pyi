@@ -1,1 +1,0 @@
-from tclearn.studies.statistics import clustered_interval as clustered_interval
