@@ -68,3 +68,10 @@ def test_a_row_is_rounding_only_if_it_is_nearly_tied_and_weighs_little(
     samples = Samples(features, np.array([0] * 97 + [1] * 3, np.int64))
     rounding = SetRounding(score, 100, lambda: measure_rounding(spec, weights, samples, score))
     assert rounding.grade(difference_ppm) is gap
+
+
+@pytest.mark.parametrize(("move_ppm", "gap"), [(400, Gap.ROUNDING), (401, Gap.LARGE)])
+def test_a_threshold_may_move_four_times_as_far_as_a_score(move_ppm, gap):
+    recorded = verdict("global-score", ON_G | {"global-min": ON_G["global-min"] + move_ppm})
+    sets = dict.fromkeys(("global", "local"), SetRounding("likelihood", 100, lambda: 100))
+    assert grade_verdict(recorded, validate, sets, states_thresholds=True) is gap
