@@ -139,6 +139,7 @@ def test_no_control_of_any_page_sends_a_request(
             assert found.page.evaluate("window.hacked") is None
             assert found.page.locator("img").count() == 0
             assert name == "quorums" or HOSTILE in found.page.inner_text("body")
+            found.page.evaluate("dispatchEvent(new Event('beforeprint'))")  # opens every section
             assert found.page.evaluate(TOO_WIDE) == []
             assert found.troubles == []
 
@@ -154,6 +155,25 @@ def test_the_first_screen_tells_the_story_the_verdict_and_the_convicted(page: Op
     assert header.locator(".side, mark").count() == 0
     assert "nobody" in page.page.locator("#table-facts tr", has_text="proven faulty").inner_text()
     assert header.bounding_box()["height"] < 720  # type: ignore[index]  # it has a box
+
+
+def test_a_page_shades_its_partition_and_folds_what_is_secondary(browser, tmp_path):
+    (tmp_path / "split.yaml").write_text(
+        "scenario: split\nhospitals: 4\nrounds: 3\nmodel: logistic\nsignature: Ed25519\n"
+        "faults: [{kind: partition, groups: [[1, 2], [3, 4]], start: 500 ms, heal: 2 s}]\n"
+    )
+    called("run", tmp_path / "split.yaml", "--out", tmp_path / "run")
+    file = tmp_path / "report.html"
+    file.write_text(render(run_page(load_run(tmp_path / "run"))), "utf-8")
+    with opened(browser, file) as found:
+        shade = found.page.locator(".outage").bounding_box()
+        delayed = found.page.locator("header .link").nth(2).bounding_box()
+        assert (shade["x"], shade["width"]) == (delayed["x"], delayed["width"])
+        assert found.page.locator("#learning .stated").count() == 1
+        table = found.page.locator("#table-invariants")
+        assert not table.is_visible()
+        found.page.locator("nav a", has_text="Invariants").click()
+        assert table.is_visible()
 
 
 def test_a_chart_is_recoloured_on_dark_ground_and_describes_its_points(page: Opened) -> None:

@@ -364,7 +364,7 @@ def test_a_page_takes_from_the_ledger_what_the_ledger_holds(run):
     edit_summary(run, environment={"torch": "9"}, selection=selection | {"outranked": {}})
     after = run_page(tclearn.load_run(run))
     assert collect_charts(after) == collect_charts(before)
-    assert after.sections[2] == before.sections[2]
+    assert after.sections[0] == before.sections[0]
     assert after.repeat == before.repeat
 
 

@@ -10,6 +10,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.notice import RollBackNotice
 
+from ..charts.chart import Band
 from .blocks import block_anchor, block_look
 from .branches import Branch, ChainTree
 
@@ -21,12 +22,14 @@ _SCORE_TOP, _SCORE_SPAN = 22, 56
 """The band of the score plot that has points, in percent of its height."""
 
 
-def draw_chain(tree: ChainTree) -> Markup:
+def draw_chain(tree: ChainTree, outages: Sequence[Band] = ()) -> Markup:
     """A grid with a column for each height, and a row for each branch."""
     heights = tree.choose_heights(COLUMNS_MAX)
     columns = {height: column for column, height in enumerate(heights, 1)}
+    shaded = {each: span for each in outages if (span := _find_columns(each, columns))}
     grid = tag(
         "div",
+        *(_draw_outage(tree, each, span) for each, span in shaded.items()),
         *_draw_branches(tree, columns),
         *_draw_blocks(tree, columns),
         _draw_scores(tree, heights),
@@ -36,7 +39,7 @@ def draw_chain(tree: ChainTree) -> Markup:
     return tag(
         "figure",
         tag("div", grid, class_="chain-scroll"),
-        tag("figcaption", _write_caption(tree, heights)),
+        tag("figcaption", _write_caption(tree, heights), _describe_outages(list(shaded))),
         id="chain",
     )
 
@@ -44,6 +47,21 @@ def draw_chain(tree: ChainTree) -> Markup:
 def _row(index: int) -> int:
     """The grid row of a branch, with room for a label above the first and below the others."""
     return 2 if index == 0 else 2 * index + 1
+
+
+def _find_columns(outage: Band, columns: Mapping[int, int]) -> list[int]:
+    """The columns of the blocks whose slots were open during an outage."""
+    return [column for height, column in columns.items() if outage.start < height < outage.end + 1]
+
+
+def _draw_outage(tree: ChainTree, outage: Band, span: Sequence[int]) -> Markup:
+    place = f"1/{span[0]}/{2 * len(tree.branches) + 2}/{span[-1] + 1}"
+    return tag("div", class_="outage", title=outage.name, style=f"grid-area:{place}")
+
+
+def _describe_outages(outages: Sequence[Band]) -> str:
+    names = ", ".join(dict.fromkeys(each.name for each in outages))
+    return f" Shaded, by the times that the run states: {names}." if names else ""
 
 
 def _draw_blocks(tree: ChainTree, columns: Mapping[int, int]) -> Iterator[Markup]:

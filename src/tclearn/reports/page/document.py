@@ -102,7 +102,7 @@ def _data(key: str, value: Any) -> Markup:
 
 
 def _file(name: str) -> str:
-    """Read a script or style sheet from the folder ``page`` of this package."""
+    """Read a script or style sheet of this package."""
     return files(__package__).joinpath(name).read_text("utf-8")
 
 
@@ -116,7 +116,7 @@ def _header(page: Page) -> Markup:
         case None:
             opening = join(story, *words)
         case ChainTree():
-            opening = join(story, draw_chain(page.picture), *words)
+            opening = join(story, draw_chain(page.picture, page.outages), *words)
         case Table():
             opening = join(story, _table(page.picture), *words)
         case _:
@@ -151,24 +151,26 @@ def _footer(page: Page) -> Markup:
 
 
 def _section(section: PageSection) -> Markup:
-    # Each figure repeats the mark, because readers quote figures without their section.
-    mark = tag("span", STATED, class_="stated") if section.is_stated else None
-    return tag(
-        "section",
+    heading = join(
         tag("h2", section.title, id=f"{section.key}-title"),
-        mark,
+        tag("span", STATED, class_="stated") if section.is_stated else None,
+    )
+    body = join(
         tag("p", section.words),
         tag("pre", tag("code", section.command)) if section.command else None,
-        tag("div", *(_part(each, mark) for each in section.parts), class_="charts"),
-        id=section.key,
-        aria_labelledby=f"{section.key}-title",
+        tag("div", *map(_part, section.parts), class_="charts"),
     )
+    if section.is_folded:
+        content = tag("details", tag("summary", heading), body)
+    else:
+        content = join(heading, body)
+    return tag("section", content, id=section.key, aria_labelledby=f"{section.key}-title")
 
 
-def _part(part: Part, mark: Markup | None = None) -> Markup:
+def _part(part: Part) -> Markup:
     match part:
         case Table():
-            return _table(part, mark)
+            return _table(part)
         case Listing():
             about = tag("p", part.about, class_="quiet")
             return tag("div", tag("h3", part.title), about, tag("pre", part.text))
@@ -185,17 +187,17 @@ def _part(part: Part, mark: Markup | None = None) -> Markup:
         case TrustPart():
             return tag("div", _without_scripts(), id="trust-view")
         case LineChart() | BarChart() | HeatMap() | RadarChart() | QuorumChart():
-            return _chart(part, mark)
+            return _chart(part)
 
 
-def _chart(chart: Chart, mark: Markup | None = None) -> Markup:
+def _chart(chart: Chart) -> Markup:
     wide = _is_wide(chart)
     widths = {"large": WIDE_PX, "small": HALF_PX} if wide else {"large": HALF_PX}
     drawings = (tag("div", Markup(svg(chart, px)), class_=size) for size, px in widths.items())
     about = tag("p", chart.about) if chart.about else None
     return tag(
         "figure",
-        tag("figcaption", tag("h3", chart.title), mark, about),
+        tag("figcaption", tag("h3", chart.title), about),
         tag("div", *drawings, class_="chart", data_chart=chart.key),
         class_="wide-chart" if wide else "half",
     )
@@ -231,11 +233,11 @@ def _choice(choice: Choice) -> Markup:
     return tag("div", controls, *charts, class_="chooser half", id=choice.key)
 
 
-def _table(table: Table, mark: Markup | None = None) -> Markup:
+def _table(table: Table) -> Markup:
     field = tag("input", type="search", data_filters=f"table-{table.key}", placeholder="words")
     return tag(
         "div",
-        join(tag("h3", table.title), mark) if table.title else None,
+        tag("h3", table.title) if table.title else None,
         tag("p", table.about, class_="quiet") if table.about else None,
         tag("div", tag("label", "Filter ", field), class_="controls") if table.filtered else None,
         html(table),

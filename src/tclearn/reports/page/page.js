@@ -57,3 +57,14 @@ for (const field of document.querySelectorAll("input[data-filters]")) {
     }
   });
 }
+
+// A folded section opens when a link leads to it, and on paper.
+{
+  const unfold = (parent) => {
+    for (const each of parent?.querySelectorAll("section > details") ?? []) each.open = true;
+  };
+  const follow = (hash) => unfold(document.getElementById(hash.slice(1))?.closest("section"));
+  for (const link of document.querySelectorAll("nav a")) link.addEventListener("click", () => follow(link.hash));
+  addEventListener("beforeprint", () => unfold(document));
+  follow(location.hash);
+}

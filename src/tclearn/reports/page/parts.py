@@ -7,7 +7,7 @@ from typing import Final, Literal, TypeAlias
 from tclearn.formatting.parts import Table
 
 from ..chain.branches import ChainTree
-from ..charts.chart import Chart
+from ..charts.chart import Band, Chart
 from ..sequence.diagram import Diagram, Diagrams
 from .gallery import Gallery
 from .trust_player import TrustPart
@@ -84,6 +84,8 @@ class PageSection:
     """The command that repeats or extends the section's results."""
     is_stated: bool = False
     """Whether the section has values that no ledger holds, and is marked as stated by the run."""
+    is_folded: bool = False
+    """Whether only its title shows until the reader opens it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +112,8 @@ class Page:
     """The figure or table of the first screen."""
     extra_charts: tuple[Chart, ...] = ()
     """Charts that are written as files with the page's own, although it need not show them."""
+    outages: tuple[Band, ...] = ()
+    """The partitions and crashes that are shaded in the picture of a chain."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:

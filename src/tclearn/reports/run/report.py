@@ -29,6 +29,7 @@ from ..audit.report import MEANINGS
 from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
 from ..chain.ledger_part import ledger_section
+from ..charts.chart import Band
 from ..page.parts import STATED, Absent, Page, PageSection, Part, Verdict, mark_stated
 from ..run_charts import judgement_charts, learning_charts, traffic_charts
 from ..sequence.slots import link_slots, sequence_section
@@ -41,7 +42,7 @@ from .score_charts import score_charts, score_table
 from .screening_part import screening_section
 from .security_charts import security_parts
 from .selection_chart import selection_charts
-from .setup_part import faults_table
+from .setup_part import bands, faults_table
 from .summary import summarise_run, write_headline
 from .trust_chart import trust_chart
 
@@ -54,6 +55,7 @@ _CHECKED_SECTIONS = frozenset({"ledger", "scenario", "audit", "trust"})
 
 All other sections are marked as stated by the run.
 """
+_SECONDARY_SECTIONS = frozenset({"scenario", "invariants", "cost", "trust", "security"})
 _SCOPE = (
     f"The audit covers the ledger. What is marked '{STATED}' comes from other files, and was not "
     "checked; an audit at level L5 checks the results that it can repeat."
@@ -88,9 +90,9 @@ def run_page(
     progress("reading the trace")
     messages = sequence_section(run, tree, asked)
     sections = (
+        _results(run, charged),
         ledger_section(run.path, link_slots(tree, messages)),
         messages,
-        _results(run, charged),
         _setup(run),
         *records_section(run),
         *_outcome(run),
@@ -128,10 +130,26 @@ def run_page(
         " ".join(filter(None, (description, secrecy_limit(scenario)))),
         _verdict(_read_verdict(run), audit),
         (),
-        tuple(replace(each, is_stated=each.key not in _CHECKED_SECTIONS) for each in sections),
+        tuple(map(_mark_section, sections)),
         tuple(_repeat(run)),
         tree,
+        outages=_find_outages(run),
     )
+
+
+def _mark_section(section: PageSection) -> PageSection:
+    return replace(
+        section,
+        is_stated=section.key not in _CHECKED_SECTIONS,
+        is_folded=section.key in _SECONDARY_SECTIONS,
+    )
+
+
+def _find_outages(run: RunResult) -> tuple[Band, ...]:
+    try:
+        return bands(run.scenario, run.rounds)
+    except ReportError:
+        return ()  # the run was stopped before it wrote its tables
 
 
 def _describe_resumption(run: RunResult) -> str:

@@ -72,7 +72,7 @@ def certified_rows(certified: Mapping[str, int]) -> Lines:
     """Yield a line for each number of attackers, with the share of T that they cannot change."""
     for count, share in certified.items():
         whoever = "1 hospital" if count == "1" else f"{count} hospitals"
-        yield "certified", f"{percent(share)} of T, for any last update of any {whoever}"
+        yield "certified", f"{percent(share)} of T stays correct, whatever {whoever} had sent last"
 
 
 def measure_backdoor(run: StoppedRun) -> int | None:
