@@ -7,19 +7,18 @@ docs/spec/step-limit.md.
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import Final, Literal, TypeAlias
 
 import torch
 from torch.nn.functional import normalize
 
 from ..data import Samples
-from ..evaluation.scoring import Score, try_evaluate
-from ..models.model import ModelSpec, unflatten
+from ..evaluation.scoring import Score
+from ..models.model import ModelSpec
 from ..tasks import MILLION
 from ..update import l2_norm
 from ..validation.step_length import shorten_step
-from .collusion import compute_gradient
+from .objectives import score_with_gradient
 
 Goal: TypeAlias = Literal["freeze", "block", "harm"]
 
@@ -114,30 +113,18 @@ def _descend(
     multiplier = 1.0
     for number in range(_DESCENT_STEPS):
         model = known.base + step
-        global_ppm, own_ppm = (
-            try_evaluate(spec, unflatten(spec, model), samples, known.score) or 0
-            for samples in (known.global_set, known.own_set)
+        global_ppm, on_g = score_with_gradient(spec, model, known.global_set, known.score, "loss")
+        own_ppm, on_own = score_with_gradient(
+            spec, model, known.own_set, known.score, "smooth score"
         )
         yield _Attempt(step, global_ppm, own_ppm)
         if global_ppm < wanted_ppm:
             multiplier = min(_MULTIPLIER_MAX, multiplier * _MULTIPLIER_GROWTH)
         else:
             multiplier /= _MULTIPLIER_GROWTH
-        on_g = compute_gradient(spec, model, known.global_set, spec.task.loss)
-        on_own = compute_gradient(spec, model, known.own_set, partial(_rate_outputs, spec))
         velocity = _MOMENTUM * velocity + normalize(multiplier * on_g + harm_weight * on_own, dim=0)
         rate = _FIRST_RATE * (1 - number / _DESCENT_STEPS)
         step = _clip(known, step - rate * radius * velocity, radius)
-
-
-def _rate_outputs(spec: ModelSpec, outputs: torch.Tensor, truth: torch.Tensor) -> torch.Tensor:
-    """A smooth score that the attackers want to lower."""
-    if not spec.task.has_classes:
-        return -spec.task.loss(outputs, truth)
-    # The loss would reward making a few patients very wrong. A softened accuracy wants many wrong.
-    temperature = 2
-    chances = (outputs / temperature).softmax(dim=1)
-    return temperature * chances.gather(1, truth[:, None]).mean()
 
 
 def _clip(known: LeaderKnowledge, step: torch.Tensor, length: float) -> torch.Tensor:

@@ -65,7 +65,7 @@ class Classification(Task):
             own = outputs.double().log_softmax(dim=1).gather(1, targets[:, None])
             values = own.nan_to_num(nan=_LEAST_LOG).clamp(min=_LEAST_LOG)
         else:
-            values = (outputs.argmax(dim=1) == targets) & outputs.isfinite().all(dim=1)
+            return _tally_hits(outputs.detach().double().numpy(), targets.numpy())
         return np.column_stack((targets.numpy(), values.detach().numpy())).astype(np.float64)
 
     def score(self, name: str, tallies: Tallies) -> int | None:
@@ -101,6 +101,12 @@ class Classification(Task):
         (count,) = output_shape
         wrong: Targets = (targets[rows] + rng.integers(1, count, size=len(rows))) % count
         return wrong
+
+
+def _tally_hits(outputs: NDArray[np.float64], labels: NDArray[np.int64]) -> Tallies:
+    # Every vote counts these, and NumPy is several times faster than torch on a few rows.
+    are_right = (outputs.argmax(axis=1) == labels) & np.isfinite(outputs).all(axis=1)
+    return np.column_stack((labels, are_right)).astype(np.float64)
 
 
 def _likelihood(logarithms: NDArray[np.float64]) -> int:

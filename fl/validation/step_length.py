@@ -25,4 +25,6 @@ def shorten_step(spec: ModelSpec, delta: torch.Tensor, limits: Sequence[float]) 
         limit / length if length > limit else 1.0
         for length, limit in zip(measure_step(spec, delta), limits, strict=True)
     )
+    if spec.net is None:
+        return delta * weights_share
     return delta * torch.where(statistics_mask(spec), statistics_share, weights_share)

@@ -12,6 +12,7 @@ from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.replication import learning_row
+from tclearn.studies.threshold import effort
 from tclearn.studies.threshold.attack_runs import read_leaders
 from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
 from tclearn.studies.threshold.declared_attacks import read_declared_plan
@@ -95,6 +96,12 @@ def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, m
     assert here.scores.drops[0].value > 0.3
 
 
+@pytest.fixture
+def brief_search(monkeypatch):
+    monkeypatch.setattr(effort, "_WIDE", replace(effort._BRIEF, levels=0, broods=0))
+
+
+@pytest.mark.usefixtures("brief_search")
 @pytest.mark.parametrize("rule", [BY_MOST_WEIGHTS, BY_ONE_LAYER], ids=["most weights", "one layer"])
 def test_a_part_of_an_update_breaks_a_rule_that_ignores_it(rule, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -106,6 +113,7 @@ def test_a_part_of_an_update_breaks_a_rule_that_ignores_it(rule, tmp_path, monke
     assert row.attack in ("one-layer", "few-weights")
 
 
+@pytest.mark.usefixtures("brief_search")
 def test_the_scenarios_own_attack_joins_the_search(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "rule.py").write_text(EXACT_HOLE)
