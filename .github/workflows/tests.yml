@@ -1,0 +1,37 @@
+# The quick tests on three systems. `.ci/run` has the linters and the slow tests too.
+name: tests
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    env:
+      # Without this index, torch brings 5 GB of CUDA libraries on Linux.
+      PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
+    steps:
+      - name: Keep symbolic links and line ends on Windows
+        run: |
+          git config --global core.symlinks true
+          git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # stored results and releases name their commits
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+          cache: pip
+      - run: python -m pip install --constraint constraints.txt --editable ".[test]"
+      - run: python -X utf8 -m pytest -m "not slow"
