@@ -163,6 +163,8 @@ class PreprocessingModel(nn.Module):
             each["name"]: each["categories"] for each in columns if "categories" in each
         }
         """The code of each category, by column. Distinct numbers are their own codes."""
+        self.disclosed = fitted.disclosed
+        """By column, how many of those categories are rare; only up to `data.semantics` 4."""
         self.model = model
         """The trained model, which takes preprocessed features."""
         self._other_codes = {

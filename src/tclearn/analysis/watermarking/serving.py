@@ -10,6 +10,7 @@ from tclearn.config.permission import code_is_allowed
 from tclearn.config.plugins import load_plugin
 from tclearn.config.scenario import Scenario
 from tclearn.fl.data import FittedPreprocessing
+from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import FlError, SpecError
 from tclearn.fl.evaluation.cut_off import choose_cut_off
 from tclearn.fl.models.model import ModelSpec, as_module, from_bytes, read_model_spec, to_bytes
@@ -18,6 +19,7 @@ from tclearn.fl.models.pipeline import PreprocessingModel
 from tclearn.fl.models.state_dict import read_state
 from tclearn.fl.training.numerics import pin
 from tclearn.loading.data import fit_scenario_preprocessing, split_cohort
+from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.coalition.learning.architecture import build_architecture, take_trial_rows
 from tclearn.simulation.runs.reading.models import RecordedModel, check_frozen
 from tclearn.simulation.runs.stored.recorded import locate_run_data
@@ -30,9 +32,17 @@ _INCOMPLETE: Final = (
 
 
 def fit_run_preprocessing(scenario: Scenario, run: Path) -> FittedPreprocessing | None:
-    """Return the preprocessing of a run; None if its data were not found."""
+    """Return the preprocessing of a run; None if its data were not found.
+
+    It is about to be exported, so each column that discloses rare values gets a warning.
+    """
     with_files = locate_run_data(scenario, run, None)
-    return None if with_files is None else fit_scenario_preprocessing(with_files)
+    if with_files is None:
+        return None
+    fitted = fit_scenario_preprocessing(with_files)
+    for warning in describe_disclosure(fitted.disclosed):
+        write_stderr(warning)
+    return fitted
 
 
 def find_cut_off(scenario: Scenario, run: Path, file: bytes) -> dict[str, Any] | None:

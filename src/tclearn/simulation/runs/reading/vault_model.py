@@ -3,8 +3,10 @@
 from pathlib import Path
 
 from tclearn.config.models import LogisticModel
+from tclearn.fl.data.rare_categories import describe_disclosure
 from tclearn.fl.errors import VaultError
 from tclearn.fl.screening.vault import encrypt_weights, fold_weights, model_columns
+from tclearn.osutil.signals import write_stderr
 
 from ...screening.vault.files import ModelFile, PublicKeyFile
 from .results import load_run
@@ -20,6 +22,8 @@ def encrypt_run_model(directory: Path, public: PublicKeyFile) -> ModelFile:
         raise VaultError(f"{directory}: expected 2 classes, found {len(prepared.classes)}")
     if "normalise" in prepared.preprocessing:
         raise VaultError(f"{directory}: a vault holds measurements, and this run learned images")
+    for warning in describe_disclosure(prepared.disclosed):
+        write_stderr(warning)
     weights, bias = ((each[1] - each[0]).detach() for each in prepared.model.parameters())
     folded = fold_weights(weights.tolist(), float(bias), prepared.preprocessing)
     return ModelFile(
