@@ -35,8 +35,11 @@ def draw_quorum_set(rng, names):
 def draw_scenario(seed):
     rng = random.Random(seed)
     names = "abcdefg"[: rng.randint(4, 7)]
-    trusted = {each: rng.sample(names, rng.randint(len(names) - 2, len(names))) for each in names}
-    return trusting(names, {each: draw_quorum_set(rng, trusted[each]) for each in names})
+    core = names[: rng.randint(3, len(names))]
+    sets = {each: {"threshold": len(core) // 2 + 1, "validators": list(core)} for each in core}
+    for each in (*names[len(core) :], rng.choice(core)):
+        sets[each] = draw_quorum_set(rng, rng.sample(names, rng.randint(3, len(names))))
+    return trusting(names, sets)
 
 
 def brute_force(sets):

@@ -1,18 +1,22 @@
 """The shares of lost and adopted models that `tclearn threshold` reports."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.ledger.format.block import RecordType
 from tclearn.loading.scenario import parse
 from tclearn.studies.execution.replication import full_outcome, learning_row
 from tclearn.studies.execution.task import replication_seed
 from tclearn.studies.running import run_study
-from tclearn.studies.threshold.designs import plan_study
+from tclearn.studies.threshold.designs import plan_control, plan_study
+from tclearn.studies.threshold.rejecters import choose_rejecters
 from tclearn.studies.threshold.result import FaultTolerance, Tolerance
 from tclearn.studies.threshold.votes import VoteStudy
 from tests.support.studies import Here
+from tests.support.thresholds import scorer_of
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +37,14 @@ def study_of(scenario, folder, seeds=1, **breaks):
         name: Tolerance(tolerated=count - 1, breaks=count, hospitals=scenario.hospitals[:count])
         for name, count in breaks.items()
     }
-    return VoteStudy(FaultTolerance(scenario=scenario, path=folder, thresholds=rows), seeds)
+    scorer = replace(scorer_of(), control=plan_control(scenario))
+    return VoteStudy(FaultTolerance(scenario=scenario, path=folder, thresholds=rows), scorer, seeds)
+
+
+def test_a_hospital_that_dissents_anyway_is_not_chosen_to_lie():
+    sets = dict.fromkeys("abcdefg", two_thirds_of("abcdefg"))
+    votes = [set("bcdefg"), set("acdefg"), set("abcdefg")]
+    assert choose_rejecters(votes, sets, 2) == ("c", "d")
 
 
 def test_a_tolerated_liar_blocks_models_with_an_honest_dissenter_as_in_a_full_run(tmp_path):
@@ -75,7 +86,7 @@ def test_a_poisoned_update_that_is_left_out_of_an_accepted_model_is_not_adopted(
 
 
 def test_a_large_coalition_gets_few_numbers_of_liars_with_those_at_each_threshold(tmp_path):
-    scenario = parse(STRICT, "strict", overrides=["hospitals=31"])
+    scenario = parse(STRICT, "strict", overrides=["hospitals=31", "rounds=1"])
     cells = study_of(scenario, tmp_path, reject=11, accept=21).design()["sweep"]["liars"]
     counts = {len(each["faults"]) for each in cells.values()}
     assert {0, 1, 10, 11, 20, 21} <= counts

@@ -99,7 +99,7 @@ def tolerance_page(folder: Path) -> Page:
     advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
     rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
-    words = "The scenario's own faults are replaced by more and more malicious hospitals."
+    words = "More and more hospitals are malicious, in place of the scenario's own faults."
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario,
@@ -184,14 +184,14 @@ def _qualify_failure(name: str, tolerance: Tolerance) -> str:
     failure = name_failure(name, tolerance)
     if tolerance.decided:
         return failure
-    if name == "model" and tolerance.is_measured:
+    if name == "model" and tolerance.is_measured and not tolerance.margin_too_wide:
         return f"{failure} (other patients may give another result)"
     return f"{failure} (not decided)"
 
 
 def _depends_on_patients(facts: ToleranceFacts) -> bool:
     model = facts.thresholds["model"]
-    return model.is_measured and not model.decided
+    return model.is_measured and not model.decided and not model.margin_too_wide
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
@@ -214,8 +214,9 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
 def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
     count, measured = facts.hospitals, facts.thresholds.values()
-    tolerated = tuple(each.tolerated or 0 for each in measured)
-    broken = tuple(0 if each.breaks is None else count - (each.tolerated or 0) for each in measured)
+    tolerated = tuple(0 if each.margin_too_wide else each.tolerated or 0 for each in measured)
+    broken = tuple(0 if each.breaks is None else count - each.breaks for each in measured)
+    between = tuple(count - sum(ends) for ends in zip(tolerated, broken, strict=True))
     notes = tuple(_describe_bar(each) for each in measured)
     axis = f"malicious hospitals, of {count}"
     if _depends_on_patients(facts):
@@ -223,7 +224,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",
-        about="A green bar ends at the most that were tolerated. The bars for refused and for "
+        about="Red begins at the fewest that break a row. The bars for refused and for "
         "bad models assume unanimous honest verdicts.",
         x=ChartAxis(""),
         y=ChartAxis(axis, 0, count, whole=True),
@@ -233,6 +234,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
         ),
         bars=(
             Bars("tolerated", tolerated, "accepted", notes),
+            Bars("in between", between, "faint", notes),
             Bars("fails", broken, "rejected", notes),
         ),
         stacked=True,

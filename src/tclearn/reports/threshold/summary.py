@@ -60,6 +60,8 @@ def state_answer(thresholds: Mapping[str, Tolerance], hospital_count: int) -> st
 def _state_model(model: Tolerance) -> str:
     if model.tolerated is None:
         return "the model was not measured"
+    if model.margin_too_wide:
+        return "the model's threshold is unknown"
     least, most = model.tolerated_here or (model.tolerated, model.tolerated)
     if model.decided:
         return f"the model tolerates {model.tolerated or 'none'}"
@@ -85,8 +87,9 @@ def _summarise_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
         return
     drop = next((each for each in scores.drops if each.value > scores.margin), scores.drops[-1])
     change = f"from {percent_of_one(scores.honest)} to {percent_of_one(scores.honest - drop.value)}"
+    metric = scores.metric or "score"
     seeds = plural(scores.seeds, "seed")
-    yield "model", f"the score on T goes {change} ({seeds}) under {describe_attack(drop)}"
+    yield "model", f"{metric} on T goes {change} ({seeds}) under {describe_attack(drop)}"
     framing = [e for e in scores.drops if e.quarantined_honest > scores.quarantined_honest]
     if framing:
         attackers = plural(len(framing[0].hospitals), "attacker")
@@ -99,7 +102,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     """The evidence, the files, the plans, and the weakest point with advice."""
     rows = list(describe_evidence(result, result.path))
     if result.scenario.faults:
-        rows.append(("faults", "the scenario's own were left out"))
+        rows.append(("faults", "of the scenario's own, only poisoning joined the search"))
     studies = (quote_word(str(result.path / f"{name}.yaml")) for name in _STUDIES)
     rows.append(("studies", ", ".join(studies)))
     if obstacle := explain_address_limit():

@@ -138,8 +138,11 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
         f"{join_names(names)} {'breaks' if len(names) == 1 else 'break'} at {share}"
         for share, names in rows.items()
     )
-    answer = "The coalition fails" if below else "Nothing broke"
-    doubt = _describe_doubt(thresholds.get("model"), hospital_count)
+    model = thresholds.get("model")
+    is_model_judged = model is not None and model.is_measured and not model.margin_too_wide
+    intact = "Nothing broke" if is_model_judged else "The ledger held"
+    answer = "The coalition fails" if below else intact
+    doubt = _describe_doubt(model, hospital_count)
     return f"{answer} below one third of the hospitals{': ' if clauses else ''}{clauses}{doubt}."
 
 
@@ -155,6 +158,8 @@ def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
     """The clause that keeps a sentence from stating the model's row as a fact."""
     if model is None or not model.is_measured:
         return "; the model was not measured"
+    if model.margin_too_wide:
+        return ", but the margin is too wide to judge the model"
     if model.decided:
         return ""
     if model.tolerated_here is not None and model.tolerated_here[0] != model.tolerated:
@@ -222,7 +227,7 @@ def _as_options(settings: Sequence[str]) -> str:
 
 def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
     """The tolerated number with its share; for the model it may be a range."""
-    if tolerance.tolerated is None:
+    if tolerance.tolerated is None or tolerance.margin_too_wide:
         return _EMPTY
     if tolerance.tolerated_here is None:
         doubt = "?" if tolerance.provisional else ""

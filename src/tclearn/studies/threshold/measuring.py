@@ -207,7 +207,7 @@ def _add_model(
 def _count_votes(
     result: FaultTolerance, folder: _Folder, scorer: Scorer, seeds: int | None
 ) -> RealVotes:
-    study = VoteStudy(result, seeds)
+    study = VoteStudy(result, scorer, seeds)
     tree = study.design()
     planned = plan_study(tree)
     progress = _VoteProgress(scorer.meter, planned, tree["replications"])

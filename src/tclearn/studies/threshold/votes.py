@@ -1,6 +1,6 @@
 """Real votes: the shares of honest models that liars block, and of poisoned ones that they pass.
 
-The rows `reject` and `accept` assume unanimous honest verdicts. Here the hospitals of those rows
+The rows `reject` and `accept` assume unanimous honest verdicts. Here more and more hospitals
 lie in runs on the scenario's data, where each honest hospital judges on its own L. The verdicts of
 an honest run cannot be recounted instead, because each lost model changes all later candidates.
 """
@@ -18,8 +18,9 @@ from ..execution.cell import fill_fault
 from ..results import StudyResults
 from ..statistics import clustered_interval
 from .designs import design_model_study
+from .rejecters import rank_rejecters
 from .result import FaultTolerance, RealVotes, Tolerance, VoteShare
-from .scoring import CONFIDENCE, SCORE, mean_score
+from .scoring import CONFIDENCE, SCORE, Scorer, mean_score
 
 SEEDS: Final = 5
 """The runs behind each share, unless the user fixes the number of seeds."""
@@ -48,13 +49,21 @@ class _Liars:
 class VoteStudy:
     """The study of real votes for a measurement that has all its thresholds."""
 
-    def __init__(self, result: FaultTolerance, seeds: int | None) -> None:
+    def __init__(self, result: FaultTolerance, scorer: Scorer, seeds: int | None) -> None:
         self._scenario = result.scenario
         self._seeds = seeds or SEEDS
-        reject, accept = result.thresholds["reject"], result.thresholds["accept"]
-        counts = _choose_counts([len(self._name_liars(each)) for each in (reject, accept)])
-        self._rejecting = tuple(self._cast("always reject", _REJECT, reject, (0, *counts)))
-        self._flipping = tuple(self._cast("label-flip", _FLIP, accept, counts))
+        blocking = self._name_liars(result.thresholds["reject"])
+        quorum = self._name_liars(result.thresholds["accept"])
+        counts = _choose_counts([len(blocking), len(quorum)])
+        # They are chosen on the seeds after those that measure them.
+        rejecters = scorer.engine.call(
+            rank_rejecters, scorer.control.task, self._seeds, len(blocking) - 1
+        )
+        self._rejecting = (
+            *_cast("always reject", _REJECT, rejecters, (0, *counts)),
+            *_cast("always reject", _REJECT, blocking, (len(blocking),)),
+        )
+        self._flipping = tuple(_cast("label-flip", _FLIP, quorum, counts))
         # The row `model` has made these runs already, and the engine remembers them.
         drops = () if result.scores is None else result.scores.drops
         self._worst = tuple(
@@ -96,17 +105,17 @@ class VoteStudy:
         )
 
     def _name_liars(self, row: Tolerance) -> tuple[NodeId, ...]:
-        """The hospitals that broke a row; all but one if none did."""
-        return tuple(map(NodeId, row.hospitals)) or self._scenario.hospitals[:-1]
+        """The hospitals that broke a row; all founders if none did."""
+        return tuple(map(NodeId, row.hospitals)) or self._scenario.founders
 
-    def _cast(
-        self, attack: str, fault: Mapping[str, Any], row: Tolerance, counts: Sequence[int]
-    ) -> Iterator[_Liars]:
-        """Give a fault to more and more hospitals of a row."""
-        liars = self._name_liars(row)
-        for count in counts:
-            if count <= len(liars):
-                yield _Liars(attack, count, tuple(fill_fault(fault, liars[:count])))
+
+def _cast(
+    attack: str, fault: Mapping[str, Any], liars: tuple[NodeId, ...], counts: Sequence[int]
+) -> Iterator[_Liars]:
+    """Give a fault to more and more of some hospitals."""
+    for count in counts:
+        if count <= len(liars):
+            yield _Liars(attack, count, tuple(fill_fault(fault, liars[:count])))
 
 
 def _choose_counts(thresholds: Sequence[int]) -> list[int]:

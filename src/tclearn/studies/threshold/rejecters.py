@@ -1,0 +1,62 @@
+"""Chooses the hospitals whose false rejections block the most models.
+
+A hospital that often dissents anyway would do little harm as a liar. The verdicts of honest runs
+show which acceptances the quorums depend on.
+"""
+
+from collections.abc import Sequence, Set
+from typing import Final
+
+from tclearn.config.permission import allow_code
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
+
+from ..execution.cell import build_scenario
+from ..execution.replication import found_coalition, full_outcome
+from ..execution.task import Task, replication_seed
+
+_RUNS: Final = 3
+"""The honest runs whose verdicts choose the liars."""
+
+
+def rank_rejecters(control: Task, first: int, count: int) -> tuple[NodeId, ...]:
+    """The `count` most harmful founders, by the honest replications from index `first` on."""
+    if control.code:  # it was allowed where the task was made
+        allow_code(True, control.code)
+    votes = [each for run in range(_RUNS) for each in _list_supporters(control, first + run)]
+    sets = declared_quorum_sets(control.scenario.protocol, control.scenario.founders)
+    return choose_rejecters(votes, sets, count)
+
+
+def choose_rejecters(
+    votes: Sequence[Set[NodeId]], sets: QuorumSets, count: int
+) -> tuple[NodeId, ...]:
+    """Greedily take the hospitals without which the fewest models keep a quorum of supporters."""
+    liars: list[NodeId] = []
+
+    def measure_support(liar: NodeId) -> tuple[int, int]:
+        quorums = [greatest_quorum(each - {*liars, liar}, sets) for each in votes]
+        # Until a model falls, smaller quorums bring the next liar closer to it.
+        return sum(map(bool, quorums)), sum(map(len, quorums))
+
+    for _ in range(min(count, len(sets))):
+        honest = (each for each in sets if each not in liars)
+        liars.append(min(honest, key=measure_support))
+    return tuple(liars)
+
+
+def _list_supporters(control: Task, index: int) -> list[set[NodeId]]:
+    """The hospitals that accept each model of an honest run."""
+    from tclearn.simulation.coalition.fl_only import learn  # loads torch
+
+    scenario = build_scenario(control, replication_seed(control.seed, index))
+    if control.fidelity == "learning":
+        outcome = learn(scenario, found_coalition(scenario))
+    else:
+        outcome = full_outcome(scenario)
+    supporters: dict[int, set[NodeId]] = {}
+    for verdict in outcome.verdicts:
+        if verdict.accept and verdict.global_score is not None:
+            supporters.setdefault(verdict.slot, set()).add(NodeId(verdict.instance))
+    return list(supporters.values())

@@ -1,0 +1,35 @@
+"""The headline of `tclearn threshold`, in its text and on its page."""
+
+import json
+
+import pytest
+
+from tclearn.formatting.terminal import plain
+from tclearn.loading.scenario import parse
+from tclearn.reports.threshold.report import tolerance_page
+from tclearn.reports.threshold.summary import tolerance_parts
+from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance
+
+HOLDS = {"tolerated": 2, "breaks": 3}
+
+
+@pytest.mark.parametrize(
+    ("model", "state", "words"),
+    [
+        (HOLDS, "good", "the model tolerates 2"),
+        ({"tolerated": 0, "breaks": 1}, "bad", "the model tolerates none"),
+        ({"tolerated": 1, "breaks": 2}, "bad", "the model tolerates 1"),
+        ({**HOLDS, "decided": False, "tolerated_here": (1, 2)}, "unsure", "may tolerate 1 to 2"),
+        ({**HOLDS, "decided": False, "margin_too_wide": True}, "unsure", "is unknown"),
+        ({"tolerated": None, "breaks": None, "decided": False}, "unsure", "was not measured"),
+    ],
+)
+def test_the_answer_is_favourable_only_if_the_model_holds_too(model, state, words, tmp_path):
+    rows = {**dict.fromkeys(FAILURES, Tolerance(**HOLDS)), "model": Tolerance(**model)}
+    scenario = parse("{scenario: seven, hospitals: 7}", "seven")
+    result = FaultTolerance(scenario=scenario, path=tmp_path, thresholds=rows)
+    first = plain(tolerance_parts(result)).splitlines()[0]
+    assert first.startswith("seven: the ledger tolerates 2 malicious hospitals of 7; ")
+    assert first.endswith(f"{words}.")
+    (tmp_path / "threshold.json").write_text(json.dumps({**result.to_json(), "advice": ""}))
+    assert tolerance_page(tmp_path).verdict.state == state
