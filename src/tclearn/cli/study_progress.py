@@ -3,6 +3,7 @@
 from time import monotonic
 
 from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Part
 from tclearn.studies.definition.axes import name_cell
 from tclearn.studies.definition.family import Cell, Family
 from tclearn.studies.definition.plan import StudyPlan
@@ -12,6 +13,7 @@ from tclearn.studies.execution.scheduler import Progress
 from tclearn.studies.execution.stopping import choose_stopping_rule, limit_rule
 from tclearn.studies.execution.work import SafetyThresholdSearch, Search, Source
 from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.short_output import show_answer
 from tclearn.studies.presentation.tables import ROW_COUNT_MAX, threshold_table, wrap_prose
 from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.statistics import probes_max
@@ -19,7 +21,9 @@ from tclearn.studies.statistics import probes_max
 from .bar import Bar
 
 LINE_COUNT_MAX = 60
-"""The most lines of a whole study."""
+"""The most lines on finished cells and searches, with --verbose."""
+SHORT_LINE_COUNT_MAX = 10
+"""The most such lines otherwise."""
 PROVISIONAL_AFTER_S = 2
 """A study that has run for less prints no provisional table."""
 EARLY_LINE_EVERY_S = 5
@@ -29,7 +33,11 @@ EARLY_LINE_EVERY_S = 5
 class StudyProgress(Progress):
     """Counts replications, weighted by their cost, and prints findings."""
 
-    def __init__(self, plan: StudyPlan, progress: Bar, *, quick: bool = False) -> None:
+    def __init__(
+        self, plan: StudyPlan, progress: Bar, *, quick: bool = False, verbose: bool = False
+    ) -> None:
+        self._is_quick = quick
+        self._is_verbose = verbose
         self._plan = plan
         self._progress = progress
         self._task = progress.add_task("starting", total=None)
@@ -89,16 +97,22 @@ class StudyProgress(Progress):
     def provisional(self, facts: StudyFacts) -> None:
         """Print the thresholds of an early pass, unless they are the result."""
         is_result = self._runs_max == self._passes[-1]
-        if not is_result and monotonic() - self._started_s >= PROVISIONAL_AFTER_S:
-            self._progress.tell(f"provisional, with {facts.provisional}:")
-            for line in wrap_prose(describe_finding(facts)):
-                self._progress.tell(line)
-            if facts.thresholds:
-                self._progress.tell(threshold_table(facts, ROW_COUNT_MAX))
+        if is_result or monotonic() - self._started_s < PROVISIONAL_AFTER_S:
+            return
+        parts: list[Part]
+        if self._is_verbose:
+            parts = [*wrap_prose(describe_finding(facts)), threshold_table(facts, ROW_COUNT_MAX)]
+        elif self._runs_max == self._passes[0] and not self._is_quick:
+            parts = [*show_answer(facts)]  # one early table is enough for a long wait
+        else:
+            return
+        for part in (f"provisional, with {facts.provisional}:", *parts):
+            self._progress.tell(part)
 
     def _say(self, where: str, what: str) -> None:
         self._results += 1
-        every = -(-self._result_count // LINE_COUNT_MAX)
+        lines_max = LINE_COUNT_MAX if self._is_verbose else SHORT_LINE_COUNT_MAX
+        every = -(-self._result_count // lines_max)
         if self._results % every == 0:
             place = f"[{self._results}/{self._result_count}]"
             self._progress.tell(f"{place} {where}: {what}" if where else f"{place} {what}")

@@ -46,7 +46,7 @@ class StudyResults(Displayable):
         return parse_study_facts(self.summary, self.path / RESULTS_FILE)
 
     def parts(self) -> Iterator[Part]:
-        """Yield what ``tclearn study`` prints."""
+        """Yield what ``tclearn study --verbose`` prints."""
         return result_parts(self.facts, self.path)
 
     @property

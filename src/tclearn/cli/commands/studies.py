@@ -8,6 +8,7 @@ import typer
 
 from tclearn.config.seed_setting import with_seed
 from tclearn.formatting.parts import Output, Verbatim
+from tclearn.formatting.shell import command_line
 from tclearn.osutil.signals import stop_on_signal
 
 from ..bar import progress_bar
@@ -19,6 +20,7 @@ from ..options import (
     SchedulerOption,
     SeedOption,
     SetOption,
+    VerboseOption,
     complete_studies,
 )
 
@@ -67,10 +69,11 @@ def study(
         ),
     ] = None,
     quiet: QuietOption = False,
+    verbose: VerboseOption = False,
 ) -> Output:
     """Run a scenario over a parameter grid; report thresholds or estimates with intervals.
 
-    Thresholds are found in passes, each with a provisional table.
+    Thresholds are found in passes, so a provisional table comes early.
     Replications are saved as they finish, so --resume continues a stopped or killed study.
     The results do not depend on workers, engine or interruptions.
 
@@ -83,6 +86,7 @@ def study(
         return Output([Verbatim(text)], {"scenario": text})
     from tclearn.studies.definition.plan import plan
     from tclearn.studies.definition.source import load
+    from tclearn.studies.presentation.short_output import short_parts
     from tclearn.studies.running import StudyInterruptedError, run_study, study_command
 
     from ..study_progress import StudyProgress
@@ -109,7 +113,7 @@ def study(
                 engine=engine,
                 workers=workers,
                 scheduler=scheduler,
-                progress=StudyProgress(planned, bar, quick=quick),
+                progress=StudyProgress(planned, bar, quick=quick, verbose=verbose),
                 stopped=stop.asked,
                 repeat=repeat,
             )
@@ -117,7 +121,7 @@ def study(
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
     status = 1 if results.refuted else 0 if results.decided and results.as_expected else 3
     data = {**results.summary, "study_dir": str(results.path)}
-    parts = list(results.parts())
+    parts = list(results.parts() if verbose else short_parts(results.facts, results.path))
     if planned.study.appendix is not None and not quick:
         from tclearn.reports.console.appendix import appendix_output
         from tclearn.studies.papers.appendix import Measurements
@@ -125,8 +129,11 @@ def study(
         with progress_bar(hidden=quiet) as bar:
             saved = Measurements(results.path, bar.step)
             appendix = appendix_output(planned.study.appendix, planned, saved)
-        parts += appendix.parts
+        parts += appendix.parts if verbose else ["appendix    its tables are among the details"]
         data["appendix"] = appendix.data
+    if not verbose:
+        again = ["--out", str(results.path), *(["--quick"] if quick else []), "--resume"]
+        parts.append(f"details     {repeat} {command_line(again)} --verbose")
     return Output(() if quiet else parts, data, status)
 
 

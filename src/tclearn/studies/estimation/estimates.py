@@ -199,6 +199,8 @@ def cell_result(cell: Cell, family: Family, rows: Rows, others: Rows = ()) -> Ce
     )
     if rows and SAMPLING in rows[0]:
         result = result.model_copy(update={"sets": rows[0][SAMPLING]})
+        if cell.task.scenario.has_guide:
+            result = result.model_copy(update={"guided": True})
     if cell.question.kind == "mean" and rows and CURVE in rows[0]:
         details = {"metric": rows[0].get(METRIC), "curve": _estimate_curve(cell, rows)}
         result = result.model_copy(update=details)

@@ -23,6 +23,8 @@ from ..statistics import Interval
 
 SHOWN_MAX: Final = 3
 """The most cells that a sentence names."""
+PARTLY_CHECKED: Final = "; not checked"
+"""The words with which a met expectation goes on to name the cells that the study lacks."""
 
 
 _Where = Mapping[str, Label | tuple[Label, ...]]
@@ -54,7 +56,7 @@ def _judge_expectation(
         sentence, status, finding = _judge_theory({}, results)
     is_met = status == "met"
     if is_met and (absent := _find_absent(expected, results)):
-        finding += f"; not checked{_describe_where(absent)}"
+        finding += PARTLY_CHECKED + _describe_where(absent)
     result = ExpectationResult(expects=sentence, met=is_met, found=finding)
     return result.model_copy(update={status: True}) if status in _UNSETTLED else result
 
@@ -92,7 +94,11 @@ def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
     if not compared:
         return sentence, "not met", "theory predicts none of them"
     if apart and all(each.agrees is None for each in apart):
-        return sentence, "undecided", f"{len(apart)} of {len(compared)} undecided, none differs"
+        return (
+            sentence,
+            "undecided",
+            f"none differs so far, but {len(apart)} of {len(compared)} need more runs",
+        )
     if apart := [each for each in apart if each.agrees is False]:
         shown = [
             f"{_name_cell(each)}: {_format_bracket(each)}, "

@@ -1,15 +1,21 @@
 """Names a study's measures, statistics and cells in words that are understood alone."""
 
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Final, TypeAlias
 
 from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDED_BASELINE_NAMES
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
 from ..definition.axes import FAULTY_AXIS, format_label, shorten_axis
-from ..measures import Quantity, find_measure
+from ..measures import BESIDE, Quantity, find_measure
 from ..results_schema import Origin, QuestionAsked, StudyFacts
 
+Point: TypeAlias = Mapping[str, object]
+"""The values of some axes."""
+
+NAMED_MAX: Final = 4
+"""The most methods, or values of one axis, that a sentence names."""
 _COUNTED: Final = {FAULTY_AXIS: "faulty hospital", "hospitals": "hospital", "rounds": "round"}
 """What the values of some axes count."""
 _COVERED: Final[Mapping[Origin, str]] = {
@@ -28,10 +34,30 @@ def capitalise(words: str) -> str:
 def name_measure(results: StudyFacts, of: str | None) -> str:
     """The heading of a measure, with the study's metric in place of the word "score"."""
     measure = find_measure(of)
+    heading = rename_baselines(results, measure.heading)
     metrics = {cell.metric for cell in results.cells}
     if measure.measured_on == "T" and len(metrics) == 1 and (metric := metrics.pop()):
-        return measure.heading.replace("score", name_metric(metric), 1)
-    return measure.heading
+        return heading.replace("score", name_metric(metric), 1)
+    return heading
+
+
+def has_guide(results: StudyFacts) -> bool:
+    """Whether the baselines of any cell also train on a root set."""
+    return any(cell.guided for cell in results.cells)
+
+
+def rename_baselines(results: StudyFacts, text: str) -> str:
+    """Give the baselines in a text the names that they have in this study."""
+    if has_guide(results):
+        for key, name in BASELINE_NAMES.items():
+            text = text.replace(name, GUIDED_BASELINE_NAMES[key])
+    return text
+
+
+def name_baselines(results: StudyFacts) -> dict[str, str]:
+    """The names of the baselines that belong beside the question's measure, by their measures."""
+    beside = BESIDE.get(results.question.of or "", {})
+    return {of: rename_baselines(results, name) for of, name in beside.items()}
 
 
 def name_statistic(results: StudyFacts, of: str | None) -> str:
@@ -60,6 +86,36 @@ def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
 def name_point(point: Mapping[str, object]) -> str:
     """Name the values of some axes in a sentence: `attack 'within', 4 hospitals`."""
     return ", ".join(_name_value(axis, value) for axis, value in point.items())
+
+
+def name_ties(tied: Sequence[Point], points: Sequence[Point]) -> str:
+    """Name some of a grid's points by what sets them apart: `0 to 2 faulty hospitals`."""
+
+    def select(where: Mapping[str, Sequence[object]]) -> list[Point]:
+        return [each for each in points if all(each[axis] in where[axis] for axis in where)]
+
+    where = {axis: list(dict.fromkeys(each[axis] for each in tied)) for axis in tied[0]}
+    where = {
+        axis: values for axis, values in where.items() if len(select({axis: values})) < len(points)
+    }
+    names = [_name_values(axis, values) for axis, values in where.items()]
+    if len(tied) == 1 or (all(names) and len(select(where)) == len(tied)):
+        return ", ".join(names)
+    return f"{len(tied)} of the {len(points)} settings"
+
+
+def _name_values(axis: str, values: Sequence[object]) -> str:
+    """Name several values of one axis; empty if they are too many for a sentence."""
+    if len(values) == 1:
+        return _name_value(axis, values[0])
+    counts = sorted(each for each in values if isinstance(each, int))
+    is_counted = axis in _COUNTED and len(counts) == len(values)
+    if is_counted and counts[-1] - counts[0] == len(counts) - 1:
+        return f"{counts[0]} to {counts[-1]} {_COUNTED[axis]}s"
+    if len(values) > NAMED_MAX:
+        return ""
+    listed = _quote(tuple(values))
+    return f"{listed} {_COUNTED[axis]}s" if is_counted else f"{shorten_axis(axis)} {listed}"
 
 
 def _name_value(axis: str, value: object) -> str:

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from math import inf
-from typing import Final
 
 from tclearn.formatting.humanize import (
     abbreviate_names,
@@ -15,16 +14,16 @@ from ..estimation.ranking import Method, find_attack_axes, is_outranked, rank_me
 from ..measures import find_measure
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
-from .captions import capitalise, find_quantity, name_method, name_point, name_statistic
-
-NAMED_MAX: Final = 4
-"""The most methods that one sentence names."""
+from .captions import NAMED_MAX, capitalise, find_quantity, name_method, name_statistic, name_ties
 
 
-def describe_finding(results: StudyFacts) -> str:
-    """What a study found; empty if it has no result yet."""
+def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
+    """What a study found; empty if it has no result yet.
+
+    With `is_short`, the thresholds of several properties share one sentence.
+    """
     if results.thresholds:
-        return _describe_thresholds(results)
+        return _describe_thresholds(results, is_short=is_short)
     if methods := rank_methods(results):
         return f"{_name_best(results, methods)} {_describe_leaders(results, methods[:2])}"
     measures = dict.fromkeys(cell.estimate.of for cell in results.cells)
@@ -50,60 +49,105 @@ def _list_methods(methods: Sequence[Method]) -> str:
 
 
 def _describe_leaders(results: StudyFacts, leaders: Sequence[Method]) -> str:
-    attacks = find_attack_axes(results)
     scores = []
     for each in leaders:
-        attack = name_point({name: each.worst.axes[name] for name in attacks})
-        score = f"{_format_cell(results, each.worst)} for {name_method(each.axes)}"
+        worst = _find_ties(results, each.worst, each.cells)
+        attack = _name_cells(worst, each.cells)
+        if len(worst) == len(each.cells) > 1:
+            attack = "every attack"
+        score = f"{_format_ties(results, worst)} for {name_method(each.axes)}"
         scores.append(f"{score} with {attack}" if attack else score)
     return f"The {name_statistic(results, results.question.of)} is {', and '.join(scores)}."
 
 
-def _format_cell(results: StudyFacts, cell: CellResult) -> str:
-    return format_estimate(cell.estimate.numbers, find_quantity(results.question, cell.estimate.of))
+def _find_ties(
+    results: StudyFacts, cell: CellResult, cells: Sequence[CellResult]
+) -> list[CellResult]:
+    """The cells whose estimate is printed like that of `cell`."""
+    quantity = find_quantity(results.question, cell.estimate.of)
+    text = format_value(cell.estimate.value, quantity)
+    return [each for each in cells if format_value(each.estimate.value, quantity) == text]
 
 
-def _describe_thresholds(results: StudyFacts) -> str:
-    sentences = [
-        _describe_property([each for each in results.thresholds if each.of == of])
-        for of in dict.fromkeys(each.of for each in results.thresholds)
-    ]
-    finding = " ".join(sentences)
-    if any(each.provisional for each in results.thresholds):
-        finding += " More runs may still find a failure with fewer."
+def _format_ties(results: StudyFacts, tied: Sequence[CellResult]) -> str:
+    """The estimate of some equal cells, with its interval if they share that too."""
+    quantity = find_quantity(results.question, tied[0].estimate.of)
+    texts = {format_estimate(each.estimate.numbers, quantity) for each in tied}
+    return texts.pop() if len(texts) == 1 else format_value(tied[0].estimate.value, quantity)
+
+
+def _name_cells(tied: Sequence[CellResult], cells: Sequence[CellResult]) -> str:
+    return name_ties([each.axes for each in tied], [each.axes for each in cells])
+
+
+def _describe_thresholds(results: StudyFacts, *, is_short: bool) -> str:
+    by_property: dict[str, list[ThresholdResult]] = {}
+    for each in results.thresholds:
+        by_property.setdefault(find_measure(each.of).heading, []).append(each)
     compared = [each.agrees for each in results.thresholds if each.agrees is not None]
+    theory = f"theory agrees with {sum(compared)} of {plural(len(compared), 'threshold')}"
+    have_shares = all(_is_located(each) and each.hospitals for each in results.thresholds)
+    if is_short and len(by_property) > 1 and have_shares:
+        worst = _describe_worst_shares(by_property)
+        return f"{worst}; {theory}." if compared else f"{worst}."
+    sentences = [f"{name} {_describe_property(each)}" for name, each in by_property.items()]
+    if not is_short and any(each.provisional for each in results.thresholds):
+        sentences.append("more runs may still find a failure with fewer")
     if compared:
-        finding += f" Theory agrees with {sum(compared)} of {plural(len(compared), 'threshold')}."
-    return finding
+        sentences.append(theory)
+    return " ".join(f"{capitalise(each)}." for each in sentences)
+
+
+def _describe_worst_shares(by_property: Mapping[str, Sequence[ThresholdResult]]) -> str:
+    shares = {name: min(map(_breaking_share, each)) for name, each in by_property.items()}
+    broken = [f"{percent_of_one(s, 0)} for {name}" for name, s in shares.items() if s < inf]
+    if not broken:
+        return "No property broke with the numbers of faulty hospitals that were tried"
+    words = f"The smallest share of faulty hospitals that caused a failure is {join_names(broken)}"
+    unbroken = [name for name, share in shares.items() if share == inf]
+    return f"{words}; {join_names(unbroken)} did not break" if unbroken else words
+
+
+def _is_located(threshold: ThresholdResult) -> bool:
+    return threshold.decided and threshold.interval != [None, None]
 
 
 def _describe_property(thresholds: Sequence[ThresholdResult]) -> str:
     """The lowest and the highest threshold of one property, by their shares of the hospitals."""
+    located = list(filter(_is_located, thresholds))
+    cases = f", in all {len(thresholds)} cases" if len(thresholds) > 1 else ""
+    if not located:
+        return f"has an undecided threshold{cases}"
+    shares = sorted(set(map(_breaking_share, located)))
+    worst, best = ([e for e in located if _breaking_share(e) == shares[at]] for at in (0, -1))
+    if len(worst) == len(thresholds):
+        return _describe_equal_breaks(worst) + cases
+    words = _place_breaks(worst, thresholds)
+    if len(shares) > 1:
+        words = f"at worst {words}, and at best {_place_breaks(best, thresholds)}"
+    undecided = len(thresholds) - len(located)
+    return f"{words}; it is undecided in {plural(undecided, 'case')}" if undecided else words
 
-    def describe(one: ThresholdResult) -> str:
-        words = _describe_break(one)
-        tied = [each for each in thresholds if _describe_break(each) == words]
-        # An axis on which tied thresholds differ makes no difference, and the size is in the words.
-        shared = {
-            name: value
-            for name, value in one.axes.items()
-            if name != "hospitals" and all(each.axes[name] == value for each in tied)
-        }
-        place = _locate(shared, [each.axes for each in thresholds])
-        return f"{words} for {place}" if place else words
 
-    ordered = sorted(thresholds, key=_breaking_share)
-    subject = capitalise(find_measure(ordered[0].of).heading)
-    if len(set(map(_describe_break, ordered))) == 1:
-        cases = f", in all {len(ordered)} cases" if len(ordered) > 1 else ""
-        return f"{subject} {_describe_break(ordered[0])}{cases}."
-    return f"{subject} at worst {describe(ordered[0])}, and at best {describe(ordered[-1])}."
+def _place_breaks(tied: Sequence[ThresholdResult], thresholds: Sequence[ThresholdResult]) -> str:
+    """Describe some equal thresholds, and say where they are among all."""
+    if len(set(map(_describe_break, tied))) == 1:  # those words name the size already
+        thresholds = [each for each in thresholds if each.hospitals == tied[0].hospitals]
+    place = name_ties([each.axes for each in tied], [each.axes for each in thresholds])
+    words = _describe_equal_breaks(tied)
+    return f"{words} for {place}" if place else words
+
+
+def _describe_equal_breaks(tied: Sequence[ThresholdResult]) -> str:
+    if len(set(map(_describe_break, tied))) == 1:
+        return _describe_break(tied[0])
+    if tied[0].broken is None:
+        return "did not break with the numbers that were tried"
+    return f"breaks with {percent_of_one(_breaking_share(tied[0]), 0)} of the hospitals faulty"
 
 
 def _describe_break(threshold: ThresholdResult) -> str:
     size = f" of {threshold.hospitals}" if threshold.hospitals else ""
-    if not threshold.decided or threshold.held is threshold.broken is None:
-        return "has an undecided threshold"
     if threshold.broken is None:
         return f"did not break with up to {plural(threshold.held or 0, 'faulty hospital')}{size}"
     if threshold.hospitals:
@@ -126,18 +170,12 @@ def _describe_estimates(results: StudyFacts, of: str) -> str:
     subject = f"The {name_statistic(results, of)}"
     missing = len(asked) - len(cells)
     rest = f" There is no finite estimate in {plural(missing, 'cell')}." if missing else ""
-    low, high = (_format_cell(results, cell) for cell in (cells[0], cells[-1]))
-    if cells[0].estimate.value == cells[-1].estimate.value:
-        if low != high:  # the intervals differ
-            low = format_value(cells[0].estimate.value, find_quantity(results.question, of))
+    lowest, highest = (_find_ties(results, cell, asked) for cell in (cells[0], cells[-1]))
+    low, high = (_format_ties(results, tied) for tied in (lowest, highest))
+    if len(lowest) == len(cells):
         where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
         return f"{subject} is {low}{where}.{rest}"
-    points = [cell.axes for cell in asked]
-    lowest, highest = (_locate(cell.axes, points) for cell in (cells[0], cells[-1]))
-    return f"{subject} is lowest with {lowest}: {low}. It is highest with {highest}: {high}.{rest}"
-
-
-def _locate(point: Mapping[str, object], points: Sequence[Mapping[str, object]]) -> str:
-    """Name a point by the axes on which it differs from other points."""
-    varying = (name for name in point if any(each.get(name) != point[name] for each in points))
-    return name_point({name: point[name] for name in varying})
+    return (
+        f"{subject} is lowest with {_name_cells(lowest, asked)}: {low}. "
+        f"It is highest with {_name_cells(highest, asked)}: {high}.{rest}"
+    )

@@ -8,10 +8,19 @@ from tclearn.formatting.parts import Span, Table, Text, strip_styles
 
 from ..definition.axes import format_label, shorten_axis
 from ..estimation.ranking import find_attack_axes, is_poisoned, list_varying_axes
-from ..measures import BESIDE, Quantity, find_measure
+from ..measures import Quantity, find_measure
 from ..measures.notation import format_compactly
 from ..results_schema import CellResult, Estimate, StudyFacts
-from .captions import capitalise, describe_means, name_label, name_measure, name_point
+from .captions import (
+    capitalise,
+    describe_means,
+    has_guide,
+    name_baselines,
+    name_label,
+    name_measure,
+    name_point,
+    rename_baselines,
+)
 
 TERMINAL_WIDTH: Final = 80
 """The widest table, in characters, that is printed without splitting its columns into blocks."""
@@ -62,18 +71,20 @@ def lay_out(results: StudyFacts) -> Layout:
 
 def overview_tables(results: StudyFacts) -> Iterator[Table]:
     """Yield the table of the means, then those of paired differences and baselines, if any."""
+    yield mean_table(results, results.question.of or "")
+    yield from filter(None, (difference_table(results), _tabulate_baselines(results)))
+
+
+def difference_table(results: StudyFacts) -> Table | None:
+    """The table of the paired differences; None if the question names no reference."""
+    if not any(cell.difference for cell in results.cells):
+        return None
     of = results.question.of or ""
-    yield mean_table(results, of)
-    if any(cell.difference for cell in results.cells):
-        quantity = find_measure(of).quantity.difference
-        differences = _tabulate(results, quantity, lambda cell: cell.difference)
-        name = (
-            f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
-        )
-        about = f"The runs are paired by seed. {describe_means(results, of)}"
-        yield replace(differences, key="differences", title=_entitle(name, quantity), about=about)
-    if baselines := _tabulate_baselines(results):
-        yield baselines
+    quantity = find_measure(of).quantity.difference
+    differences = _tabulate(results, quantity, lambda cell: cell.difference)
+    name = f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
+    about = f"The runs are paired by seed. {describe_means(results, of)}"
+    return replace(differences, key="differences", title=_entitle(name, quantity), about=about)
 
 
 def mean_table(results: StudyFacts, of: str) -> Table:
@@ -82,7 +93,7 @@ def mean_table(results: StudyFacts, of: str) -> Table:
     table = _tabulate(results, measure.quantity, lambda cell: cell.read_mean(of))
     has_gaps = any(cell.read_mean(of)["value"] is None for cell in results.cells)
     sentences = (
-        measure.detail,
+        rename_baselines(results, measure.detail),
         f"{capitalise(measure.better)} is better." if measure.better else "",
         describe_means(results, of),
         "A dash means that no run had anything to measure." if has_gaps else "",
@@ -97,10 +108,19 @@ def _entitle(name: str, quantity: Quantity) -> str:
     return capitalise(f"{name}, in {quantity.shown_unit}" if has_unit else name)
 
 
+def fits_terminal(table: Table) -> bool:
+    """Whether all columns of a table fit side by side."""
+    return sum(width + _GAP for width in _measure_columns(table)) - _GAP <= TERMINAL_WIDTH
+
+
+def _measure_columns(table: Table) -> list[int]:
+    lines = [table.columns, *table.rows]
+    return [max(len(strip_styles(each)) for each in cells) for cells in zip(*lines, strict=True)]
+
+
 def split_columns(table: Table) -> Iterator[Table]:
     """Yield blocks of columns that fit a terminal; each repeats the labels of the rows."""
-    lines = [table.columns, *table.rows]
-    widths = [max(len(strip_styles(each)) for each in cells) for cells in zip(*lines, strict=True)]
+    widths = _measure_columns(table)
     labels = [at for at, cell in enumerate(table.rows[0]) if isinstance(cell, str)]
     blocks: list[list[int]] = []
     for index in range(len(labels), len(widths)):
@@ -134,7 +154,7 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
     quantity = find_measure(of).quantity
     headings = {
         name: heading
-        for name, heading in BESIDE.get(of, {}).items()
+        for name, heading in name_baselines(results).items()
         if any(cell.read_mean(name)["value"] is not None for cell in results.cells)
     }
     if not headings:
@@ -156,6 +176,8 @@ def _tabulate_baselines(results: StudyFacts) -> Table | None:
     columns = [*map(shorten_axis, axes), *headings.values()]
     title = _entitle("score of the baselines on the test set T", quantity)
     about = "The baselines train without a coalition. G is the shared validation set."
+    if has_guide(results):
+        about += " The public rows are G and, under a guide, the root set."
     return Table(columns, rows, key="baselines", title=title, about=about)
 
 

@@ -1,4 +1,4 @@
-"""The results of a study as tables and lines."""
+"""All results of a study as tables and lines, for ``--verbose`` and the page."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -22,11 +22,19 @@ from tclearn.formatting.shell import command_line, quote_word
 
 from ..definition.axes import format_label, shorten_axis
 from ..estimation.brackets import limit_words
-from ..measures import BESIDE, SAFETY, find_measure
+from ..measures import SAFETY, find_measure
 from ..measures.notation import format_estimate, format_value
-from ..results_schema import StudyFacts, ThresholdResult
+from ..results_schema import ExpectationResult, StudyFacts, ThresholdResult
 from ..storage.store import CSV_FILE, LATEX_FILE, MARKDOWN_FILE
-from .captions import capitalise, find_quantity, name_measure, name_point, name_statistic
+from .captions import (
+    capitalise,
+    find_quantity,
+    name_baselines,
+    name_measure,
+    name_point,
+    name_statistic,
+    rename_baselines,
+)
 from .headline import describe_finding
 from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
 
@@ -58,20 +66,17 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if leads_with_overview:
         yield from _show_overview(results)
     if worst := worst_table(results):
-        titled = *_show_caption(worst), "", worst
+        titled = *show_caption(worst), "", worst
         yield from ("", *titled) if leads_with_overview else (*titled, "")
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
         yield from map(dim, wrap_prose(THRESHOLD_LEGEND))
     elif not leads_with_overview:
         cells = cell_table(results, ROW_COUNT_MAX)
-        yield from (*_show_caption(cells), "", cells)
+        yield from (*show_caption(cells), "", cells)
     if (hidden := len(results.thresholds or results.cells) - ROW_COUNT_MAX) > 0:
         yield dim(f"and {hidden} more in the results")
-    if results.provisional:
-        yield unsure("?"), f": provisional, with {results.provisional}; --resume goes on"
-    elif provisional := [each for each in results.thresholds if each.provisional]:
-        yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
+    yield from show_provisional(results)
     bounds = [_describe_limit(each) for each in results.thresholds if not each.provisional]
     if any(each.startswith("at most") for each in bounds):
         confidence = percent_of_one(results.question.confidence, 0)
@@ -89,8 +94,10 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     if not results.provisional:
         yield from (*_tabulate_attacks(results), *_advise_on_search(results, directory))
     yield from ("", *_list_violations(results, directory))
-    yield from ((unsure("note   "), f"  {each}") for each in results.notes)
-    yield from _list_expectations(results)
+    yield from show_notes(results)
+    yield from map(show_expectation, results.expectations)
+    if results.expectations:
+        yield state_verdict(results)
     replications = sum(cell.replications for cell in results.cells)
     cell_count = plural(len(results.cells), "cell")
     yield f"computed    {plural(replications, 'replication')} in {cell_count}"
@@ -100,30 +107,49 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
-def _list_expectations(results: StudyFacts) -> Iterator[Text]:
-    for outcome in results.expectations:
-        if outcome.skipped:
-            mark = dim("skipped")
-        elif outcome.undecided:
-            mark = unsure("open   ")
-        else:
-            mark = good("met    ") if outcome.met else bad("not met")
-        yield mark, f"  {outcome.expects}: {outcome.found}"
-    if results.checked_expectations:
-        is_open = not (results.as_expected or results.refuted)
-        yield unsure("undecided") if is_open else expectation(results.as_expected)
+def show_provisional(results: StudyFacts) -> Iterator[Text]:
+    """Yield the reason why thresholds are provisional, if any are."""
+    if results.provisional:
+        yield unsure("?"), f": provisional, with {results.provisional}; --resume goes on"
+    elif provisional := [each for each in results.thresholds if each.provisional]:
+        yield unsure("?"), f": no run failed, but termination is {provisional[0].provisional}"
+
+
+def show_notes(results: StudyFacts) -> Iterator[Text]:
+    """Yield a line for each remark that refutes nothing."""
+    return ((unsure("note   "), f"  {each}") for each in results.notes)
+
+
+def show_expectation(outcome: ExpectationResult) -> Text:
+    """The line with an expectation's status, its claim, and what was found."""
+    if outcome.skipped:
+        mark = dim("skipped")
+    elif outcome.undecided:
+        mark = unsure("open   ")
+    else:
+        mark = good("met    ") if outcome.met else bad("not met")
+    return mark, f"  {outcome.expects}: {outcome.found}"
+
+
+def state_verdict(results: StudyFacts) -> Span:
+    """Say what a study's expectations amount to."""
+    if not results.checked_expectations:
+        return unsure("nothing was checked")
+    is_open = not (results.as_expected or results.refuted)
+    return unsure("undecided") if is_open else expectation(results.as_expected)
 
 
 def _show_overview(results: StudyFacts) -> Iterator[Part]:
     for number, table in enumerate(overview_tables(results)):
         if number:
             yield ""
-        yield from _show_caption(table)
+        yield from show_caption(table)
         for block in split_columns(table):
             yield from ("", block)
 
 
-def _show_caption(table: Table) -> Iterator[Text]:
+def show_caption(table: Table) -> Iterator[Text]:
+    """Yield the title of a table, and what it is about."""
     yield from map(bold, wrap_prose(table.title))
     yield from map(dim, wrap_prose(table.about))
 
@@ -299,7 +325,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
     is_paired = any(cell.difference for cell in cells)
     baselines = {
         of: heading
-        for of, heading in BESIDE.get(question.of or "", {}).items()
+        for of, heading in name_baselines(results).items()
         if all("mean" in cell.measures.get(of, {}) for cell in cells)  # old results lack some
         and any(cell.measures[of]["mean"] is not None for cell in cells)
     }
@@ -314,7 +340,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         measure = find_measure(estimate.of)
         quantity = find_quantity(question, estimate.of)
         labels = [format_label(cell.axes[name]) for name in names]
-        labels += [] if question.of else [measure.heading]
+        labels += [] if question.of else [rename_baselines(results, measure.heading)]
         numbers = [format_estimate(estimate.numbers, quantity)]
         if is_paired:
             gap = cell.difference
@@ -327,4 +353,5 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         numbers.append(str(cell.replications))
         rows.append([*labels, *(Span(each, number=True) for each in numbers)])
     title = capitalise(name_statistic(results, question.of))
-    return Table(columns, rows, title=title, about=find_measure(question.of).detail)
+    about = rename_baselines(results, find_measure(question.of).detail)
+    return Table(columns, rows, title=title, about=about)

@@ -1,0 +1,124 @@
+"""A study on one screen: its finding, one table, what went wrong, and what was not checked."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from tclearn.formatting.humanize import plural
+from tclearn.formatting.parts import Part, Text, bad, dim, unsure
+from tclearn.formatting.shell import command_line
+
+from ..estimation.findings import PARTLY_CHECKED
+from ..measures import SAFETY, SCORE
+from ..measures.notation import format_interval, format_value
+from ..results_schema import StudyFacts
+from .captions import name_baselines, name_point
+from .headline import describe_finding
+from .overview import difference_table, fits_terminal, has_overview
+from .pivot import ROWS_MAX
+from .short_table import choose_table
+from .tables import (
+    show_caption,
+    show_expectation,
+    show_notes,
+    show_provisional,
+    state_verdict,
+    wrap_prose,
+)
+
+DOUBTS_MAX: Final = 3
+"""The most thresholds whose trouble is explained; the table marks the others."""
+
+
+def short_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
+    """Yield what ``tclearn study`` prints without ``--verbose``."""
+    yield from show_answer(results)
+    yield from _show_baselines(results)
+    yield ""
+    if results.provisional:
+        yield unsure("provisional"), f", with {results.provisional}; --resume goes on"
+    else:
+        yield from show_provisional(results)
+    yield from _list_doubts(results)
+    yield from _list_violations(results, directory)
+    yield from show_notes(results)
+    yield from _state_limits(results)
+    yield from _show_expectations(results)
+    yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
+
+
+def show_answer(results: StudyFacts) -> Iterator[Part]:
+    """Yield the finding and its table, and the paired differences if there is room."""
+    if finding := describe_finding(results, is_short=True):
+        yield from (*wrap_prose(finding), "")
+    if results.thresholds or results.cells:
+        table = choose_table(results)
+        yield from (*show_caption(table), table)
+        gaps = difference_table(results) if has_overview(results) else None
+        if gaps and len(gaps.rows) <= ROWS_MAX // 3 and fits_terminal(gaps):
+            yield from ("", *show_caption(replace(gaps, about="")), gaps)
+
+
+def _show_baselines(results: StudyFacts) -> Iterator[Text]:
+    """Yield the mean of each baseline, as a range if it differs between cells."""
+    scores = []
+    for of, name in name_baselines(results).items():
+        means = [m for cell in results.cells if (m := cell.read_mean(of)["value"]) is not None]
+        texts = {format_value(mean, SCORE) for mean in means}
+        if len(texts) == 1:
+            scores.append(f"{name} {texts.pop()}")
+        elif texts:
+            scores.append(f"{name} {format_interval(min(means), max(means), SCORE)}")
+    if scores:
+        yield from wrap_prose(f"Baselines: {', '.join(scores)}.")
+
+
+def _list_doubts(results: StudyFacts) -> Iterator[Text]:
+    """Say why thresholds differ from theory, or are undecided after the last pass."""
+    doubts = [(bad("differs"), each) for each in results.thresholds if each.agrees is False]
+    if not results.provisional:
+        doubts += [(unsure("open   "), each) for each in results.thresholds if not each.decided]
+    for mark, each in doubts[:DOUBTS_MAX]:
+        yield mark, f"  {name_point(each.axes) or each.of}: {each.note or 'see --verbose'}"
+    if rest := doubts[DOUBTS_MAX:]:
+        yield dim(f"and {plural(len(rest), 'more threshold')}")
+
+
+def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
+    """Yield a line for each violated safety property, with the command that shows its first run."""
+    for of in sorted(SAFETY):
+        cells = [e for e in results.cells if of in e.violations and e.violations[of]["first"]]
+        if not cells:
+            continue
+        runs = plural(sum(each.violations[of]["count"] for each in cells), "run")
+        replication = cells[0].violations[of]["first"][0]
+        words = ["tclearn", "study", str(directory), "--show", cells[0].id, str(replication)]
+        where = " of the search" if results.thresholds else ""
+        yield bad(of), f" violated in {runs}{where}: {command_line(words)}"
+
+
+def _state_limits(results: StudyFacts) -> Iterator[Text]:
+    properties = {each.of for each in results.thresholds}
+    if properties:
+        timing = ", such as timed messages" if "termination" in properties else ""
+        yield unsure("not checked"), f": attacks other than this study's{timing}"
+
+
+def _show_expectations(results: StudyFacts) -> Iterator[Text]:
+    """Yield each expectation that was checked and not met, and then the verdict with counts."""
+    checked = results.checked_expectations
+    for each in checked:
+        # After an early pass, the line on provisional results gives the reason once.
+        if not each.met and not (each.undecided and results.provisional):
+            yield show_expectation(each)
+    counts = []
+    if checked:
+        met_count = sum(each.met for each in checked)
+        counts.append(f"{met_count} of {plural(len(checked), 'expectation')} met")
+    if partly := sum(each.met and PARTLY_CHECKED in each.found for each in checked):
+        counts.append(f"{partly} of them checked only in part")
+    if skipped := len(results.expectations) - len(checked):
+        counts.append(f"{plural(skipped, 'expectation')} skipped for lack of cells")
+    if counts:
+        yield state_verdict(results), f": {', '.join(counts)}"

@@ -1,0 +1,108 @@
+"""Chooses the one table that answers a study's question within a screen."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from math import inf
+from typing import Final
+
+from tclearn.formatting.humanize import percent_of_one
+from tclearn.formatting.parts import Table
+
+from ..estimation.ranking import find_attack_axes, list_varying_axes, rank_methods
+from ..measures.notation import format_estimate, format_value
+from ..results_schema import StudyFacts, ThresholdResult
+from .captions import capitalise, find_quantity, name_measure, name_statistic
+from .overview import fits_terminal, has_overview, mean_table
+from .pivot import ROWS_MAX, Entry, pivot
+from .tables import cell_table, worst_table
+
+_MARKS: Final = {">": "it did not break with that many", "!": "theory differs"}
+
+
+def choose_table(results: StudyFacts) -> Table:
+    """The most detailed table that has at most `ROWS_MAX` rows."""
+    if results.thresholds:
+        return _thin(_fold_thresholds(results))
+    for table in _offer_tables(results):
+        if len(table.rows) <= ROWS_MAX and fits_terminal(table):
+            return table
+    return _thin(_fold_estimates(results, list_varying_axes(results)))
+
+
+def _offer_tables(results: StudyFacts) -> Iterator[Table]:
+    """Yield tables of the estimates, the most detailed first."""
+    if has_overview(results):
+        yield mean_table(results, results.question.of or "")
+    elif len(results.cells) <= ROWS_MAX:
+        yield cell_table(results, ROWS_MAX)
+    if worst := worst_table(results):
+        yield worst
+    yield _fold_estimates(results, (), has_intervals=True)
+    yield _fold_estimates(results, find_attack_axes(results) if rank_methods(results) else ())
+
+
+def _thin(table: Table) -> Table:
+    """Keep evenly spaced rows of a long axis, because its first values alone would mislead."""
+    count = len(table.rows)
+    if count <= ROWS_MAX:
+        return table
+    rows = [table.rows[step * (count - 1) // (ROWS_MAX - 1)] for step in range(ROWS_MAX)]
+    return _remark(replace(table, rows=rows), f"These are {ROWS_MAX} of {count} rows.")
+
+
+def _remark(table: Table, sentence: str) -> Table:
+    return replace(table, about=f"{table.about} {sentence}".lstrip())
+
+
+def _fold_estimates(
+    results: StudyFacts, mergeable: Sequence[str], *, has_intervals: bool = False
+) -> Table:
+    names = {of: name_measure(results, of) for of in {cell.estimate.of for cell in results.cells}}
+    entries = []
+    for cell in results.cells:
+        estimate = cell.estimate
+        quantity = find_quantity(results.question, estimate.of)
+        text = format_value(estimate.value, quantity)
+        if has_intervals:
+            text = format_estimate(estimate.numbers, quantity)
+        point = {**cell.axes, "question.measure": names[estimate.of]}
+        entries.append(Entry(point, text, inf if estimate.value is None else estimate.value))
+    title = capitalise(name_statistic(results, results.question.of))
+    table = replace(pivot(entries, "estimate", mergeable), title=title)
+    if not has_intervals:
+        return _remark(table, "--verbose has the intervals.")
+    confidence = percent_of_one(results.question.confidence, 0)
+    return _remark(table, f"Brackets hold {confidence} intervals.")
+
+
+def _fold_thresholds(results: StudyFacts) -> Table:
+    entries = []
+    for each in results.thresholds:
+        text = _write_threshold(each)
+        if each.provisional and not results.provisional:
+            text += "?"
+        if each.agrees is False:
+            text += "!"
+        # Dotted names keep these two apart from the axes that a user has named.
+        point: dict[str, object] = {**each.axes, "question.property": each.of}
+        if "hospitals" not in each.axes:
+            point["scenario.hospitals"] = each.hospitals
+        entries.append(Entry(point, text, -1 if each.held is None else each.held))
+    # A number of faulty hospitals says nothing without the size of the coalition.
+    mergeable = [name for name in list_varying_axes(results) if name != "hospitals"]
+    table = pivot(entries, "breaks at", mergeable)
+    for mark, meaning in _MARKS.items():
+        if any(mark in each.text for each in entries):
+            table = _remark(table, f"'{mark}' means that {meaning}.")
+    return replace(table, title="Fewest faulty hospitals that break a property")
+
+
+def _write_threshold(threshold: ThresholdResult) -> str:
+    held, broken = threshold.interval
+    if not threshold.decided or held is broken is None:
+        return "undecided"
+    if broken is None:
+        return f">{held}"
+    # The study may have skipped numbers below the first that failed.
+    least = 0 if held is None else held + 1
+    return str(broken) if least == broken else f"{least}-{broken}"

@@ -1,0 +1,137 @@
+"""A study fits one screen, and what it leaves out cannot flatter."""
+
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+from docs.generators.results import KEPT
+from tclearn.formatting.terminal import plain
+from tclearn.studies.estimation.summary import summarise_rows
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.pivot import Entry, pivot
+from tclearn.studies.presentation.short_output import short_parts
+from tclearn.studies.presentation.tables import result_parts
+from tclearn.studies.results_schema import parse_study_facts
+from tests.support.program import tclearn
+from tests.support.studies import SMALL, Here, planned, run
+
+SILENT = """
+study: share
+scenario: {hospitals: 7, rounds: 1, time_limit: 10 s, protocol: majority}
+faulty: {count: all, fault: {kind: silence}}
+question: {kind: rate, of: termination}
+replications: 2
+"""
+SCORES = """
+study: scores
+fidelity: learning
+scenario: {hospitals: 4, training: {scheme: fedavg}}
+question: {kind: mean, of: test_score}
+"""
+
+
+def kept(name):
+    results = json.loads((KEPT / f"{name}.json").read_bytes())
+    results["cells"] = [{"id": str(at), **cell} for at, cell in enumerate(results["cells"])]
+    return parse_study_facts(results, name)
+
+
+def words(results, parts=short_parts):
+    return " ".join(plain(parts(results, Path("out"))).split())
+
+
+def summarise_scores(*overrides):
+    """A study of scores in which each round adds a point."""
+    sampling = {"T": {"origin": "generated", "patients": 100, "other_patients": 400}}
+
+    def read_rows(cell):
+        score = 10_000 * cell.task.scenario.rounds
+        return [{"test_score": score, "test_global": 500_000, "sampling": sampling}]
+
+    return summarise_rows(planned(SCORES, *overrides), read_rows)
+
+
+def change_first_threshold(**changes):
+    results = kept("two-thirds")
+    first, *others = results.thresholds
+    return results.model_copy(update={"thresholds": [first.model_copy(update=changes), *others]})
+
+
+@pytest.mark.parametrize("name", sorted(path.stem for path in KEPT.glob("*.json")))
+def test_a_study_of_the_library_fits_a_screen(name):
+    assert len(plain(short_parts(kept(name), Path("out"))).splitlines()) <= 28
+
+
+def test_protocols_with_equal_thresholds_share_their_rows():
+    assert words(kept("two-thirds")).count("agreement 2 3 4 3 4 5 4 5 6 5 6 11 22") == 1
+
+
+def test_one_threshold_that_differs_from_theory_is_marked_and_named():
+    text = words(change_first_threshold(interval=[0, 1], agrees=False))
+    assert "1!" in text
+    assert "differs protocol 'majority', 4 hospitals" in text
+    assert "All values of" not in text
+
+
+def test_an_axis_whose_values_were_never_compared_is_kept():
+    table = pivot([Entry({"a": 1, "b": 1}, "5", 5), Entry({"a": 2, "b": 2}, "5", 5)], "result")
+    assert table.columns == ["a", "b", "result"]
+
+
+def test_the_table_of_a_large_grid_keeps_its_worst_cell():
+    assert "1.0 % to" in words(kept("network-loss"))
+
+
+def test_a_long_axis_is_shown_to_its_end():
+    text = words(summarise_scores(f"sweep.rounds={list(range(1, 21))}"))
+    assert "12 of 20 rows" in text
+    assert "20 20.0 %" in text
+
+
+def test_a_finding_names_all_equal_cells(tmp_path):
+    finding = describe_finding(parse_study_facts(run(planned(SILENT), Here(), tmp_path), ""))
+    assert "lowest with 3 to 6 faulty hospitals" in finding
+    assert "highest with 0 to 2 faulty hospitals" in finding
+
+
+def test_scattered_ties_are_counted():
+    assert "highest with 112 of the 120 settings" in describe_finding(kept("network-loss"))
+
+
+def test_equal_shares_of_different_coalitions_are_not_ranked():
+    results = kept("two-thirds")
+    thirds = [e for e in results.thresholds if e.of == "judgement" and e.hospitals in (6, 9)]
+    finding = describe_finding(results.model_copy(update={"thresholds": thirds}))
+    assert finding.startswith("Judgement breaks with 33 % of the hospitals faulty, in all 6 cases.")
+
+
+def test_an_undecided_threshold_is_not_the_best():
+    finding = describe_finding(change_first_threshold(interval=[0, None], decided=False))
+    assert "at best breaks with 4 faulty hospitals of 6 (67 %); it is undecided in 1" in finding
+
+
+@pytest.mark.parametrize("parts", [short_parts, result_parts])
+def test_a_study_that_skips_all_expectations_says_that_nothing_was_checked(parts):
+    results = summarise_scores("sweep.rounds=[1]", "expect=[{where: {rounds: 2}, at_least: 1 %}]")
+    assert "nothing was checked" in words(results, parts)
+
+
+@pytest.mark.parametrize("parts", [short_parts, result_parts])
+def test_a_guide_renames_the_baselines(parts):
+    assert "G alone" in words(summarise_scores(), parts)
+    guided = words(summarise_scores("scenario.proof.guide=root"), parts)
+    assert "public rows alone" in guided
+    assert "G alone" not in guided
+
+
+@pytest.mark.slow
+def test_the_last_line_is_a_command_that_prints_the_details(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("small.yaml").write_text(SMALL, "utf-8")
+    short = tclearn("study", "small.yaml", "--quick", "--workers", "1").stdout
+    assert "agreement violated in" in short
+    _, _, *again = shlex.split(short.splitlines()[-1])
+    assert "search unfinished" not in short
+    assert "search unfinished" in tclearn(*again).stdout
