@@ -83,9 +83,11 @@ def test_a_study_says_who_reads_what(tmp_path) -> None:
 def test_the_study_of_zkfl_pq_prints_the_paper_next_to_our_runs(tmp_path) -> None:
     appendix = "appendix={kind: zkfl-pq, hidden: [4], rounds: 2, norm_bounds: [5], attackers: [1]}"
     small = settings(appendix, "sweep={}", "rounds=1", "replications=2", "expect=[]")
-    done = tclearn("study", "zkfl-pq", *small, "--workers", "1", cwd=tmp_path)
+    done = tclearn("study", "zkfl-pq", *small, "--workers", "1", "--verbose", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     assert done.stdout.count("1 of 1, convicted") == 2
     assert "3/3, 0/22" in done.stdout
-    again = tclearn("study", "zkfl-pq", *small, "--workers", "1", "--resume", cwd=tmp_path)
+    again = tclearn(
+        "study", "zkfl-pq", *small, "--workers=1", "--verbose", "--resume", cwd=tmp_path
+    )
     assert again.stdout == done.stdout

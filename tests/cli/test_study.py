@@ -57,7 +57,7 @@ def test_an_undecided_threshold_hides_no_failed_expectation(tmp_path, least, sta
     words = ("--set", "sweep.hospitals=[4]", "--set", expect)
     done = tclearn("study", "x.yaml", *words, "--workers", "1", cwd=tmp_path)
     assert done.returncode == status, done.stderr
-    assert verdict in done.stdout.splitlines()
+    assert f"\n{verdict}: " in done.stdout
 
 
 def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
@@ -65,7 +65,7 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", "--workers=1", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     printed = " ".join(done.stdout.split())
-    assert "silent termination 1? 2" in printed
+    assert "silent termination 2?" in printed
     assert "not shown to hold with 1 faulty: a rate of 99 % takes 299 distinct runs" in printed
     assert tclearn("report", "studies/small", "--out", "x.html", cwd=tmp_path).returncode == 0
     assert "More runs may still find a failure" in (tmp_path / "x.html").read_text("utf-8")
@@ -73,7 +73,7 @@ def test_the_table_does_not_say_that_termination_holds_after_few_runs(tmp_path):
 
 def test_a_study_prints_its_thresholds_and_keeps_them(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text(SMALL)
-    done = tclearn("study", "x.yaml", "--workers", "1", cwd=tmp_path)
+    done = tclearn("study", "x.yaml", "--workers", "1", "--verbose", cwd=tmp_path)
     assert done.returncode == 0, done.stderr
     table = [line.split() for line in done.stdout.splitlines()]
     row = "4 two-faced agreement 1 2 1 | 2 agrees; 1 distinct run"
@@ -320,7 +320,7 @@ def test_what_does_not_come_out_as_expected_is_status_1(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text(SMALL + "  - thresholds: {located: 3}\n")
     done = tclearn("study", "x.yaml", "--set", "sweep.hospitals=[4]", cwd=tmp_path)
     assert done.returncode == 1
-    assert "not as expected" in done.stdout.splitlines()
+    assert "not as expected: 1 of 2 expectations met" in done.stdout.splitlines()
     assert "fails in 2 of 2: 4 hospitals, adversary 'two-faced': holds with 1, broken with 2" in (
         done.stdout
     )

@@ -247,7 +247,7 @@ def test_a_study_whose_expectations_were_all_removed_claims_nothing(tmp_path: Pa
         "expect: [{where: {hospitals: 6}, at_most: 1 ms}]\n",
         "utf-8",
     )
-    words = "--set", "sweep.hospitals=[4, 5]", "--workers", "1", "--out", "s"
+    words = "--set", "sweep.hospitals=[4, 5]", "--workers", "1", "--out", "s", "--verbose"
     done = tclearn("study", "s.yaml", *words, cwd=tmp_path)
     assert done.returncode == 0
     assert "skipped  mean latency with 6 hospitals is at most 1 ms" in done.stdout
