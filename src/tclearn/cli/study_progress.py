@@ -36,7 +36,7 @@ class StudyProgress(Progress):
     def __init__(
         self, plan: StudyPlan, progress: Bar, *, quick: bool = False, verbose: bool = False
     ) -> None:
-        self._is_quick = quick
+        self._owes_table = not quick
         self._is_verbose = verbose
         self._plan = plan
         self._progress = progress
@@ -102,8 +102,9 @@ class StudyProgress(Progress):
         parts: list[Part]
         if self._is_verbose:
             parts = [*wrap_prose(describe_finding(facts)), threshold_table(facts, ROW_COUNT_MAX)]
-        elif self._runs_max == self._passes[0] and not self._is_quick:
+        elif self._owes_table:
             parts = [*show_answer(facts)]  # one early table is enough for a long wait
+            self._owes_table = False
         else:
             return
         for part in (f"provisional, with {facts.provisional}:", *parts):

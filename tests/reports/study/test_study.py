@@ -44,9 +44,8 @@ def test_a_study_leads_with_its_finding_and_its_figure(tmp_path: Path) -> None:
     assert page.picture == one(threshold_parts(threshold_results()))
     assert collect_charts(page).count(page.picture) == 1
     assert describe_finding(typed(quantile_results())) == (
-        "The median latency is lowest with 4 hospitals, protocol 'majority', loss 0: 400 ms (360 "
-        "to 440). It is highest with 10 hospitals, protocol 'scp', loss 0.1: 1,000 ms (900 to "
-        "1,100)."
+        "The median latency is lowest with 4 hospitals: 400 ms (360 to 440). "
+        "It is highest with 10 hospitals: 1,000 ms (900 to 1,100)."
     )
 
 
