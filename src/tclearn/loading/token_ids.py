@@ -56,6 +56,8 @@ def _list_names(source: bytes) -> Iterator[str]:
                 yield name
             case ast.alias(name=name) | ast.ImportFrom(module=str(name)):
                 yield from name.split(".")
+            case _:
+                pass
 
 
 def _holds_ids(scenario: Scenario) -> bool:

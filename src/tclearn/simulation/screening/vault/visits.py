@@ -45,8 +45,8 @@ def read_visits(
         table.check(name, "column")
     trained = {each.name: each for each in model}
     own_categories, columns = categories, {}
-    categories = {each.name: each.categories for each in model if each.is_categorical}
-    categories.update(own_categories)
+    of_model = {each.name: each.categories for each in model if each.is_categorical}
+    categories = {**of_model, **own_categories}
     for name in table.names:
         if name in (*ignore, *table.index):
             continue
