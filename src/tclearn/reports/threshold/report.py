@@ -159,7 +159,7 @@ def _show_fork(facts: ToleranceFacts, folder: Path) -> Iterator[PageSection]:
         return
     section = replace(section, parts=(replace(diagrams, left_out=()),))
     yield section
-    yield ledger_section(run, link_slots(tree, section))
+    yield replace(ledger_section(run, link_slots(tree, section)), is_folded=True)
 
 
 def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:

@@ -70,7 +70,7 @@ def learning_row(scenario: Scenario) -> Row:
 
     coalition = found_coalition(scenario)
     setting = (
-        "faults" if unsupported_reason(scenario) else find_untimely_setting(scenario, coalition)
+        "crash" if unsupported_reason(scenario) else find_untimely_setting(scenario, coalition)
     )
     if setting is None:
         return measure_run(scenario, learn(scenario, coalition), coalition, "learning")
