@@ -17,7 +17,7 @@ class Effort:
     elite_seeds: int
     """The seeds on which the best plans of each generation run."""
     final_seeds: int
-    """The seeds of the final."""
+    """The further seeds of the final."""
     kept: int
     """The best plans of a generation that go on, for each goal."""
     finalists: int
@@ -39,7 +39,7 @@ class Effort:
 _WIDE: Final = Effort(
     list_seeds=2,
     elite_seeds=4,
-    final_seeds=10,
+    final_seeds=6,
     kept=4,
     finalists=3,
     retried=2,
@@ -52,7 +52,7 @@ _WIDE: Final = Effort(
 _BRIEF: Final = Effort(
     list_seeds=1,
     elite_seeds=2,
-    final_seeds=3,
+    final_seeds=2,
     kept=2,
     finalists=2,
     retried=1,
@@ -62,7 +62,7 @@ _BRIEF: Final = Effort(
     broods=1,
     cost=300,
 )
-_IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=6, kept=3, singles_max=10, cost=400)
+_IN_TURN: Final = replace(_BRIEF, elite_seeds=3, final_seeds=3, kept=2, singles_max=10, cost=400)
 """If hospitals train in turn, no two roles meet in a round."""
 
 
@@ -76,7 +76,9 @@ def choose_effort(task: Task, count: int) -> Effort:
         has_ledger_failed = count > max(1, count_tolerated(len(scenario.hospitals)))
         effort = _BRIEF if has_ledger_failed else _IN_TURN
     if task.fidelity == "full":
-        return replace(effort, list_seeds=1, finalists=2, singles_max=_BRIEF.singles_max)
+        return replace(
+            effort, list_seeds=1, final_seeds=3, finalists=2, singles_max=_BRIEF.singles_max
+        )
     return effort
 
 

@@ -84,14 +84,20 @@ class WorstAttackSearch:
         effort = choose_effort(self._task, count)
         population = self._make_population(self._scorer, effort)
         is_complete = True
+        early_winners = []
         for _ in self._evolve(population, self._make_space(count), effort):
+            early_winners += population.list_best(low_score)[:1]
             if count not in self._best and population.exceeds_margin(COLLAPSE):
                 is_complete = False
                 break
         self._scorer.meter.working(f"the worst plans of {count} malicious")
-        seeds = self._seeds(effort.final_seeds if is_complete else effort.elite_seeds)
         harmful = population.list_best(low_score)
-        attack = rank(self._scorer, harmful[: effort.finalists], seeds, low_score)[0]
+        # Later plans were bred on the elite's seeds and may fit only those, so the final has
+        # further seeds, and the winners of the first generations too.
+        finalists = dict.fromkeys((*harmful[: effort.finalists], *early_winners))
+        seeds = self._seeds(effort.elite_seeds)
+        seeds = search_seeds(len(seeds) + min(effort.final_seeds, self._seeds_max))
+        attack = rank(self._scorer, finalists, seeds, low_score)[0]
         framers = population.list_best(quarantine)[: effort.kept]
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
         self._best[count] = [attack, *harmful]
