@@ -244,6 +244,22 @@ def test_no_number_is_tolerated_before_every_attack_has_been_tried():
     assert (model.tolerance.breaks, model.tolerance.attack) == (1, "label-flip")
 
 
+class ErraticFirstAttack(GivenDrops):
+    """The first attack is the worst on average, but harmless on the first seed of the search."""
+
+    def attacked(self, attacks, seeds):
+        def points(plan, seed):
+            by_name = {"sign-flip x20": 0 if seed == SEEDS_MAX else 30, "label-flip": 20}
+            return by_name.get(plan.name, 0) if plan.roles else 0
+
+        return [[row_losing(points(each, seed)) for seed in seeds] for each in attacks]
+
+
+def test_an_open_final_gets_more_seeds():
+    search = WorstAttackSearch(given(ErraticFirstAttack, "hospitals=2"), 1)
+    assert search.choose(1).attack.name == "sign-flip x20"
+
+
 def test_an_undecided_row_casts_doubt_on_the_weakest_point():
     thresholds = {
         "model": Tolerance(tolerated=None, breaks=None, decided=False, provisional=True),

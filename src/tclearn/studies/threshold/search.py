@@ -14,7 +14,9 @@ them; `drops` measures it on others. Every draw depends on the scenario's seed a
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from math import sqrt
 from random import Random
+from statistics import fmean, stdev
 from typing import Final
 
 from tclearn.config.faults import Fault
@@ -38,10 +40,12 @@ from .designs import design_stand_in, plan_control
 from .effort import Effort, choose_effort
 from .plan_space import PlanSpace
 from .population import Population, blame, low_score, quarantine, rank
-from .scoring import COLLAPSE, Scorer, search_seeds
+from .scoring import COLLAPSE, Scorer, list_drops, search_seeds
 
 _OBVIOUS: Final = 0.05
-"""Once a plan exceeds the margin by this in every seed, not every hospital tries every attack."""
+"""A difference of scores that is worth more runs, or that makes them needless."""
+_FINAL_TIMES: Final = (1, 2, 4)
+"""The multiples of its first seeds to which an open final grows."""
 _PAIR_LEVELS: Final = 4
 """The strengths of each attack in one screen of pairs."""
 _BROOD_COST: Final = 6
@@ -95,14 +99,31 @@ class WorstAttackSearch:
         # Later plans were bred on the elite's seeds and may fit only those, so the final has
         # further seeds, and the winners of the first generations too.
         finalists = dict.fromkeys((*harmful[: effort.finalists], *early_winners))
-        seeds = self._seeds(effort.elite_seeds)
-        seeds = search_seeds(len(seeds) + min(effort.final_seeds, self._seeds_max))
-        attack = rank(self._scorer, finalists, seeds, low_score)[0]
+        seed_count = sum(min(e, self._seeds_max) for e in (effort.elite_seeds, effort.final_seeds))
+        seeds = search_seeds(seed_count)
+        attack = self._run_final(list(finalists), seed_count)
         framers = population.list_best(quarantine)[: effort.kept]
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
         self._best[count] = [attack, *harmful]
         self.tried |= population.tried
         return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
+
+    def _run_final(self, finalists: Sequence[Attack], seed_count: int) -> Attack:
+        """The most harmful plan; seeds are added while another may be far more harmful."""
+        # A stalled run keeps its random first model, whose score varies by tens of points.
+        for times in _FINAL_TIMES if self._task.fidelity == "learning" else _FINAL_TIMES[:1]:
+            seeds = search_seeds(times * seed_count)
+            best, *others = rank(self._scorer, finalists, seeds, low_score)
+            rivals = [each for each in others if self._may_beat(each, best, seeds)]
+            if not rivals:
+                break
+            finalists = [best, *rivals]
+        return best
+
+    def _may_beat(self, rival: Attack, best: Attack, seeds: range) -> bool:
+        """Whether a plan may be obviously more harmful than another, within two standard errors."""
+        gains = list_drops(*self._scorer.attacked([best, rival], seeds))
+        return fmean(gains) + 2 * stdev(gains) / sqrt(len(gains)) > _OBVIOUS
 
     def _evolve(self, population: Population, space: PlanSpace, effort: Effort) -> Iterator[None]:
         """Run the generations, and yield wherever a collapse may end the search."""
