@@ -60,8 +60,9 @@ def read_statistics(module: nn.Module, *, frozen: bool = False) -> dict[str, tor
     """Return the statistics of a module as a model file holds them."""
     statistics = {}
     for prefix, layer in tracking_layers(module, frozen=frozen):
-        statistics[prefix + _MEAN] = layer.get_buffer(_MEAN)
-        statistics[prefix + _LOG_VARIANCE] = layer.get_buffer(_VARIANCE).log().clamp(min=-_LOG_MAX)
+        buffers = dict(layer.named_buffers())  # TorchScript has no get_buffer
+        statistics[prefix + _MEAN] = buffers[_MEAN]
+        statistics[prefix + _LOG_VARIANCE] = buffers[_VARIANCE].log().clamp(min=-_LOG_MAX)
     return statistics
 
 

@@ -68,7 +68,10 @@ def _try_paths(net: Net, rows: torch.Tensor) -> Net:
         net.template.stop_copying()
 
     plain = _choose_gradient_mode(plain, weights)
-    gradients = _differentiate(plain, weights)
+    try:
+        gradients = _differentiate(plain, weights)
+    except Error:  # a run without DP-SGD may never ask for them
+        gradients = {name: torch.zeros(each.numel()) for name, each in weights.items()}
     plain = replace(
         plain,
         detached=_find_detached(plain, weights, trained, gradients),

@@ -76,7 +76,7 @@ def test_a_run_keeps_a_model_folder_for_its_export():
     Path("project/body.npy").rename("project/encoder/body.npy")
     code = NETS.replace('"body.npy")', '"encoder") / ".".join(["body", "npy"])')
     Path("project/nets.py").write_text(code)
-    assert "does not keep" not in called(*RUN, "--set", "rounds=1")[2]
+    assert "does not keep" not in called(*RUN, "--set", "rounds=1")[1]
     Path("project/encoder").rename("elsewhere")
     assert called("export-model", "out", "--allow-code")[0] == 0
 
@@ -85,7 +85,7 @@ def test_a_run_names_the_checkpoints_that_it_cannot_keep():
     Path("project/body.npy").rename("body.npy")
     code = NETS.replace('with_name("body.npy")', 'parent / "../body.npy"')
     Path("project/nets.py").write_text(code)
-    assert "does not keep ../body.npy" in called(*RUN, "--set", "rounds=1")[2]
+    assert "does not keep ../body.npy" in called(*RUN, "--set", "rounds=1")[1]
 
 
 @pytest.mark.parametrize(("semantics", "is_constructed"), [(3, True), (4, False)])

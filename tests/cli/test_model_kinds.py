@@ -157,6 +157,14 @@ def test_private_gradients_are_those_of_backward_on_the_fastest_right_path(kind)
     torch.testing.assert_close(actual, expected)
 
 
+@pytest.mark.filterwarnings("ignore:.*torch.jit.script")
+@pytest.mark.parametrize("kind", ["InPlace", "Scripted"])
+def test_a_module_on_which_a_shortcut_fails_is_still_scored(kind):
+    net = build(kind).net
+    actual = net.scores(net.start(first_model_seed(3)), torch.tensor(IDS).float())
+    torch.testing.assert_close(actual, call(kind, construct(kind).eval(), IDS))
+
+
 def test_dropout_that_happens_to_drop_nothing_is_still_switched_off():
     assert build("MergingWithDropout").net.gradient_mode == "flags"
 

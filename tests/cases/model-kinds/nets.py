@@ -88,6 +88,18 @@ class CachingWithDropout(Caching):
         return super().forward(functional.dropout(rows, 0.01, self.training))
 
 
+class InPlace(Adapter):
+    """Outside training, it overwrites a tensor that the backward pass needs."""
+
+    def forward(self, rows):
+        scores = super().forward(rows).tanh()
+        return scores if self.training else scores.mul_(2)
+
+
+def Scripted():
+    return torch.jit.script(Normalised())
+
+
 def measure_scale(module, _keys=None):
     module.scale = 1 / float(module.down.detach().norm())
 
