@@ -128,6 +128,13 @@ def test_the_scenarios_own_attack_joins_the_search(tmp_path, monkeypatch):
     assert (model.tolerance.breaks, model.tolerance.attack) == (1, "mine.py")
 
 
+def test_encrypted_sums_are_searched_in_plaintext_and_confirmed_by_a_full_run():
+    encrypted = "proof.norm_bound=30", "protection.aggregation=he-threshold"
+    scorer = scorer_of(AVERAGED, *encrypted, "hospitals=4", "rounds=1", "data.semantics=4")
+    assert scorer.control.task.fidelity == "learning"
+    assert find_model_threshold(scorer, 1).scores.confirmed
+
+
 def test_the_declared_plan_has_the_scenarios_attacks_rounds_verdicts_and_hiding():
     faults = """faults:
     - {kind: poison, hospital: 2, attack: label-flip, fraction: 30 %, from_round: 2, until_round: 3}

@@ -82,7 +82,9 @@ def find_model_threshold(
         return _without_score(scorer.margin)
     in_plaintext = skips_encryption(scorer.control.task)
     search = WorstAttackSearch(scorer, seeds or SEEDS_MAX, declared)
-    choices, drops, seed_count = _climb(scorer, search, SEED_STEPS if seeds is None else (seeds,))
+    # Against a sum, the winners search for each set that they might hide, which is slow.
+    seed_steps = SEED_STEPS[:-1] if in_plaintext else SEED_STEPS
+    choices, drops, seed_count = _climb(scorer, search, seed_steps if seeds is None else (seeds,))
     tolerance = _read_tolerance(drops, scorer.margin)
     attacks = tuple(each.attack for each in choices[: len(drops)])
     team_max = min(TEAM_MAX, count_tolerated(len(scorer.scenario.hospitals)))
