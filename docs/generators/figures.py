@@ -20,7 +20,9 @@ from tclearn.reports.page.parts import Choice
 from tclearn.reports.run.report import run_page
 from tclearn.reports.run.trust_chart import trust_chart
 from tclearn.reports.study.thresholds import threshold_parts
+from tclearn.reports.study.votes import chart_votes
 from tclearn.simulation.runs.reading.results import load_run
+from tclearn.studies.results_schema import CellResult
 
 from . import ROOT
 
@@ -34,6 +36,7 @@ def draw(folder: Path) -> None:
     """Write the charts to a folder."""
     charts = {name: _thresholds(name, value) for name, value in STUDIES.items()}
     charts["committee"] = _chart_fork_rates()
+    charts |= {f"real-{each.key}": each for each in chart_votes(_read_cells("real-votes"))}
     trust = load("federated-trust")
     charts["federated-trust"] = trust_chart(trust, trust, None, ())
     for name, chart in charts.items():
@@ -49,6 +52,11 @@ def photograph(run: Path, file: Path) -> None:
         page = browser.new_page(viewport={"width": 880, "height": 720})
         page.set_content(render(run_page(load_run(run))))
         page.locator("header").screenshot(path=file)
+
+
+def _read_cells(name: str) -> list[CellResult]:
+    results = json.loads((FOLDER.parent / "results" / f"{name}.json").read_text("utf-8"))
+    return [CellResult.model_validate({**each, "id": ""}) for each in results["cells"]]
 
 
 def _thresholds(name: str, value: str) -> Chart:

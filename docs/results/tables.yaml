@@ -146,6 +146,11 @@ heart-disease:
   title: rule
   rows: [combined by]
   columns: *gain-and-loss
+real-votes:
+  caption: Share of models in percent, by the number of liars among seven hospitals
+  title: models and patients
+  rows: [models, patients]
+  columns: {"0": {faulty: 0}, "1": {faulty: 1}, "2": {faulty: 2}, "3": {faulty: 3}, "4": {faulty: 4}, "5": {faulty: 5}}
 honest-majority:
   names: {nothing: label flip, the rules and G: adaptive attack}
   caption: Gain, by the number of attackers
