@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from tclearn.formatting.humanize import percent_of_one, plural
-from tclearn.formatting.parts import Span, Table
+from tclearn.formatting.parts import Span, Table, Text
 from tclearn.studies.threshold.result import RealVotes, VoteShare
 
 from ..charts.chart import Line, LineChart
@@ -18,7 +18,7 @@ def tabulate_shares(votes: RealVotes) -> Table:
     """A row for each kind of lie, and a column for each number of liars."""
     named = _name_series(votes)
     counts = sorted({each.liars for shares in named.values() for each in shares})
-    rows = []
+    rows: list[tuple[Text, ...]] = []
     for name, shares in named.items():
         cells = {each.liars: _format_share(each.share) for each in shares}
         rows.append((name, *(Span(cells.get(count, _EMPTY), number=True) for count in counts)))

@@ -23,12 +23,18 @@ def specification(chart: VegaChart, width_px: int) -> Spec:
         "height": HEIGHT_PX,
         "autosize": {"type": "fit-x", "contains": "padding"},
         "padding": 2,
-        "config": _config(width_px),
+        "config": _config(width_px, _estimate_entry_px(chart)),
         **body,
     }
 
 
-def _config(width_px: int) -> Spec:
+def _estimate_entry_px(chart: VegaChart) -> int:
+    """The width of a legend's column, which grows with long names of lines."""
+    lines = chart.lines if isinstance(chart, LineChart) else ()
+    return max([160, *(9 * len(each.name) for each in lines)])
+
+
+def _config(width_px: int, entry_px: int) -> Spec:
     text, quiet, line = colour_of("text"), colour_of("neutral"), colour_of("faint")
     return {
         "background": None,
@@ -49,7 +55,7 @@ def _config(width_px: int) -> Spec:
         },
         "legend": {
             "orient": "top",
-            "columns": max(2, width_px // 160),
+            "columns": max(2, width_px // entry_px),
             # Room for a reader whose font is wider than the one that measured the labels.
             "columnPadding": 24,
             "title": None,
