@@ -189,7 +189,13 @@ def _measure_drops(
 
 def _describe_test_set(honest: Rows) -> HeldOutSet | None:
     described = describe_set(honest, "T")
-    return None if described is None else HeldOutSet(**described)
+    if described is None:
+        return None
+    return HeldOutSet(
+        origin=described["origin"],
+        patients=described["patients"],
+        other_patients=described["other_patients"],
+    )
 
 
 def _list_untried(task: Task, tried: Set[str]) -> tuple[str, ...]:
