@@ -6,11 +6,20 @@ import pytest
 
 from tclearn.formatting.terminal import plain
 from tclearn.loading.scenario import parse
+from tclearn.reports.console.report import report_output
 from tclearn.reports.threshold.report import tolerance_page
 from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance
 
 HOLDS = {"tolerated": 2, "breaks": 3}
+
+
+def store_result(folder, **changed):
+    rows = {**dict.fromkeys(FAILURES, Tolerance(**HOLDS)), **changed}
+    scenario = parse("{scenario: seven, hospitals: 7}", "seven")
+    result = FaultTolerance(scenario=scenario, path=folder, thresholds=rows)
+    (folder / "threshold.json").write_text(json.dumps({**result.to_json(), "advice": ""}))
+    return result
 
 
 @pytest.mark.parametrize(
@@ -25,11 +34,23 @@ HOLDS = {"tolerated": 2, "breaks": 3}
     ],
 )
 def test_the_answer_is_favourable_only_if_the_model_holds_too(model, state, words, tmp_path):
-    rows = {**dict.fromkeys(FAILURES, Tolerance(**HOLDS)), "model": Tolerance(**model)}
-    scenario = parse("{scenario: seven, hospitals: 7}", "seven")
-    result = FaultTolerance(scenario=scenario, path=tmp_path, thresholds=rows)
+    result = store_result(tmp_path, model=Tolerance(**model))
     first = plain(tolerance_parts(result)).splitlines()[0]
     assert first.startswith("seven: the ledger tolerates 2 malicious hospitals of 7; ")
     assert first.endswith(f"{words}.")
-    (tmp_path / "threshold.json").write_text(json.dumps({**result.to_json(), "advice": ""}))
     assert tolerance_page(tmp_path).verdict.state == state
+
+
+@pytest.mark.parametrize(
+    ("halt", "verdict"),
+    [
+        ({}, "Measured"),
+        ({"decided": False}, "Undecided"),
+        ({"agrees": False}, "Not as theory predicts"),
+    ],
+)
+def test_programs_get_one_of_three_verdicts(halt, verdict, tmp_path):
+    store_result(tmp_path, halt=Tolerance(**HOLDS, **halt))
+    output = report_output(tolerance_page(tmp_path), "threshold", tmp_path / "page.html", 0, ())
+    assert output.data["verdict"] == verdict
+    assert plain(output.parts).startswith("The ledger tolerates 2")

@@ -23,11 +23,12 @@ def report_output(
     """Show the headline of a page, and the files that were written."""
     slots = _slots(page)
     verdict = "" if page.verdict is None else page.verdict.words
+    label = "" if page.verdict is None else page.verdict.label
     data = {
         "report": str(file),
         "kind": kind,
         "size_bytes": size_bytes,
-        "verdict": verdict,
+        "verdict": label or verdict,
         "slots": slots,
         "figures": list(map(str, figures)),
     }

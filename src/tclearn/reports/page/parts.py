@@ -31,6 +31,8 @@ class Verdict:
     """The headline in a few words."""
     reason: str
     """One sentence that explains the headline."""
+    label: str = ""
+    """The fixed words that ``--json`` gives to programs, if they differ from `words`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -105,7 +105,7 @@ def tolerance_page(folder: Path) -> Page:
         title=facts.scenario,
         story=" ".join(_describe_finding(facts)),
         description="",
-        verdict=_verdict(facts),
+        verdict=replace(_verdict(facts), label=_label_measurement(facts)),
         facts=(),
         sections=(
             PageSection("thresholds", "Thresholds", words, (table, evidence)),
@@ -192,6 +192,13 @@ def _qualify_failure(name: str, tolerance: Tolerance) -> str:
 def _depends_on_patients(facts: ToleranceFacts) -> bool:
     model = facts.thresholds["model"]
     return model.is_measured and not model.decided and not model.margin_too_wide
+
+
+def _label_measurement(facts: ToleranceFacts) -> str:
+    rows = facts.thresholds.values()
+    if any(each.agrees is False for each in rows):
+        return "Not as theory predicts"
+    return "Measured" if all(each.decided for each in rows) else "Undecided"
 
 
 def _verdict(facts: ToleranceFacts) -> Verdict:
