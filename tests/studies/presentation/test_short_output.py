@@ -8,6 +8,7 @@ import pytest
 
 from docs.generators.results import KEPT
 from tclearn.formatting.terminal import plain
+from tclearn.reports.study.measures import scale_of
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.pivot import Entry, pivot
@@ -124,6 +125,11 @@ def test_a_guide_renames_the_baselines(parts):
     guided = words(summarise_scores("scenario.proof.guide=root"), parts)
     assert "public rows alone" in guided
     assert "G alone" not in guided
+
+
+def test_a_guide_renames_a_baseline_on_the_axis_of_a_chart():
+    guided = summarise_scores("scenario.proof.guide=root")
+    assert "public rows alone" in scale_of("test_global", guided).axis.title
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from tclearn.studies.presentation.captions import (
     name_measure,
     name_point,
     name_statistic,
+    rename_baselines,
 )
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
 
@@ -230,7 +231,7 @@ def _draw_estimates(
         ]
         if not cells:
             continue
-        scale = scale or scale_of(cells[0].estimate.of, results.question)
+        scale = scale or scale_of(cells[0].estimate.of, results)
         places = [position(each, along) for each in cells]
         name = line_name(lines, value) or "measured"
         drawn.append(_draw_measured(name, places, cells, scale, number))
@@ -266,7 +267,7 @@ def _draw_estimate_bars(
         estimates = [each.estimate for each in cells if each is not None]
         if not estimates:
             continue
-        scale = scale or scale_of(estimates[0].of, results.question)
+        scale = scale or scale_of(estimates[0].of, results)
         name = line_name(lines, value) or "measured"
         drawn.append(
             Bars(
@@ -295,7 +296,7 @@ def _draw_estimate_bars(
 def _describe_intervals(results: StudyFacts) -> str:
     question = results.question
     sentences = (
-        find_measure(question.of).detail,
+        rename_baselines(results, find_measure(question.of).detail),
         f"Intervals have {percent_of_one(question.confidence, 0)} confidence.",
         "" if question.kind == "quantile" else describe_coverage(results, question.of),
     )
@@ -325,7 +326,7 @@ def _draw_heat_map(results: StudyFacts, where: Where, along: str, down: str) -> 
     matching = select_at(results.cells, where)
     if not matching:
         return None
-    scale = scale_of(matching[0].estimate.of, results.question)
+    scale = scale_of(matching[0].estimate.of, results)
     columns, rows = values_of(results, along), values_of(results, down)
     by_point = {
         (value_words(each.axes.get(down)), value_words(each.axes.get(along))): each

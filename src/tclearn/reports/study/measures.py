@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 
 from tclearn.studies.measures import MEASURES, RATE, Quantity, find_measure
-from tclearn.studies.presentation.captions import find_quantity
-from tclearn.studies.results_schema import QuestionAsked, StudyFacts
+from tclearn.studies.presentation.captions import find_quantity, rename_baselines
+from tclearn.studies.results_schema import StudyFacts
 
 from ..charts.chart import ChartAxis
 
@@ -23,11 +23,12 @@ class Scale:
         return value / self.quantity.most if self.axis.percent else value * self.quantity.factor
 
 
-def scale_of(of: str, question: QuestionAsked) -> Scale:
-    """The scale on which the answers to a question about a measure are drawn."""
+def scale_of(of: str, results: StudyFacts) -> Scale:
+    """The scale on which the answers to a study's question about a measure are drawn."""
     measure = find_measure(of)
-    quantity = find_quantity(question, of)
-    name = f"rate of {measure.heading}" if measure.kind == "status" else measure.heading
+    quantity = find_quantity(results.question, of)
+    heading = rename_baselines(results, measure.heading)
+    name = f"rate of {heading}" if measure.kind == "status" else heading
     if quantity == RATE:
         return Scale(quantity, ChartAxis(name, 0.0, 1.02, percent=True))
     if quantity.shown_unit in ("", "%"):
