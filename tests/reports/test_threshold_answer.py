@@ -30,6 +30,7 @@ def store_result(folder, **changed):
         ({"tolerated": 1, "breaks": 2}, "bad", "the model tolerates 1"),
         ({**HOLDS, "decided": False, "tolerated_here": (1, 2)}, "unsure", "may tolerate 1 to 2"),
         ({**HOLDS, "decided": False, "margin_too_wide": True}, "unsure", "is unknown"),
+        ({**HOLDS, "decided": False, "contradicted": True}, "unsure", "is unknown"),
         ({"tolerated": None, "breaks": None, "decided": False}, "unsure", "was not measured"),
     ],
 )

@@ -12,7 +12,7 @@ from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.replication import learning_row
-from tclearn.studies.threshold import effort
+from tclearn.studies.threshold import effort, model_threshold
 from tclearn.studies.threshold.attack_runs import read_leaders
 from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
 from tclearn.studies.threshold.declared_attacks import read_declared_plan
@@ -128,11 +128,14 @@ def test_the_scenarios_own_attack_joins_the_search(tmp_path, monkeypatch):
     assert (model.tolerance.breaks, model.tolerance.attack) == (1, "mine.py")
 
 
-def test_encrypted_sums_are_searched_in_plaintext_and_confirmed_by_a_full_run():
+def test_encrypted_sums_are_searched_in_plaintext_and_confirmed_by_a_full_run(monkeypatch):
     encrypted = "proof.norm_bound=30", "protection.aggregation=he-threshold"
     scorer = scorer_of(AVERAGED, *encrypted, "hospitals=4", "rounds=1", "data.semantics=4")
     assert scorer.control.task.fidelity == "learning"
     assert find_model_threshold(scorer, 1).scores.confirmed
+    monkeypatch.setattr(model_threshold, "score_full_run", lambda *_: -1)
+    row = find_model_threshold(scorer, 1).tolerance
+    assert (row.contradicted, row.decided) == (True, False)
 
 
 def test_the_declared_plan_has_the_scenarios_attacks_rounds_verdicts_and_hiding():

@@ -184,14 +184,14 @@ def _qualify_failure(name: str, tolerance: Tolerance) -> str:
     failure = name_failure(name, tolerance)
     if tolerance.decided:
         return failure
-    if name == "model" and tolerance.is_measured and not tolerance.margin_too_wide:
+    if name == "model" and tolerance.is_measured and not tolerance.is_void:
         return f"{failure} (other patients may give another result)"
     return f"{failure} (not decided)"
 
 
 def _depends_on_patients(facts: ToleranceFacts) -> bool:
     model = facts.thresholds["model"]
-    return model.is_measured and not model.decided and not model.margin_too_wide
+    return model.is_measured and not model.decided and not model.is_void
 
 
 def _label_measurement(facts: ToleranceFacts) -> str:
@@ -221,7 +221,7 @@ def _verdict(facts: ToleranceFacts) -> Verdict:
 def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     """A bar for each way to fail: green as far as it is tolerated, red from where it breaks."""
     count, measured = facts.hospitals, facts.thresholds.values()
-    tolerated = tuple(0 if each.margin_too_wide else each.tolerated or 0 for each in measured)
+    tolerated = tuple(0 if each.is_void else each.tolerated or 0 for each in measured)
     broken = tuple(0 if each.breaks is None else count - each.breaks for each in measured)
     between = tuple(count - sum(ends) for ends in zip(tolerated, broken, strict=True))
     notes = tuple(_describe_bar(each) for each in measured)

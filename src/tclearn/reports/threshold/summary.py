@@ -60,7 +60,7 @@ def state_answer(thresholds: Mapping[str, Tolerance], hospital_count: int) -> st
 def _state_model(model: Tolerance) -> str:
     if model.tolerated is None:
         return "the model was not measured"
-    if model.margin_too_wide:
+    if model.is_void:
         return "the model's threshold is unknown"
     least, most = model.tolerated_here or (model.tolerated, model.tolerated)
     if model.decided:

@@ -139,7 +139,7 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
         for share, names in rows.items()
     )
     model = thresholds.get("model")
-    is_model_judged = model is not None and model.is_measured and not model.margin_too_wide
+    is_model_judged = model is not None and model.is_measured and not model.is_void
     intact = "Nothing broke" if is_model_judged else "The ledger held"
     answer = "The coalition fails" if below else intact
     doubt = _describe_doubt(model, hospital_count)
@@ -158,6 +158,8 @@ def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
     """The clause that keeps a sentence from stating the model's row as a fact."""
     if model is None or not model.is_measured:
         return "; the model was not measured"
+    if model.contradicted:
+        return ", but a full run contradicts the model's row"
     if model.margin_too_wide:
         return ", but the margin is too wide to judge the model"
     if model.decided:
@@ -227,7 +229,7 @@ def _as_options(settings: Sequence[str]) -> str:
 
 def _describe_tolerated(tolerance: Tolerance, size: int | None) -> str:
     """The tolerated number with its share; for the model it may be a range."""
-    if tolerance.tolerated is None or tolerance.margin_too_wide:
+    if tolerance.tolerated is None or tolerance.is_void:
         return _EMPTY
     if tolerance.tolerated_here is None:
         doubt = "?" if tolerance.provisional else ""

@@ -112,6 +112,8 @@ def find_model_threshold(
         metric=honest[0].get(METRIC),
         constant=_mean_constant(honest),
     )
+    if scores.confirmed is False:
+        tolerance = replace(tolerance, contradicted=True, decided=False, provisional=True)
     return ModelThreshold(_check_margin(tolerance, scores), scores, attacks)
 
 

@@ -52,6 +52,8 @@ class Tolerance:
     """The size of the membership that `members` names."""
     margin_too_wide: bool = False
     """Whether the model's `tolerated` says nothing: a constant prediction is within the margin."""
+    contradicted: bool = False
+    """Whether an encrypted run gave the model another score than the runs in plaintext."""
     stranded: tuple[str, ...] = ()
     """For a halt, the honest hospitals that decide nothing while others go on."""
     stops_all: int | None = None
@@ -63,6 +65,11 @@ class Tolerance:
     def is_measured(self) -> bool:
         """Whether the threshold has a number; the model's has none without a test set."""
         return self.tolerated is not None or self.breaks is not None
+
+    @property
+    def is_void(self) -> bool:
+        """Whether the runs gave a tolerated number that must not be relied on."""
+        return self.margin_too_wide or self.contradicted
 
     def with_note(self, note: str) -> Self:
         """Return a copy whose note also states the limit `note`, unless that is empty."""
