@@ -49,8 +49,9 @@ def threshold(
 ) -> Output:
     """Find how many malicious hospitals spoil the model, halt the ledger or fork it.
 
-    More and more attackers replace the scenario's own faults. They attack the votes, and the model
-    with the most harmful plan that a search finds, which --verbose prints as a scenario's faults.
+    More and more hospitals attack the votes, and the model with the most harmful plan that a search
+    finds, which --verbose prints as a scenario's faults. The scenario's own poisoners join the
+    search, and its other faults are left out.
     Runs on the scenario's data count the models that liars block or pass. A full run shows the
     fork.
 

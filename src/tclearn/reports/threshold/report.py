@@ -99,7 +99,7 @@ def tolerance_page(folder: Path) -> Page:
     advice = [("" if i else "next", line) for i, line in enumerate(facts.advice.splitlines())]
     rows = [*describe_evidence(facts, folder), *advice]
     evidence = Table(("", ""), rows, key="facts")
-    words = "More and more hospitals are malicious, in place of the scenario's own faults."
+    words = "More and more hospitals are malicious, and the others have no faults."
     return Page(
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario,
