@@ -12,7 +12,7 @@ from typing import Final
 
 from tclearn.config.faults import Fault
 from tclearn.config.units import PPM
-from tclearn.formatting.humanize import join_names, percent_of_one
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.ledger.format.selection import count_tolerated
 
 from ..estimation.means import Rows, describe_set
@@ -182,7 +182,7 @@ def _measure_drops(
     """The drop under each attack, up to the first whose mean exceeds the margin."""
     drops = []
     for choice in choices:
-        scorer.meter.working(f"the worst attacks on {seed_count} seeds")
+        scorer.meter.working(f"the worst attacks on {plural(seed_count, 'seed')}")
         drops.append(measure_drop(scorer, choice, seed_count, confidence))
         if drops[-1].value > scorer.margin:
             break
