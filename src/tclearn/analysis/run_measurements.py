@@ -67,6 +67,8 @@ class LedgerCounts:
     """Experts' opinions and reviews of data."""
     local_scores: Mapping[str, int]
     """The score of the last accepted model on each hospital's L, in millionths."""
+    considered_count: int = 0
+    """Hospitals with an update that was voted on or ranked, whatever the result."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,6 +205,7 @@ class _Count:
         self._counts: Counter[str] = Counter()
         self._signatures: Counter[str] = Counter()
         self._contributors: set[str] = set()
+        self._considered: set[str] = set()
         self._local_scores: dict[str, int] = {}
         self._attesting: frozenset[str] = frozenset()
 
@@ -225,6 +228,7 @@ class _Count:
             attesting = self._attesting
             self._counts["hidden"] += len(body.updates)
         authors = {each.author for each in body.updates}
+        self._considered |= authors | body.outranked
         self._counts["updates"] += len(body.updates)
         self._counts["alone"] += len(body.updates) == 1
         self._counts["proven"] += sum(each.proof is not None for each in body.updates)
@@ -275,4 +279,5 @@ class _Count:
             self._counts["explained"],
             self._counts["opinions"],
             self._local_scores,
+            len(self._considered),
         )

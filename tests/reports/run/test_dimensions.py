@@ -207,3 +207,11 @@ def test_sealed_messages_and_hidden_updates_count_as_what_they_are(tmp_path: Pat
     assert found["quantum resistance"] < 0.5
     assert found["gradient privacy"] == found["channel confidentiality"] == 1
     assert found["long-term security"] == 0, "X25519 falls"
+
+
+def test_a_rejected_poisoner_has_had_its_turn(plain: RunMeasurements) -> None:
+    check = principles(plain, None)[4].checks[0]
+    assert check.met
+    assert check.metric == "4 of 4 hospitals had an update considered, 3 in an accepted model"
+    ignored = replace(plain, recorded=replace(recorded_in(plain), considered_count=3))
+    assert not principles(ignored, None)[4].checks[0].met

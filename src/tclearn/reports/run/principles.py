@@ -244,12 +244,12 @@ def _fairness(measured: RunMeasurements, tolerated_loss_ppm: int) -> tuple[Check
     recorded = measured.recorded
     return (
         Check(
-            "every hospital contributes",
-            recorded is not None and recorded.contributor_count == recorded.hospital_count,
+            "every hospital gets to contribute",
+            recorded is not None and recorded.considered_count == recorded.hospital_count,
             "not measured"
             if recorded is None
-            else f"{recorded.contributor_count} of {recorded.hospital_count} hospitals have an "
-            "update in an accepted model",
+            else f"{recorded.considered_count} of {recorded.hospital_count} hospitals had an "
+            f"update considered, {recorded.contributor_count} in an accepted model",
         ),
         _evenness(recorded, tolerated_loss_ppm),
     )
