@@ -78,17 +78,19 @@ def read_blocks(directory: Path) -> Iterator[StoredBlock]:
         return  # the audit reports the cause
 
 
+def read_steps(run: Path) -> Iterator[ChainStep]:
+    """Yield the sound blocks of the reference replica, as far as it can be read."""
+    try:
+        steps = walk(choose_reference(run).directory)
+        yield from (step for step in steps if isinstance(step, ChainStep))
+    except StoreError:
+        return
+
+
 def read_rounds(run: Path, last_slot: int) -> dict[int, int]:
     """Map each slot up to `last_slot` to its round of learning, as far as the ledger reaches."""
-    try:
-        steps = islice(walk(choose_reference(run).directory), last_slot)
-        return {
-            step.after.height + 1: step.after.round_count + 1
-            for step in steps
-            if isinstance(step, ChainStep)
-        }
-    except StoreError:
-        return {}
+    steps = islice(read_steps(run), last_slot)
+    return {step.after.height + 1: step.after.round_count + 1 for step in steps}
 
 
 def find_excluded(replica: ReplicaBlocks | None) -> tuple[dict[str, str], dict[str, str]]:

@@ -31,7 +31,7 @@ from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
 from ..run.advice import Advice, advise
-from ..run.summary import describe_poisoning
+from ..run.poisoning import describe_poisoning
 
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""

@@ -2,25 +2,19 @@
 
 from collections.abc import Iterator, Sequence
 from itertools import chain, islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from tclearn.config.faults import Crash, Partition
-from tclearn.formatting.humanize import join_names, percent, plural, seconds
+from tclearn.formatting.humanize import percent, plural, seconds
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
-from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
-from ..chain.blocks import read_rounds
 from ..chain.branches import ChainTree
 from ..page.parts import mark_stated
 from .accounts_part import find_acted_faults
+from .poisoning import describe_poisoning, name_or_count
 
-if TYPE_CHECKING:
-    import pandas as pd
-
-NAMES_MAX: Final = 4
-"""The most hospitals or rounds that a sentence names; more are only counted."""
 _LEDGER_STATES: Final = {
     Judgement.VALID: "The ledger is valid",
     Judgement.VALID_PREFIX: "The ledger is valid up to a torn write",
@@ -56,11 +50,11 @@ def _describe_fork(tree: ChainTree) -> Iterator[str]:
         return
     convicted = tree.double_signers
     sides = ([name for name in each.holders if name not in convicted] for each in tree.branches)
-    names = ", against ".join(_name_or_count(side, "hospital") for side in sides if side)
+    names = ", against ".join(name_or_count(side, "hospital") for side in sides if side)
     yield f"The ledger forked at height {tree.split_heights[0]}{': ' if names else ''}{names}"
     if convicted:
         which = "both" if len(tree.branches) == 2 else "conflicting"
-        yield f"{_name_or_count(convicted, 'hospital')} signed {which} branches"
+        yield f"{name_or_count(convicted, 'hospital')} signed {which} branches"
 
 
 def _describe_gain(run: RunResult) -> Iterator[str]:
@@ -98,7 +92,7 @@ def _describe_outages(run: RunResult) -> Iterator[str]:
             yield f"The network was partitioned from round {fault.from_round} {last}"
     crashed = dict.fromkeys(fault.hospital for fault in faults if isinstance(fault, Crash))
     if crashed:
-        yield f"{_name_or_count(list(crashed), 'hospital')} crashed"
+        yield f"{name_or_count(list(crashed), 'hospital')} crashed"
 
 
 def _describe_violations(run: RunResult) -> Iterator[str]:
@@ -117,75 +111,7 @@ def _describe_convictions(charged: Sequence[ProvenFault]) -> Iterator[str]:
     names = list(dict.fromkeys(str(each.node) for each in charged))
     if names:
         verb = "is" if len(names) == 1 else "are"
-        yield f"{_name_or_count(names, 'hospital')} {verb} convicted by signed evidence"
-
-
-def describe_poisoning(run: RunResult) -> Iterator[str]:
-    """Yield a sentence on who poisoned which rounds, and on what became of those updates."""
-    try:
-        updates, rounds = run.updates, run.rounds
-    except ReportError:
-        return  # the run was stopped before it wrote its tables
-    chosen = updates[updates["poisoned"]]
-    if chosen.empty:
-        return
-    hospitals = list(dict.fromkeys(map(str, chosen["hospital"])))
-    slots = sorted({int(each) for each in chosen["slot"]})
-    where = _name_rounds(run, slots)
-    fates = [str(each) for each in chosen["fate"]]
-    yield f"{_name_or_count(hospitals, 'hospital')} poisoned {where}; {_fate(fates, slots, rounds)}"
-
-
-def _name_rounds(run: RunResult, slots: Sequence[int]) -> str:
-    """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
-    round_of = read_rounds(run.path, max(slots))
-    unit, numbers = "slot", slots
-    if all(slot in round_of for slot in slots):
-        unit, numbers = "round", sorted({round_of[slot] for slot in slots})
-    if len(numbers) > NAMES_MAX:
-        return plural(len(numbers), unit)
-    return f"{unit}{'' if len(numbers) == 1 else 's'} {join_names([str(each) for each in numbers])}"
-
-
-def _fate(fates: Sequence[str], slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """Say how many poisoned updates were rejected, accepted or left out."""
-    rejected, accepted = fates.count("rejected"), fates.count("accepted")
-    if rejected == len(fates):
-        subject = {1: "it was", 2: "both were"}.get(rejected, f"all {rejected} were")
-        return f"{subject} rejected{_by(slots, rounds)}"
-    if accepted == len(fates):
-        subject = {1: "it became", 2: "both became"}.get(accepted, f"all {accepted} became")
-        return f"{subject} part of the model"
-    left_out = len(fates) - rejected - accepted
-    if left_out == len(fates):
-        subject = {1: "it was", 2: "both were"}.get(left_out, f"all {left_out} were")
-        return f"{subject} left out"
-    counts = {"rejected": rejected, "accepted": accepted, "left out": left_out}
-    parts = [f"{n} {'was' if n == 1 else 'were'} {what}" for what, n in counts.items() if n]
-    return f"of these updates, {join_names(parts)}"
-
-
-def _by(slots: Sequence[int], rounds: "pd.DataFrame") -> str:
-    """Say how many hospitals rejected the models of some slots; empty if the number varies."""
-    match [*{_count_verdicts(slot, rounds) for slot in slots}]:
-        case [(rejecting, accepting)]:
-            return f" by {rejecting} of {rejecting + accepting} hospitals"
-        case _:
-            return ""
-
-
-def _count_verdicts(slot: int, rounds: "pd.DataFrame") -> tuple[int, int] | None:
-    """Count the verdicts against and for the model that was built from a slot's updates.
-
-    If the updates were hidden, that model is decided one or two slots later.
-    """
-    chosen = rounds[rounds["height"] == slot]
-    if "collected" in set(chosen["type"]):
-        later = rounds[rounds["height"].isin([slot + 1, slot + 2]) & rounds["proposer"].notna()]
-        chosen = later[later["type"].isin(["accepted", "rejected"])]
-    for against, in_favour in zip(chosen["reject_count"], chosen["accept_count"], strict=True):
-        return int(against), int(in_favour)
-    return None
+        yield f"{name_or_count(names, 'hospital')} {verb} convicted by signed evidence"
 
 
 def _describe_decisions(run: RunResult) -> Iterator[str]:
@@ -198,7 +124,3 @@ def _describe_decisions(run: RunResult) -> Iterator[str]:
             else " and rejected none"
         )
         yield f"The coalition accepted {plural(accepted, 'model')}{rest}"
-
-
-def _name_or_count(names: Sequence[str], kind: str) -> str:
-    return join_names(names) if len(names) <= NAMES_MAX else plural(len(names), kind)

@@ -1,0 +1,122 @@
+"""Says who poisoned which rounds of a run, and what became of those updates."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from tclearn.config.faults.base import hospital_of
+from tclearn.formatting.humanize import join_names, plural
+from tclearn.ledger.format.block import RecordType
+from tclearn.ledger.format.notice import RollBackNotice
+from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.runs.errors import ReportError
+from tclearn.simulation.runs.reading.results import RunResult
+
+from ..chain.blocks import read_steps
+
+NAMES_MAX: Final = 4
+"""The most hospitals or rounds that a sentence names; more are only counted."""
+
+
+@dataclass(slots=True)
+class _History:
+    """What the tables lack, as far as the ledger can be read."""
+
+    rounds: dict[int, int] = field(default_factory=dict)
+    """The round of learning, by slot."""
+    member_counts: dict[int, int] = field(default_factory=dict)
+    """By slot."""
+    withdrawn: set[int] = field(default_factory=set)
+    """The slots that a rollback undid."""
+
+
+def describe_poisoning(run: RunResult) -> Iterator[str]:
+    """Yield a sentence on the poisoned updates, if there were any."""
+    try:
+        updates, rounds = run.updates, run.rounds
+    except ReportError:
+        return  # the run was stopped before it wrote its tables
+    chosen = updates[updates["poisoned"]]
+    if chosen.empty:
+        return
+    hospitals = dict.fromkeys(hospital_of(str(each)) for each in chosen["hospital"])
+    who = name_or_count(list(hospitals), "hospital")
+    agreement = run.facts.verdicts.get(Invariant.AGREEMENT)
+    if agreement is not None and agreement.verdict == Status.VIOLATED:
+        # The tables hold the first block of each height, on whichever branch it lies.
+        sent = plural(len(chosen), "poisoned update")
+        yield f"{who} sent {sent}; the ledger forked, so the outcome may differ by branch"
+        return
+
+    slots = [int(each) for each in chosen["slot"]]
+    history = _read_history(run)
+    decisions = rounds[rounds["type"].isin(["accepted", "rejected", "end"])]
+    last_decided = max(decisions["height"], default=0)
+    fates = Counter(
+        _name_fate(str(fate), is_open=slot > last_decided, is_withdrawn=slot in history.withdrawn)
+        for slot, fate in zip(slots, chosen["fate"], strict=True)
+    )
+    outcome = _describe_fates(fates)
+    if set(fates) == {"rejected"}:
+        rejections = dict(zip(decisions["height"], decisions["reject_count"], strict=True))
+        outcome += _count_rejecters(slots, rejections, history)
+    yield f"{who} poisoned {_name_rounds(slots, history)}; {outcome}"
+
+
+def name_or_count(names: Sequence[str], kind: str) -> str:
+    """List a few names, or count many."""
+    return join_names(names) if len(names) <= NAMES_MAX else plural(len(names), kind)
+
+
+def _read_history(run: RunResult) -> _History:
+    history = _History()
+    for step in read_steps(run.path):
+        core, state = step.block.core, step.after
+        history.rounds[core.height + 1] = state.round_count + 1
+        history.member_counts[core.height + 1] = len(state.members.nodes)
+        if core.type is RecordType.ROLL_BACK and isinstance(core.body, RollBackNotice):
+            history.withdrawn.update(range(core.body.height + 1, core.height))
+    return history
+
+
+def _name_rounds(slots: Sequence[int], history: _History) -> str:
+    """Name the rounds of learning of some slots, or the slots if the ledger does not reach them."""
+    unit, numbers = "slot", sorted(set(slots))
+    if all(slot in history.rounds for slot in slots):
+        unit, numbers = "round", sorted({history.rounds[slot] for slot in slots})
+    if len(numbers) > NAMES_MAX:
+        return plural(len(numbers), unit)
+    return f"{unit}{'' if len(numbers) == 1 else 's'} {join_names([str(each) for each in numbers])}"
+
+
+def _name_fate(stored: str, *, is_open: bool, is_withdrawn: bool) -> str:
+    if stored == "accepted":
+        return "accepted but rolled back" if is_withdrawn else stored
+    if stored == "rejected":
+        return stored
+    return "still undecided" if is_open else "left out"
+
+
+def _describe_fates(fates: Mapping[str, int]) -> str:
+    if len(fates) > 1:
+        parts = [f"{n} {'was' if n == 1 else 'were'} {fate}" for fate, n in fates.items()]
+        return f"of these updates, {join_names(parts)}"
+    ((fate, count),) = fates.items()
+    subject = {1: "it", 2: "both"}.get(count, f"all {count}")
+    if fate == "accepted":
+        return f"{subject} became part of the model"
+    return f"{subject} {'was' if count == 1 else 'were'} {fate}"
+
+
+def _count_rejecters(slots: Sequence[int], rejections: Mapping[int, int], history: _History) -> str:
+    """Say how many members rejected the models of some slots; empty if that varies or is unknown.
+
+    The model of hidden updates is decided in a later slot than their collection.
+    """
+    heights = {next((each for each in rejections if each >= slot), 0) for slot in set(slots)}
+    match [*{(rejections.get(each), history.member_counts.get(each)) for each in heights}]:
+        case [(reject_count, int(member_count))]:
+            return f" by {reject_count} of {member_count} hospitals"
+        case _:
+            return ""

@@ -1,0 +1,32 @@
+"""The sentence on poisoned updates stays true beside other faults."""
+
+import pytest
+
+from tclearn import load_run
+from tclearn.reports.run.poisoning import describe_poisoning
+from tests.support.recorded import recorded
+
+POISON = "{kind: poison, hospital: 2, attack: sign-flip, factor: 20}"
+CASES = {
+    "hospital-2 poisoned round 2; it was rejected by 3 of 4 hospitals": [
+        f"faults=[{POISON}, {{kind: crash, hospital: 4, at: 0 s}}]"
+    ],
+    "hospital-2 poisoned round 2; it was accepted but rolled back": [
+        f"faults=[{POISON}]",
+        "validation.checks=[]",
+        "notices=[{kind: roll-back, hospital: 1, from_round: 4, reason: worse}]",
+    ],
+    "hospital-2 poisoned round 1; it was still undecided": [
+        f"faults=[{POISON}, {{kind: crash, hospital: [3, 4], at: 0 s}}]",
+        "training.scheme=fedavg",
+    ],
+    "hospital-4 sent 2 poisoned updates; the ledger forked, so the outcome may differ by branch": [
+        "faults=[{kind: split}, {kind: poison, hospital: 4, attack: sign-flip}]"
+    ],
+}
+
+
+@pytest.mark.parametrize("sentence", CASES, ids=["absent", "rollback", "halt", "fork"])
+def test_the_outcome_of_poisoned_updates(tmp_path, sentence):
+    run = load_run(recorded(tmp_path, *CASES[sentence]))
+    assert list(describe_poisoning(run)) == [sentence]
