@@ -64,6 +64,7 @@ def test_a_reader_sees_the_fork_and_explores_its_blocks(browser, file, width):
         expect(block).to_contain_text("hospital-5, FORK")
         expect(block.locator("tbody tr").first).to_contain_text("✓ accepts")
         expect(block).to_contain_text("updates byhospital-1")
+        expect(block).to_contain_text("proposed at")
         page.locator("#chain a[title^='height 1:']").last.click()
         expect(block).to_contain_text("Height 1, branch 2")
         expect(block).to_contain_text("signed byhospital-3, hospital-4, hospital-5")

@@ -79,7 +79,9 @@ def _list_facts(
         linked = parent.core_hash == core.prev and block_anchor(parent) in anchors
         yield "parent", tag("a", digest, href=f"#{block_anchor(parent)}") if linked else digest
         yield "proposer", core.proposer or "nobody"
-    yield "simulated time", seconds(core.time_us)
+        # The terminal shows the later time of the decision, which is not in the ledger.
+        event = "proposed at" if core.proposer else "nominal deadline"
+        yield event, f"{seconds(core.time_us)} of simulated time"
     if height and tree.drawn_slots is not None:
         link = tag("a", f"sequence diagram of slot {core.slot}", href=f"#slot-{core.slot}")
         command = tag("code", f"tclearn report --slot {core.slot}")
