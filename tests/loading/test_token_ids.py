@@ -80,3 +80,13 @@ def test_the_stored_copy_of_a_study_keeps_ids_unscaled(tmp_path):
     text = "{study: s, base: a.yaml, fidelity: learning, sweep: {rounds: [1]}}"
     stored = source.resolved(source.parse(text, "s.yaml", tmp_path))
     assert stored["scenario"]["data"]["prepare"]["scale"] is False
+
+
+@pytest.mark.parametrize(
+    ("heading", "is_scaled"), [("age,pulse,spo2,stays", True), ("t0,t1,t2,t3", False)]
+)
+def test_a_table_holds_ids_only_in_numbered_columns(heading, is_scaled):
+    rows = np.column_stack([IDS, LABELS])
+    np.savetxt("rows.csv", rows, fmt="%d", delimiter=",", header=f"{heading},label", comments="")
+    Path("a.yaml").write_text(SCENARIO.replace("rows.npz", "{source: rows.csv, label: label}"))
+    assert load("a.yaml").data.prepare.scale is is_scaled

@@ -5,6 +5,7 @@ also name an embedding. That code is read and never run, so the answer needs no 
 """
 
 import ast
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
@@ -61,7 +62,7 @@ def _list_names(source: bytes) -> Iterator[str]:
 
 
 def _holds_ids(scenario: Scenario) -> bool:
-    """Whether all features are whole numbers from 0, and neither pixels nor categories."""
+    """Whether all features are whole numbers from 0, and no pixels, categories or measurements."""
     from .data import read_data  # loads numpy
 
     dataset = read_data(scenario.data)
@@ -69,6 +70,9 @@ def _holds_ids(scenario: Scenario) -> bool:
     # Ids that are stacked with their attention masks have the shape of images, but a wider type.
     are_wide_integers = values.dtype.kind in "iu" and values.itemsize >= 4
     if dataset.categories or (dataset.image_shape and not are_wide_integers):
+        return False
+    # The places in a text are numbered. A model may also embed columns such as `age`.
+    if not all(re.search(r"\d", name) for name in dataset.feature_names):
         return False
     is_whole = values.dtype.kind != "f" or not (values % 1).any()
     return bool(is_whole and values.min() >= 0 and values.max() <= ID_MAX)
