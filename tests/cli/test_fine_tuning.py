@@ -12,6 +12,7 @@ import tclearn
 from tclearn.config.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.simulation.coalition.bootstrap import bootstrap
+from tclearn.simulation.runs.stored.recorded import check_checkpoints
 from tests.support.program import called
 
 pytestmark = pytest.mark.slow
@@ -86,6 +87,25 @@ def test_a_run_names_the_checkpoints_that_it_cannot_keep():
     code = NETS.replace('with_name("body.npy")', 'parent / "../body.npy"')
     Path("project/nets.py").write_text(code)
     assert "does not keep ../body.npy" in called(*RUN, "--set", "rounds=1")[1]
+
+
+@pytest.mark.parametrize(
+    ("code", "unkept"),
+    [
+        ("from_pretrained('./encoder')", "encoder/config.json"),
+        ("np.load('body.npy')", "body.npy"),
+        ("from_pretrained(Path(__file__).parent / 'encoder')", None),
+        (f"'', '.', 'absent.pt', '{300 * 'long'}.pt'", None),
+    ],
+    ids=["folder", "file", "kept", "no-paths"],
+)
+def test_checkpoints_that_depend_on_the_working_directory_get_a_warning(monkeypatch, code, unkept):
+    monkeypatch.chdir("project")
+    Path("encoder").mkdir()
+    Path("encoder/config.json").touch()
+    Path("nets.py").write_text(code)
+    warning = check_checkpoints(load("run.yaml"))
+    assert f"does not keep {unkept}, so" in warning if unkept else warning is None
 
 
 @pytest.mark.parametrize(("semantics", "is_constructed"), [(3, True), (4, False)])

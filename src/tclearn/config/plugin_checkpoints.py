@@ -1,4 +1,4 @@
-"""Finds the checkpoints that a user's code names beside its `__file__`, without running it."""
+"""Finds the checkpoints that a user's code names, without running it."""
 
 import ast
 import os
@@ -48,8 +48,7 @@ def find_named(file: Path, arguments: Iterable[object]) -> list[str]:
     starts = {PurePosixPath(path).parent for path, code in sources.items() if b"__file__" in code}
     if any(b".parent.parent" in code or b".parents[1]" in code for code in sources.values()):
         starts |= {each.parent if each.name else each / ".." for each in starts}
-    values = [*arguments, *(each for code in sources.values() for each in _list_constants(code))]
-    texts = {each.lstrip("/") for each in values if isinstance(each, str) and each.isprintable()}
+    texts = {each.lstrip("/") for each in _list_texts(sources.values(), arguments)}
     names = [text for text in texts if text.lower().endswith(SUFFIXES)]
     folders = _find_folders(file.parent, starts, texts)
     paths = {folder / name for folder in starts | folders for name in names}
@@ -58,6 +57,23 @@ def find_named(file: Path, arguments: Iterable[object]) -> list[str]:
     for folder in (folders | starts) if loads_pretrained else (folders - starts):
         paths.update(folder / name for name in _list_model_folder(file.parent / folder))
     return sorted(path for path in map(str, paths) if os.path.isfile(file.parent / path))  # noqa: PTH113 (a string may be too long for a path)
+
+
+def find_in_working_directory(file: Path, arguments: Iterable[object]) -> list[str]:
+    """Return the checkpoints to which one string leads from the working directory."""
+    if not is_plugin(file.name):
+        return []
+    texts = _list_texts([read_content(file), *read_siblings(file).values()], arguments)
+    relative = [path for path in map(Path, texts) if path.name and not path.anchor]
+    paths = {path for path in relative if path.name.lower().endswith(SUFFIXES)}
+    for folder in filter(is_folder, relative):
+        paths.update(folder / name for name in _list_model_folder(folder))
+    return sorted(path.as_posix() for path in filter(os.path.isfile, paths))
+
+
+def _list_texts(sources: Iterable[bytes], arguments: Iterable[object]) -> set[str]:
+    values = [*arguments, *(each for code in sources for each in _list_constants(code))]
+    return {each for each in values if isinstance(each, str) and each.isprintable()}
 
 
 def _find_folders(root: Path, starts: set[PurePosixPath], texts: set[str]) -> set[PurePosixPath]:

@@ -16,7 +16,11 @@ from tclearn.config.data_section import DataSection
 from tclearn.config.document import at, is_folder, read_file
 from tclearn.config.errors import ScenarioError
 from tclearn.config.models import ModuleModel
-from tclearn.config.plugin_checkpoints import find_checkpoints, find_named
+from tclearn.config.plugin_checkpoints import (
+    find_checkpoints,
+    find_in_working_directory,
+    find_named,
+)
 from tclearn.config.plugin_refs import file_part
 from tclearn.config.plugins import read_content, read_siblings, read_sought
 from tclearn.config.scenario import Scenario
@@ -204,14 +208,24 @@ def check_checkpoints(scenario: Scenario) -> str | None:
     named = find_named(file, scenario.model.arguments.values())
     kept = {(file.parent / path).resolve() for path in _list_kept(file, scenario)}
     left = [path for path in named if (file.parent / path).resolve() not in kept]
-    if not left:
-        return None
-    what = left[0] if len(left) == 1 else f"{left[0]} and {len(left) - 1} more"
-    return (
-        f"warning: the run does not keep {what}: checkpoints must lie in the folder of "
-        f"{file.name}, and have at most {FILE_SIZE_MAX >> 30} GiB. Before an export or audit, copy "
-        f"them to the same place from the run's {INPUTS_FOLDER}/"
-    )
+    if left:
+        return (
+            f"{_warn_of_unkept(left)}: checkpoints must lie in the folder of {file.name}, and have "
+            f"at most {FILE_SIZE_MAX >> 30} GiB. Before an export or audit, copy them to the same "
+            f"place from the run's {INPUTS_FOLDER}/"
+        )
+    relative = find_in_working_directory(file, scenario.model.arguments.values())
+    if left := [path for path in relative if Path(path).resolve() not in kept]:
+        return (
+            f"{_warn_of_unkept(left)}, so export and audit it from this working directory. It "
+            f"keeps the checkpoints that {file.name} names from Path(__file__).parent"
+        )
+    return None
+
+
+def _warn_of_unkept(paths: list[str]) -> str:
+    what = paths[0] if len(paths) == 1 else f"{paths[0]} and {len(paths) - 1} more"
+    return f"warning: the run does not keep {what}"
 
 
 def _list_kept(file: Path, scenario: Scenario) -> list[str]:
