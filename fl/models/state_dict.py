@@ -33,6 +33,9 @@ def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors,
     if sum(each.nbytes for each in state.values()) > STATE_BYTES_MAX:
         known = net.guard(fresh.state_dict, "in state_dict()")
         state = {name: each for name, each in state.items() if not each.equal(known[name])}
+    if not net.follows_pytorch:
+        # Programs read the exports of such runs by the ledger's names, such as `running_log_var`.
+        state = {**weights, **state}
     state = {name: each.detach().clone() for name, each in state.items()}  # some may be tied
     try:
         net.guard(lambda: fresh.load_state_dict(state, strict=False), "in load_state_dict()")
@@ -41,10 +44,16 @@ def read_state(net: Net, weights: Tensors, rows: torch.Tensor) -> tuple[Tensors,
         return state, f"a new module cannot load this file: {error}"
     if not are_close(outputs, net.scores(weights, rows)):
         return state, _explain_difference(net, weights, rows)
+    advice = "load this file with strict=False"
     if left_out := whole.keys() - state.keys():
-        what = f"'{min(left_out)}' and others" if len(left_out) > 1 else f"'{min(left_out)}'"
-        return state, f"the constructor gives {what}; load this file with strict=False"
+        return state, f"the constructor gives {_name_some(left_out)}; {advice}"
+    if added := state.keys() - whole.keys():
+        return state, f"as in earlier releases, it also holds {_name_some(added)}; {advice}"
     return state, None
+
+
+def _name_some(names: set[str]) -> str:
+    return f"'{min(names)}' and others" if len(names) > 1 else f"'{min(names)}'"
 
 
 def _is_storable(value: object) -> bool:
@@ -58,6 +67,6 @@ def _explain_difference(net: Net, weights: Tensors, rows: torch.Tensor) -> str:
     if not are_close(with_own_seed, net.scores(weights, rows)):
         return "after eval(), this model gives other outputs than the votes saw; repeat the run"
     return (
-        "the module has values outside its state_dict, so a new one gives other outputs; "
+        "the module has frozen values outside its state_dict, so a new one gives other outputs; "
         f"if they are random, call torch.manual_seed({net.template.seed}) before you construct it"
     )

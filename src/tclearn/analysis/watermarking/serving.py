@@ -27,7 +27,8 @@ from tclearn.simulation.runs.stored.recorded import locate_run_data
 from .errors import MarkError
 
 _INCOMPLETE: Final = (
-    "not in this file, and not checked without {}; a new module may give other outputs"
+    "frozen weights are not in this file, and not checked without {}; "
+    "a new module may give other outputs"
 )
 
 

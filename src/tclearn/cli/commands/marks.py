@@ -72,7 +72,7 @@ def export_model(
         takes = "raw measurements" if export.preprocessing else "preprocessed features only"
         facts.append(("onnx", f"{data['onnx']}: takes {takes}"))
     if export.frozen_caveat is not None:
-        facts.append(("frozen weights", export.frozen_caveat))
+        facts.append(("caveat", export.frozen_caveat))
     facts += input_facts(export.preprocessing)
     facts += cut_off_facts(export.cut_off, export.preprocessing)
     facts.append(("card", f"{card_path(path)}: signed by {export.signer}"))
