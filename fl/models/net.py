@@ -44,6 +44,9 @@ _GROUP: Final = 4
 _KEPT_SEEDS_MAX: Final = 2
 """The most seeds whose first weights are kept; trials would otherwise construct the model again."""
 
+_MERGE_ERROR_MAX: Final = 1e-5
+"""The relative error that adding and subtracting an adapter many times may leave in a weight."""
+
 _ASKS_FOR_INTEGERS: Final = re.compile(r"\b(long|longtensor|int64|integers?)\b", re.IGNORECASE)
 """Matches the errors of embeddings, indices and one-hot codes that were given floats."""
 
@@ -209,6 +212,17 @@ class Net:
         prepare = module.eval if mode is None else partial(set_gradient_mode, module, mode)
         self.guard(prepare, "in eval()")
         return module
+
+    def unmerge(self, trained: nn.Module) -> None:
+        """Take out the adapters that a loop's call of `eval()` has merged into other weights."""
+        if self.swaps_weights:
+            return  # the trial sends every module that merges down the plain path
+        self.guard(trained.train, "in train()")
+        held = dict(trained.named_parameters())
+        for name, original in self.template.original.named_parameters():
+            is_fixed = name in held and not original.requires_grad
+            if is_fixed and _differs_by_rounding(held[name].detach().cpu(), original):
+                held[name].detach().copy_(original)
 
     def check_shared(self, trained: nn.Module) -> None:
         """Check that a training has changed nothing but the weights, which its update carries.
@@ -431,6 +445,12 @@ def _fixed(module: nn.Module) -> dict[str, torch.Tensor]:
     running = {id(each) for _, layer in tracking_layers(module) for each in layer.buffers()}
     constant = ((name, each) for name, each in module.named_buffers() if id(each) not in running)
     return {name: each.detach() for name, each in (*frozen, *constant)}
+
+
+def _differs_by_rounding(actual: torch.Tensor, original: torch.Tensor) -> bool:
+    if actual.shape != original.shape or not original.is_floating_point():
+        return False
+    return bool(0 < (actual - original).norm() <= _MERGE_ERROR_MAX * original.norm())
 
 
 def _find_difference(first: Tensors, second: Tensors) -> str:

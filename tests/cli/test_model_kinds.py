@@ -15,6 +15,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.permission import code_allowed
 from tclearn.fl.data import Samples
 from tclearn.fl.defences.direction import steepest_descent
+from tclearn.fl.errors import SpecError
 from tclearn.fl.models import state_dict
 from tclearn.fl.models.logits import read_logits
 from tclearn.fl.models.model import flatten, scores
@@ -47,6 +48,17 @@ LOADED = (
     "Checkpointed",
     "Reentrant",
 )
+
+LOOP = """import torch
+
+def train(model, round):
+    optimizer = torch.optim.SGD(model.parameters(), lr=round.learning_rate)
+    for rows, labels in round.batches():
+        model.train().zero_grad()
+        round.loss(model(rows), labels).backward()
+        optimizer.step()
+        model.eval()
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -123,20 +135,41 @@ def test_the_run_its_model_its_export_and_a_plain_loop_agree(kind):
     result = run(kind)
     ids = IDS[result.predictions.row - 1]
     stated = result.predictions.probability_1.to_numpy()
-    assert "frozen weights" not in export("--allow-code")
+    assert "caveat" not in export("--allow-code")
     loaded = NETS[kind]()
     loaded.load_state_dict(load_file("model.safetensors"))
     with torch.no_grad():
         given = result.model(allow_code=True)(torch.tensor(ids).float())
         for outputs in (given, call(kind, loaded.eval(), ids)):
             assert outputs.softmax(1)[:, 1].numpy() == pytest.approx(stated, abs=1e-4)
+    assert_trained_plainly(kind, result, loaded)
 
+
+def assert_trained_plainly(kind, result, loaded):
     sets = [share.train for share in split_cohort(result.scenario).shares]
     trained = [(len(rows), train_plainly(kind, rows)) for rows in sets]
     for name, actual in loaded.train().state_dict().items():
         if actual.is_floating_point():
             mean = sum(count * state[name] for count, state in trained) / sum(map(len, sets))
             torch.testing.assert_close(actual, mean, rtol=1e-5, atol=1e-6)
+
+
+def run_loop(kind, code):
+    Path("loop.py").write_text(code)
+    training = describe(kind)["training"] | {"loop": "loop.py"}
+    del training["momentum"]
+    return run(kind, training=training)
+
+
+@pytest.mark.parametrize("kind", ["Merging", "MergingIntoTrained"])
+def test_a_loop_may_leave_its_adapters_merged(kind):
+    result = run_loop(kind, LOOP)
+    assert_trained_plainly(kind, result, result.model(allow_code=True).model[1])
+
+
+def test_a_loop_that_trains_the_frozen_weight_under_an_adapter_is_refused():
+    with pytest.raises(SpecError, match="training changed the frozen 'weight'"):
+        run_loop("Merging", LOOP.replace("model.train()", "model.requires_grad_().train()"))
 
 
 @pytest.mark.parametrize("kind", [*SWAPPED, *LOADED, "MergingWithDropout"])
@@ -227,6 +260,16 @@ def test_an_export_names_the_seed_of_values_that_no_state_holds():
 def test_an_export_of_an_earlier_release_says_that_the_votes_saw_another_model():
     run("Merging", data=describe("")["data"] | {"semantics": 4})
     assert "other outputs than the votes saw" in export("--allow-code")
+
+
+def test_an_export_of_an_earlier_release_keeps_the_tensors_that_it_had():
+    run("Normalised", data=describe("")["data"] | {"semantics": 4})
+    assert "caveat" in called("export-model", "out", "--out", "ledger.safetensors")[1]
+    assert "strict=False" in export("--allow-code")
+    before = load_file("ledger.safetensors")
+    state = load_file("model.safetensors")
+    assert all(state[name].equal(each) for name, each in before.items())
+    assert state["1.running_var"].equal(state["1.running_log_var"].exp())
 
 
 def test_a_state_beyond_the_limit_leaves_out_what_the_constructor_gives(monkeypatch):

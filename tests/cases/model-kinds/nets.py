@@ -59,6 +59,10 @@ class Merging(SplitOff):
         return rows @ self.weight.T if self.merged else super().forward(rows)
 
 
+def MergingIntoTrained():
+    return Merging().requires_grad_()
+
+
 def MergedAtFirst():
     return Merging().eval()
 
