@@ -44,5 +44,6 @@ batch: 4
 expect:
   - {where: {models: lost, patients: skewed, faulty: 2}, of: lost_rate, more_than: {where: {faulty: 0}}}
   - {where: {models: lost with a crash, faulty: 2}, of: lost_rate, at_least: 100 %}
-  - {where: {models: label flips adopted, faulty: 2}, of: adopted_rate, at_most: 10 %}
+  - {where: {models: label flips adopted, patients: similar, faulty: 2}, of: adopted_rate, at_most: 10 %}
+  - {where: {models: label flips adopted, patients: skewed, faulty: 2}, of: adopted_rate, more_than: {where: {patients: similar}}}
   - {where: {models: adaptive adopted, faulty: 1}, of: adopted_rate, at_least: 50 %}
