@@ -146,7 +146,7 @@ def test_a_run_scores_regions_and_not_ignore_and_its_model_is_served(tmp_path):
     nnunet(tmp_path / "scans")
     settings = ("rounds=1", "signature=Ed25519", "training.baselines=none", "training.epochs=1")
     words = [word for each in settings for word in ("--set", each)]
-    status, out, err = called("run", "mine.yaml", "--out", "run", *words)
+    status, out, err = called("run", "mine.yaml", "--out", "run", "--verbose", *words)
     assert status == 0, err
     assert re.findall(r"(?i)dice ([a-z]+) [\d.]+ %", " ".join(out.split())) == ["organ", "cyst"]
     assert called("audit", "run", "--level", "L4")[0] == 0

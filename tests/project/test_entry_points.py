@@ -30,7 +30,7 @@ MISFIT = "scenario: x\nhospitals: 900\n"
         ("calibrate --runs 2", MISFIT, "hospitals"),
         ("unlearning", "scenario: x\n", "withdraw"),
         ("run", "scenario: x\nrounds: 1\nsignature: Ed25519\n", "as expected"),
-        ("study --workers 1 --set replications=1", RATES, "2 replications"),
+        ("study --verbose --workers 1 --set replications=1", RATES, "2 replications"),
     ],
     ids=lambda value: value[:12],
 )

@@ -119,7 +119,8 @@ def _describe_replicas(report: AuditReport, *, verbose: bool) -> Iterator[Part]:
     are_equal = len(heads) == 1 and None not in heads and len({row[1:] for row in rows}) == 1
     if verbose or not are_equal or report.replicas[0].judgement is not Judgement.VALID:
         cells = [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows]
-        yield from (Table(head, cells), "")
+        yield Table(head, cells)
+        yield ""
         return
     first = head.index("blocks")
     counts = zip(rows[0][first:], head[first:], strict=True)
