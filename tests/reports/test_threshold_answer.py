@@ -55,3 +55,9 @@ def test_programs_get_one_of_three_verdicts(halt, verdict, tmp_path):
     output = report_output(tolerance_page(tmp_path), "threshold", tmp_path / "page.html", 0, ())
     assert output.data["verdict"] == verdict
     assert plain(output.parts).startswith("The ledger tolerates 2")
+
+
+def test_an_undecided_range_is_limited_to_these_data(tmp_path):
+    model = Tolerance(**HOLDS, decided=False, tolerated_here=(2, 3))
+    answer = plain(tolerance_parts(store_result(tmp_path, model=model)))
+    assert "; on these data, the model may tolerate 2 to 3." in answer

@@ -66,8 +66,8 @@ def _state_model(model: Tolerance) -> str:
     if model.decided:
         return f"the model tolerates {model.tolerated or 'none'}"
     if least == most:
-        return f"the model may tolerate {least or 'none'}"
-    return f"the model may tolerate {least} to {most}"
+        return f"on these data, the model may tolerate {least or 'none'}"
+    return f"on these data, the model may tolerate {least} to {most}"
 
 
 def _summarise(result: FaultTolerance) -> Iterator[tuple[str, str]]:
