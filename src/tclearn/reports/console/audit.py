@@ -118,8 +118,9 @@ def _describe_replicas(report: AuditReport, *, verbose: bool) -> Iterator[Part]:
     heads = {each.chain_head for each in report.replicas}
     are_equal = len(heads) == 1 and None not in heads and len({row[1:] for row in rows}) == 1
     if verbose or not are_equal or report.replicas[0].judgement is not Judgement.VALID:
-        cells = [(node, _colour_judgement(verdict), *rest) for node, verdict, *rest in rows]
-        yield Table(head, cells)
+        yield Table(
+            head, [(node, _colour_judgement(result), *rest) for node, result, *rest in rows]
+        )
         yield ""
         return
     first = head.index("blocks")
