@@ -256,5 +256,5 @@ def check_refused(done: subprocess.CompletedProcess[str], sentence: str, folder:
 
 def test_three_hospitals_that_reject_one_poisoned_model_end_as_expected(tmp_path):
     smaller = ("--set", "hospitals=3", "--set", "rounds=6")
-    done = tclearn("run", "quickstart", *smaller, cwd=tmp_path)
+    done = tclearn("run", "quickstart", *smaller, "--verbose", cwd=tmp_path)
     assert (done.returncode, "1 of 6 rounds lost" in done.stdout) == (0, True)

@@ -95,8 +95,8 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     result = api.threshold(text, seeds=1)
     assert (result.thresholds["fork"].agrees, result.thresholds["halt"].agrees) == (True, True)
     assert result.thresholds["fork"].hospitals == ("hospital-2",)
-    assert result.thresholds["halt"].stranded == ("hospital-1",)
-    assert "the silence of hospital-2 cuts off hospital-1" in repr(result)
+    # Without hospital-2, hospital-1 has no quorum, and the other two need it.
+    assert (result.thresholds["halt"].breaks, result.thresholds["halt"].stops_all) == (1, 1)
     assert len(repr(result).splitlines()) <= 25
     details = plain(result.parts(verbose=True))
     assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", details)
@@ -123,7 +123,16 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
     words += "--set", UNPROTECTED, "--verbose"
     done = tclearn(
-        "threshold", "small.yaml", *words, "--seeds", "2", "--margin", "40", "--out", "out"
+        "threshold",
+        "small.yaml",
+        *words,
+        "--seeds",
+        "2",
+        "--margin",
+        "40",
+        "--out",
+        "out",
+        variables={"COLUMNS": "200"},
     )
     assert done.returncode == 3, done.stderr
     stored = json.loads((tmp_path / "out/threshold.json").read_text())

@@ -52,7 +52,9 @@ NOISE = "torch.randn_like(inputs) * np.random.rand() * random.random()"
 def run(folder, code="", **sections):
     (folder / "mine.py").write_text(dedent(code))
     (folder / "mine.yaml").write_text(yaml.safe_dump(BASE | sections))
-    status, out, err = called("run", folder / "mine.yaml", "--out", folder / "run", "--allow-code")
+    status, out, err = called(
+        "run", folder / "mine.yaml", "--out", folder / "run", "--allow-code", "--verbose"
+    )
     return status, " ".join(f"{out} {err}".split())
 
 

@@ -135,7 +135,7 @@ def test_a_report_says_who_and_how_anybody_can_check_it(
     scene: Scene, tmp_path: Path, capsys: pytest.CaptureFixture[str], suffix: str
 ) -> None:
     path = tmp_path / f"the report.{suffix}"
-    assert show(audit_command(scene.run, report=path)) == 1
+    assert show(audit_command(scene.run, report=path, verbose=True)) == 1
     printed = capsys.readouterr().out
     text = path.read_text()
     assert "<script" not in text

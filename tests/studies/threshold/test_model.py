@@ -67,10 +67,10 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
 
 @pytest.mark.slow
 def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided():
-    scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="55 %")
+    scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="93 %")
     model = find_model_threshold(scorer, None)
     (drop,) = model.scores.drops
-    assert drop.low < 0.55 < drop.high
+    assert drop.low < 0.93 < drop.high
     assert model.scores.seeds == SEED_STEPS[-1]
     assert (model.tolerance.decided, model.tolerance.provisional) == (False, True)
 
@@ -117,7 +117,7 @@ def test_these_patients_give_the_printed_number_and_others_decide(
 ):
     monkeypatch.setattr(GivenDrops, "points", points)
     row = find_model_threshold(given(GivenDrops, "hospitals=2"), 20).tolerance
-    assert tolerance_table({"model": row}, 2).rows[0][1] == printed
+    assert tolerance_table({"model": row}, 2).rows[0][2] == printed
     assert row.tolerated == tolerated
     assert row.decided == is_decided
 
