@@ -220,5 +220,7 @@ def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
 
 def test_threshold_confirms_its_last_attack_with_encryption():
     words = "--set", "protection.aggregation=he-threshold", "--set", "rounds=1", "--seeds", "1"
-    done = tclearn("threshold", "guided.yaml", *words, "--margin", "0", "--workers", "1")
+    done = tclearn(
+        "threshold", "--verbose", "guided.yaml", *words, "--margin", "0", "--workers", "1"
+    )
     assert "under the last attack gave the same score" in " ".join(done.stdout.split())

@@ -84,7 +84,7 @@ def test_with_its_secret_a_run_is_resumed_recomputed_and_exported(runs, tmp_path
     assert resume(shutil.copytree(folder / "cut", tmp_path / "cut")).facts.replicas == (
         whole.facts.replicas
     )
-    audited = tclearn("audit", whole.path, "--level", "L5")
+    audited = tclearn("audit", "--verbose", whole.path, "--level", "L5")
     assert (audited.returncode, "one random secret" in audited.stdout) == (0, True)
     model = tmp_path / "model.safetensors"
     assert tclearn("export-model", whole.path, "--out", model).returncode == 0
