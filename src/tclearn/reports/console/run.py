@@ -6,7 +6,7 @@ from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.config.scenario import Scenario
-from tclearn.formatting.humanize import percent, plural
+from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import (
     Facts,
     Output,
@@ -26,7 +26,7 @@ from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
 from tclearn.simulation.runs.summary_parts.part import Lines
-from tclearn.simulation.runs.summary_parts.performance import name_metric
+from tclearn.simulation.runs.summary_parts.performance import describe_interval, name_metric
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
 
@@ -104,8 +104,7 @@ def _describe_uncertainty(facts: Summary) -> str:
     first = next((each for each in scores if each.site is None), None)
     if first is None or first.interval is None:
         return "; one seed"
-    low, high = (percent(each).removesuffix(" %") for each in first.interval)
-    return f"; one seed, 95 % CI of {name_metric(first.metric)} {low} to {high}"
+    return f"; one seed, 95 % CI of {name_metric(first.metric)} {describe_interval(first.interval)}"
 
 
 def _list_next_steps(result: RunResult) -> Lines:

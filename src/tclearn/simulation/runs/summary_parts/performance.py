@@ -111,5 +111,10 @@ def describe_score(score: SiteScore) -> str:
         return "undefined"
     if score.interval is None:
         return f"{percent(score.score)} (no interval)"
-    low, high = (percent(each).removesuffix(" %") for each in score.interval)
-    return f"{percent(score.score)} ({low} to {high})"
+    return f"{percent(score.score)} ({describe_interval(score.interval)})"
+
+
+def describe_interval(interval: tuple[int, int]) -> str:
+    """The ends of an interval of scores, in percent but without the sign."""
+    low, high = (percent(each).removesuffix(" %") for each in interval)
+    return f"{low} to {high}"
