@@ -64,6 +64,16 @@ def test_a_violation_that_was_expected_is_still_shown(tmp_path):
     assert "as expected; 6 of 7 invariants held\ncontainment violated: " in text
 
 
+def test_a_stalled_run_gives_its_reason_once(tmp_path):
+    text = run_small(tmp_path, "faults: [{kind: bias, hospital: [1, 2], verdict: reject}]")
+    assert text.count("stalled: Byzantine hospitals reject every proposal") == 1
+    assert "branches" not in text
+
+
+def test_a_forked_run_says_that_its_lines_may_mix_branches(tmp_path):
+    assert "may mix branches" in run_small(tmp_path, "faults: [{kind: split}]")
+
+
 def test_a_false_rejection_gets_no_needed_score(tmp_path):
     text = run_small(tmp_path, "faults: [{kind: bias, hospital: 4, verdict: reject}]")
     assert "3 of 4 accept: local-score\n" in text

@@ -25,7 +25,7 @@ from tclearn.osutil.signals import write_stderr
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
 from tclearn.simulation.runs.summary import Summary
-from tclearn.simulation.runs.summary_parts.part import Lines
+from tclearn.simulation.runs.summary_parts.part import Detail, Lines
 from tclearn.simulation.runs.summary_parts.performance import describe_interval, name_metric
 from tclearn.simulation.runs.summary_parts.records import years_table
 from tclearn.simulation.runs.summary_text import SENSITIVE, measurement_rows
@@ -36,10 +36,6 @@ from ..run.poisoning import describe_poisoning
 TRACE_LINES_MAX: Final = 40
 """The most lines shown of a minimal trace; the command that repeats it shows all."""
 
-_DETAILS: Final = frozenset(
-    {"proofs", "clipped", "weights", "95 % CI", "cut-off", "by site", "simulated"}
-)
-"""The labels of the lines that only ``--verbose`` prints."""
 _STYLES: Final = {"held": good, "violated": bad}
 
 
@@ -89,7 +85,7 @@ def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part
 
 def _list_results(result: RunResult) -> Lines:
     """The score on T and the fate of the poison first, then the lines of the run's features."""
-    rows = [row for row in measurement_rows(result.facts) if row[0] not in _DETAILS]
+    rows = [row for row in measurement_rows(result.facts) if not isinstance(row, Detail)]
     scores = {label: text for label, text in rows if label in ("on T", "baselines")}
     if scores:
         scores["on T"] += _describe_uncertainty(result.facts)
@@ -155,8 +151,10 @@ def _state_outcome(facts: Summary) -> tuple[Span, str]:
 
 
 def _list_problems(facts: Summary, advice: Sequence[Advice]) -> Iterator[Text]:
-    if facts.reason:
+    if facts.reason and not any(facts.reason in each.reason for each in facts.unexpected.values()):
         yield unsure(facts.reason)
+    if facts.has_fork:
+        yield "Each block shown is the first of its height, so lines and counts may mix branches."
     for each in advice:
         yield f"  - {each.why}"
         if each.settings:

@@ -9,7 +9,6 @@ from tclearn.config.faults.base import hospital_of
 from tclearn.formatting.humanize import join_names, plural
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.notice import RollBackNotice
-from tclearn.simulation.engine.findings import Invariant, Status
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import RunResult
 
@@ -42,8 +41,7 @@ def describe_poisoning(run: RunResult) -> Iterator[str]:
         return
     hospitals = dict.fromkeys(hospital_of(str(each)) for each in chosen["hospital"])
     who = name_or_count(list(hospitals), "hospital")
-    agreement = run.facts.verdicts.get(Invariant.AGREEMENT)
-    if agreement is not None and agreement.verdict == Status.VIOLATED:
+    if run.facts.has_fork:
         # The tables hold the first block of each height, on whichever branch it lies.
         sent = plural(len(chosen), "poisoned update")
         yield f"{who} sent {sent}; the ledger forked, so the outcome may differ by branch"
@@ -103,7 +101,7 @@ def _describe_fates(fates: Mapping[str, int]) -> str:
         parts = [f"{n} {'was' if n == 1 else 'were'} {fate}" for fate, n in fates.items()]
         return f"of these updates, {join_names(parts)}"
     ((fate, count),) = fates.items()
-    subject = {1: "it", 2: "both"}.get(count, f"all {count}")
+    subject = {1: "it", 2: "both"}.get(count, f"all {count} updates")
     if fate == "accepted":
         return f"{subject} became part of the model"
     return f"{subject} {'was' if count == 1 else 'were'} {fate}"

@@ -20,7 +20,7 @@ from tclearn.ledger.audit.summary import SUMMARY_FILE, SUMMARY_SIZE_MAX
 from tclearn.ledger.storage.durability import read_regular
 
 from ..coalition.accounts import Accounts
-from ..engine.findings import Status
+from ..engine.findings import Invariant, Status
 from ..screening.result import Screening
 from .errors import ReportError
 from .measurements import lazy
@@ -206,6 +206,12 @@ class Summary:
     """The heights from which it was resumed."""
     shared: bool | None = None
     """True in a copy that `tclearn share` wrote."""
+
+    @property
+    def has_fork(self) -> bool:
+        """Whether honest hospitals decided differently."""
+        agreement = self.verdicts.get(Invariant.AGREEMENT)
+        return agreement is not None and agreement.verdict == Status.VIOLATED
 
     @property
     def unexpected(self) -> Mapping[str, InvariantResult]:

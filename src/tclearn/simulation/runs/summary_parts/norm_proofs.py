@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from tclearn.crypto.keys.identity import natural_sort_key
 from tclearn.formatting.humanize import plural
 
-from .part import Lines, StoppedRun
+from .part import Detail, Lines, StoppedRun
 
 if TYPE_CHECKING:
     from tclearn.ledger.format.norm import NormRule
@@ -121,7 +121,9 @@ def proof_rows(proofs: NormProofs | None, *, is_guided: bool = False) -> Lines:
     poisoned = f" ({proofs.poisoned} poisoned)" if proofs.poisoned else ""
     counted = f"{proofs.proven} of {plural(proofs.updates, 'update')}{poisoned}"
     verifiers = plural(len(proofs.verified_by), "hospital")
-    yield "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    yield Detail(
+        "proofs", f"{proven_words(proofs.norm_bound)} for {counted}, verified by {verifiers}"
+    )
     if is_guided:
         return  # every honest update is scaled to the bound
     honest = plural(proofs.honest, "honest update")
@@ -136,6 +138,6 @@ def proof_rows(proofs: NormProofs | None, *, is_guided: bool = False) -> Lines:
     if proofs.statistics_share is not None:
         share = f"{100 * proofs.statistics_share:.0f} % of the squared norm"
         clipped += f"; BatchNorm statistics took {share}"
-    yield "clipped", clipped
+    yield Detail("clipped", clipped)
     if remedy is not None:
         yield "rounding", remedy

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeAlias, TypeVar
 
 from .transport import WireBytes
 
@@ -17,6 +17,13 @@ Lines: TypeAlias = Iterator[tuple[str, str]]
 """Lines of a run's summary, each a label and its text."""
 
 _Value = TypeVar("_Value")
+
+
+class Detail(NamedTuple):
+    """A line that the command `run` prints only with ``--verbose``."""
+
+    label: str
+    text: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

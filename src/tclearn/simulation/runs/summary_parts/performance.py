@@ -8,7 +8,7 @@ from typing import Final
 from tclearn.formatting.humanize import percent
 
 from ..stored.tables import Kind
-from .part import Lines
+from .part import Detail, Lines
 
 SCORES_FILE: Final = "test-set/scores.csv"
 PREDICTIONS_FILE: Final = "test-set/predictions.csv"
@@ -77,19 +77,21 @@ def performance_rows(performance: Performance) -> Lines:
     names["sensitivity"] = f"sensitivity for {performance.positive}"
     usual = [each for each in pooled if not each.metric.endswith(_AT_CUT_OFF)]
     if usual:
-        yield "95 % CI", ", ".join(f"{names[each.metric]} {describe_score(each)}" for each in usual)
+        yield Detail(
+            "95 % CI", ", ".join(f"{names[each.metric]} {describe_score(each)}" for each in usual)
+        )
     if performance.cut_off is not None:
         scores = ", ".join(
             f"{each.metric.removesuffix(_AT_CUT_OFF)} {describe_score(each)}"
             for each in pooled
             if each.metric.endswith(_AT_CUT_OFF)
         )
-        yield "cut-off", f"{describe_cut_off(performance.cut_off)}: {scores}"
+        yield Detail("cut-off", f"{describe_cut_off(performance.cut_off)}: {scores}")
     first = [each for each in performance.scores if each.metric == performance.scores[0].metric]
     if sites := [f"{each.site} {describe_score(each)}" for each in first if each.site is not None]:
         hidden = len(sites) - _SHOWN_SITES_MAX
         more = f" and {hidden} more in {SCORES_FILE}" if hidden > 0 else ""
-        yield "by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more
+        yield Detail("by site", ", ".join(sites[:_SHOWN_SITES_MAX]) + more)
 
 
 def describe_cut_off(probability: float) -> str:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from tclearn.formatting.humanize import percent, plural, seconds
 
-from .part import Lines, StoppedRun
+from .part import Detail, Lines, StoppedRun
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,4 +77,4 @@ def unscored_words(hospitals: Iterable[str]) -> str:
 def time_rows(simulated_us: int | None, event_count: int | None) -> Lines:
     """Yield the line with the simulated time of a run and the number of its events."""
     if simulated_us is not None:
-        yield "simulated", f"{seconds(simulated_us)}, {event_count} events"
+        yield Detail("simulated", f"{seconds(simulated_us)}, {event_count} events")

@@ -1,6 +1,6 @@
 """The part of a run's summary on how much each update counts in an average."""
 
-from .part import Lines, StoppedRun
+from .part import Detail, Lines, StoppedRun
 
 _WEIGHTS = {
     "rows": "each update counts by the rows that its author claims",
@@ -15,4 +15,4 @@ def measure_weights(run: StoppedRun) -> str | None:
 
 def weight_rows(weights: str) -> Lines:
     """Yield the line on how updates are weighted."""
-    yield "weights", _WEIGHTS.get(weights, weights)
+    yield Detail("weights", _WEIGHTS.get(weights, weights))
