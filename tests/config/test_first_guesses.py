@@ -1,5 +1,7 @@
 """A first guess at a scenario gets one message, which says what to write."""
 
+import re
+
 import pytest
 
 from tclearn.config.errors import ScenarioError
@@ -56,6 +58,9 @@ HINTS = {
     "data: {partition: non-iid}": "did you mean 'dirichlet'?",
     "model: {type: mlp}": "write 'kind: mlp' instead of 'type'",
     "model: {kind: mlp, hidden: 16}": "write [16]",
+    "protection: {aggregation: homomorphic}": "'he-threshold'? That also needs 'training: {",
+    "aggregation: he-single-key": "and 'proof: {guide: root}', write protection:",
+    "guide: root": "beside 'training: {scheme: fedavg}', write proof:",
     "privacy: false": "leave the key out",
     "faults: {kind: silence, hospital: 1}": "begin each entry with '- '",
     "faults: [{kind: outage, hospital: 3}]": "did you mean 'crash'?",
@@ -110,6 +115,25 @@ def test_hidden_updates_take_one_refusal(guess):
     (message,) = refuse(SEVEN + guess)
     lines = [*message.split("'")[1::2], message.partition("such as ")[2]]
     assert parse(SEVEN + "\n".join(lines), "second.yaml").protection.aggregation != "clear"
+
+
+@pytest.mark.parametrize("mode", ["he-threshold", "he-single-key", "masking"])
+def test_a_mode_of_aggregation_learns_all_its_needs_in_one_refusal(mode):
+    guess = f"{SEVEN}protection: {{aggregation: {mode}}}"
+    advised = re.findall(r"; (?:set|add) '(.+?): (.+?)'", "\n".join(refuse(guess)))
+    overrides = [f"{key}={value}" for key, value in advised]
+    assert parse(guess, "second.yaml", overrides=overrides).protection.aggregation == mode
+
+
+@pytest.mark.parametrize(
+    "entries",
+    ["validators: all", "members: [1, 2]", "validators: [1, {threshold: 1, validators: [2, 3]}]"],
+)
+def test_a_guessed_quorum_set_gets_an_example_that_loads(entries):
+    line = "protocol: {quorum_sets: {default: %s}}"
+    (message,) = refuse(SEVEN + line % f"{{threshold: 2, {entries}}}")
+    example = message.partition("example: ")[2]
+    assert load_line(line % example).protocol.quorum_sets["default"].inner_sets
 
 
 def test_quorum_sets_choose_their_rule():

@@ -15,7 +15,14 @@ from .checks import Path, Problem
 from .errors import suggestion
 from .fields import describe_value
 from .grammar import Grammar, follow
-from .guesses import advise_on_key, advise_on_list, advise_on_section, advise_on_tag, show_example
+from .guesses import (
+    advise_on_key,
+    advise_on_list,
+    advise_on_section,
+    advise_on_tag,
+    name_prerequisites,
+    show_example,
+)
 
 _NO_MAPPING: Final = frozenset({"dict_type", "mapping_type", "model_type", "model_attributes_type"})
 """pydantic's errors for another value in the place of a section."""
@@ -51,6 +58,10 @@ def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Proble
             yield path, _PHRASES[kind](details) + advise_on_section(path, details["input"], grammar)
         elif kind == "tuple_type":
             yield path, _PHRASES[kind](details) + advise_on_list(loc, details["input"])
+        elif kind == "literal_error":
+            yield path, _PHRASES[kind](details) + name_prerequisites(path, details["input"])
+        elif kind == "string_type":
+            yield path, _PHRASES[kind](details) + show_example(loc)
         else:
             yield path, _PHRASES.get(kind, _use_pydantic_message)(details)
 

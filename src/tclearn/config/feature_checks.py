@@ -47,14 +47,13 @@ def find_features(scenario: Section) -> dict[str, Path]:
 
 
 def problems_in_features(scenario: Section) -> Iterator[Problem]:
-    """Check that the needs of all features and faults of a scenario are met."""
+    """Name every unmet need of a scenario's features and faults, so that one refusal is enough."""
     used = find_features(scenario)
     for name, path in used.items():
         feature = FEATURES[name]
         for need in feature.needs:
             if sentence := explain_unmet(need, used, feature.advice):
                 yield path, _subject(feature) + sentence
-                break  # its other needs may be met once this one is
     for path, fault in _values_at(scenario, ("faults", "*")):
         for key, need in fault.requires:
             value = getattr(fault, key)

@@ -18,6 +18,7 @@ from .vocabulary import (
     KEY_SYNONYMS,
     NESTED_EXAMPLES,
     PREREQUISITES,
+    QUORUM_SET_EXAMPLE,
     SECTION_EXAMPLES,
     TOPICS,
 )
@@ -86,6 +87,12 @@ def advise_on_list(loc: Path, value: object) -> str:
     return show_example(loc) or f"; write [{_write_value(value)}]"
 
 
+def name_prerequisites(path: Path, value: object) -> str:
+    """Say which other lines the value needs that a refused word stands for; may be empty."""
+    needs = PREREQUISITES.get(_write_line(path, standard_value(str(value))))
+    return "" if needs is None else f" That also needs {needs}"
+
+
 def advise_on_tag(
     path: Path, key: str, mapping: Mapping[str, object], tags: Sequence[str], grammar: Grammar
 ) -> str:
@@ -103,10 +110,12 @@ def advise_on_tag(
 
 
 def show_example(loc: Path, opening: str = "; for") -> str:
-    """Show a whole fault if one of pydantic's locations lies in a fault of a common kind."""
+    """Show a whole quorum set or common fault, if one of pydantic's locations lies in one."""
     match loc:
         case ("faults", int(), str(kind), *_) if kind in FAULT_EXAMPLES:
             return f"{opening} example: {FAULT_EXAMPLES[kind]}"
+        case ("protocol", "quorum_sets", _, *_):
+            return f"{opening} example: {QUORUM_SET_EXAMPLE}"
         case _:
             return ""
 

@@ -64,7 +64,10 @@ NEEDS: Final[Mapping[Need, Wording]] = {
         "otherwise nobody recomputes a leader's moments",
         "add `selection`, `proof` or `combination: {rules: [mean]}`",
     ),
-    "proofs": Wording("norm proofs", advice="add a section such as `proof: {norm_bound: 1.0}`"),
+    "proofs": Wording(
+        "norm proofs",
+        advice="add `proof: {guide: root}`, or a bound such as `proof: {norm_bound: 1.0}`",
+    ),
     "one bound": Wording("one fixed bound", "every direction has the same length"),
     "plain mean": Wording(
         "the plain mean of all hospitals", "the guide alone decides the step that follows from it"

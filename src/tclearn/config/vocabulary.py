@@ -29,6 +29,7 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "latency": "delay",
     "loss": "packet_loss drop_rate",
     "quorum": "threshold",
+    "validators": "hospitals members nodes peers",
     "rules": "rule method",
     "norm_bound": "bound max_norm clip",
     "factor": "scale strength",
@@ -60,7 +61,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "a-little": "alie a-little-is-enough",
     "inner-product": "ipm",
     "ML-DSA-65": "dilithium ml-dsa",
-    "he-threshold": "he fhe homomorphic encryption encrypted homomorphic-encryption",
+    "he-threshold": "he fhe bfv ckks homomorphic encryption encrypted homomorphic-encryption",
     "complete": "full mesh fully-connected",
 }
 """The other words for each value."""
@@ -82,10 +83,20 @@ NESTED_EXAMPLES: Final[Mapping[tuple[str, str], str]] = {
 }
 """A short valid value of each inner section whose form is hard to guess."""
 
-PREREQUISITES: Final[Mapping[str, str]] = dict.fromkeys(
-    ("protection: {aggregation: he-threshold}", "protection: {aggregation: masking}"),
-    "'training: {scheme: fedavg}' and 'proof: {guide: root}'",
+QUORUM_SET_EXAMPLE: Final = (
+    "{threshold: 2, validators: [1], inner_sets: [{threshold: 2, validators: [2, 3, 4]}]}"
 )
+"""A quorum set with both kinds of entry."""
+
+_FEDAVG: Final = "'training: {scheme: fedavg}'"
+_GUIDED_FEDAVG: Final = _FEDAVG + " and 'proof: {guide: root}'"
+
+PREREQUISITES: Final[Mapping[str, str]] = {
+    "proof: {guide: root}": _FEDAVG,
+    "protection: {aggregation: he-single-key}": _GUIDED_FEDAVG,
+    "protection: {aggregation: he-threshold}": _GUIDED_FEDAVG,
+    "protection: {aggregation: masking}": _GUIDED_FEDAVG,
+}
 """The other lines that an advised line needs."""
 
 COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share"})
