@@ -29,6 +29,7 @@ data:
   columns: {categories: [cp, restecg]}
   prepare: {fit: federated, impute: mean}
   global_fraction: 10 %
+  semantics: 4   # the tolerances alone, without the first vote's floor and the step limit
 model: {kind: logistic}
 training: {epochs: 5, batch_size: 4, learning_rate: 0.01, baselines: none}
 """
