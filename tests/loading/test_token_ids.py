@@ -6,8 +6,10 @@ import numpy as np
 import pytest
 
 import tclearn
+from tclearn.config.permission import code_allowed
 from tclearn.loading.scenario import load
 from tclearn.studies.definition import source
+from tclearn.studies.definition.plan import plan
 from tests.support.program import called
 
 SCENARIO = """scenario: words
@@ -76,10 +78,25 @@ def test_the_error_for_scaled_ids_names_the_key(setting):
     assert "data.prepare.scale: false" in said
 
 
-def test_the_stored_copy_of_a_study_keeps_ids_unscaled(tmp_path):
-    text = "{study: s, base: a.yaml, fidelity: learning, sweep: {rounds: [1]}}"
-    stored = source.resolved(source.parse(text, "s.yaml", tmp_path))
-    assert stored["scenario"]["data"]["prepare"]["scale"] is False
+@pytest.mark.filterwarnings("ignore:.* drops model")
+@pytest.mark.parametrize(
+    ("keys", "are_scaled"),
+    [
+        ("sweep: {rounds: [1]}", [False]),
+        ("sweep: {rounds: [1]}, scenario: {data.prepare.scale: true}", [True]),
+        ("sweep: {model: [net.py, logistic]}", [False, True]),
+        ("sweep: {model: [net.py, logistic]}, scenario: {model: logistic}", [False, True]),
+    ],
+)
+def test_the_stored_copy_of_a_study_scales_the_same_cells(keys, are_scaled, tmp_path):
+    question = "question: {kind: mean, of: test_score}"
+    text = f"{{study: s, base: a.yaml, fidelity: learning, {question}, {keys}}}"
+    written = source.parse(text, "s.yaml", tmp_path)
+    stored = source.parse(source.resolved_yaml(written), "s.yaml", tmp_path)
+    for study in (written, stored):
+        with code_allowed(True):
+            families = plan(study).families
+        assert [each.task.scenario.data.prepare.scale for each in families] == are_scaled
 
 
 @pytest.mark.parametrize(
