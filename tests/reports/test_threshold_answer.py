@@ -57,6 +57,11 @@ def test_programs_get_one_of_three_verdicts(halt, verdict, tmp_path):
     assert plain(output.parts).startswith("The ledger tolerates 2")
 
 
+def test_the_finding_does_not_pass_quorum_arithmetic_off_as_real_votes(tmp_path):
+    store_result(tmp_path)
+    assert "Fewer may tip a real vote" in tolerance_page(tmp_path).story
+
+
 def test_an_undecided_range_is_limited_to_these_data(tmp_path):
     model = Tolerance(**HOLDS, decided=False, tolerated_here=(2, 3))
     answer = plain(tolerance_parts(store_result(tmp_path, model=model)))

@@ -18,6 +18,7 @@ from tclearn.simulation.runs.errors import ReportError
 from tclearn.simulation.runs.reading.results import load_run
 from tclearn.studies.presentation.captions import capitalise
 from tclearn.studies.storage.store import THRESHOLD_FILE
+from tclearn.studies.threshold.ledger_thresholds import OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
     FaultTolerance,
@@ -173,6 +174,8 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
         if count and number == (0 in by_count):
             cause += f" malicious of {plural(facts.hospitals, 'hospital')}"
         yield f"{cause}, {join_names(effects)}."
+    if any(facts.thresholds[name].breaks for name in OF_UNANIMOUS_VOTES):
+        yield "Fewer may tip a real vote, in which honest hospitals can disagree."
     if not by_count:
         yield "No attack that was tried breaks this coalition."
     if facts.thresholds["model"].breaks is None and _depends_on_patients(facts):
