@@ -97,6 +97,22 @@ def test_a_finding_names_all_equal_cells(tmp_path):
     assert "highest with 0 to 2 faulty hospitals" in finding
 
 
+def test_a_swept_number_of_faulty_hospitals_is_named_once(tmp_path):
+    study = planned(SILENT + "sweep: {faulty.count: [0, 3]}")
+    finding = describe_finding(parse_study_facts(run(study, Here(), tmp_path), ""))
+    assert "lowest with 3 faulty hospitals:" in finding
+
+
+def test_the_output_says_what_was_simulated():
+    assert "simulated training alone, in 2 runs" in words(summarise_scores("sweep.rounds=[1, 2]"))
+
+
+def test_a_failed_expectation_counts_one_hospital_in_the_singular(tmp_path):
+    study = planned(SILENT, "question.kind=threshold", "expect=[{thresholds: {located: 1}}]")
+    text = words(parse_study_facts(run(study, Here(), tmp_path), ""))
+    assert "it holds with 1 faulty hospital and" in text
+
+
 def test_scattered_ties_are_counted():
     assert "highest with 112 of the 120 settings" in describe_finding(kept("network-loss"))
 

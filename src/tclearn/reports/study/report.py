@@ -7,6 +7,7 @@ from tclearn.formatting.humanize import or_dash, percent_of_one, plural
 from tclearn.formatting.parts import Span, Table
 from tclearn.ledger.errors import StoreError
 from tclearn.studies.measures import find_measure
+from tclearn.studies.presentation.captions import name_fidelity
 from tclearn.studies.presentation.headline import describe_finding
 from tclearn.studies.presentation.overview import has_overview, mean_table, overview_tables
 from tclearn.studies.presentation.tables import (
@@ -30,9 +31,6 @@ from .votes import chart_votes
 
 CELLS_MAX = 2000
 """The most cells that the page lists one by one."""
-
-_SIMULATED = {"protocol": "agreement alone", "learning": "training alone", "full": "everything"}
-"""What a study simulates, by its fidelity."""
 
 _COMPARED = (
     "test_score",
@@ -180,7 +178,7 @@ def _make_verdict(results: StudyFacts) -> Verdict:
 
 def _list_facts(results: StudyFacts) -> Iterator[tuple[str, str]]:
     question = results.question
-    yield "simulated", _SIMULATED.get(results.fidelity, results.fidelity)
+    yield "simulated", name_fidelity(results)
     yield "cells", str(len(results.cells))
     yield "replications", str(sum(each.replications for each in results.cells))
     if results.thresholds:

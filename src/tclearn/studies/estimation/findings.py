@@ -5,7 +5,7 @@ from math import isclose
 from typing import Final, Literal
 
 from tclearn.config.units import PPM
-from tclearn.formatting.humanize import describe_threshold
+from tclearn.formatting.humanize import describe_threshold, plural
 
 from ..definition.axes import matches
 from ..definition.claims import Bound, Expectation, Label, OtherCells, ThresholdClaim
@@ -219,13 +219,13 @@ def _interpret_claim(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, 
         tests.append(lambda held, broken: held is not None and broken is None)
     elif isinstance(claim.located, int):
         wanted = claim.located
-        words.append(f"it holds with {wanted} faulty hospitals and breaks with more")
+        words.append(f"it holds with {plural(wanted, 'faulty hospital')} and breaks with more")
         tests.append(lambda held, broken: held == wanted and broken is not None)
     if (least := claim.at_least) is not None:
-        words.append(f"it holds with at least {least} faulty hospitals")
+        words.append(f"it holds with at least {plural(least, 'faulty hospital')}")
         tests.append(lambda held, _: held is not None and held >= least)
     if (most := claim.at_most) is not None:
-        words.append(f"it breaks with at most {most + 1} faulty hospitals")
+        words.append(f"it breaks with at most {plural(most + 1, 'faulty hospital')}")
         tests.append(lambda _, broken: broken is not None and broken <= most + 1)
     return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
 

@@ -18,6 +18,12 @@ NAMED_MAX: Final = 4
 """The most methods, or values of one axis, that a sentence names."""
 _COUNTED: Final = {FAULTY_AXIS: "faulty hospital", "hospitals": "hospital", "rounds": "round"}
 """What the values of some axes count."""
+_SIMULATED: Final = {
+    "protocol": "agreement alone",
+    "learning": "training alone",
+    "full": "everything",
+}
+"""What a study simulates, by its fidelity."""
 _COVERED: Final[Mapping[Origin, str]] = {
     "split": "The intervals are widened because all seeds share the same patients.",
     "given": "The intervals allow for other patients in T, but not for other training data.",
@@ -29,6 +35,11 @@ _COVERED: Final[Mapping[Origin, str]] = {
 def capitalise(words: str) -> str:
     """Capitalise the first letter, and keep other capitals such as G and AUROC."""
     return words[:1].upper() + words[1:]
+
+
+def name_fidelity(results: StudyFacts) -> str:
+    """What a study has simulated, in words."""
+    return _SIMULATED.get(results.fidelity, results.fidelity)
 
 
 def name_measure(results: StudyFacts, of: str | None) -> str:
@@ -98,6 +109,8 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point]) -> str:
     where = {
         axis: values for axis, values in where.items() if len(select({axis: values})) < len(points)
     }
+    if FAULTY_AXIS in where and where.get("faulty.count") == where[FAULTY_AXIS]:
+        del where["faulty.count"]  # both axes say the same
     names = [_name_values(axis, values) for axis, values in where.items()]
     if len(tied) == 1 or (all(names) and len(select(where)) == len(tied)):
         return ", ".join(names)

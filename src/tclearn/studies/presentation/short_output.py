@@ -13,7 +13,7 @@ from ..estimation.findings import PARTLY_CHECKED
 from ..measures import SAFETY, SCORE
 from ..measures.notation import format_interval, format_value
 from ..results_schema import StudyFacts
-from .captions import name_baselines, name_point
+from .captions import name_baselines, name_fidelity, name_point
 from .headline import describe_finding
 from .overview import difference_table, fits_terminal, has_overview
 from .pivot import ROWS_MAX
@@ -45,6 +45,8 @@ def short_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
     yield from show_notes(results)
     yield from _state_limits(results)
     yield from _show_expectations(results)
+    runs = plural(sum(cell.replications for cell in results.cells), "run")
+    yield f"simulated   {name_fidelity(results)}, in {runs}"
     yield f"report      {command_line(['tclearn', 'report', str(directory)])}"
 
 
