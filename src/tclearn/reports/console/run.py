@@ -79,6 +79,8 @@ def _brief_summary(result: RunResult, advice: Sequence[Advice]) -> Iterator[Part
     for name, each in (broken | dict(facts.unexpected)).items():
         expected = "" if each.as_expected else f", expected {each.expected}"
         yield f"{name} ", _colour_status(each.verdict), f"{expected}: {each.reason}"
+    if facts.reason and not any(facts.reason in each.reason for each in broken.values()):
+        yield unsure(facts.reason)
     yield from _list_problems(facts, advice)
     yield Facts([*_list_results(result), *_list_next_steps(result)])
 
@@ -120,6 +122,8 @@ def _full_summary(result: RunResult, repeat: str, advice: Sequence[Advice]) -> I
         yield from ("", years_table(facts.records))
     yield from ("", Table(("invariant", "status", "expected", "why"), rows), "")
     yield _state_outcome(facts)
+    if facts.reason:
+        yield unsure(facts.reason)
     yield from _list_problems(facts, advice)
     lines = [
         *measurement_rows(facts),
@@ -151,8 +155,6 @@ def _state_outcome(facts: Summary) -> tuple[Span, str]:
 
 
 def _list_problems(facts: Summary, advice: Sequence[Advice]) -> Iterator[Text]:
-    if facts.reason and not any(facts.reason in each.reason for each in facts.unexpected.values()):
-        yield unsure(facts.reason)
     if facts.has_fork:
         yield "Each block shown is the first of its height, so lines and counts may mix branches."
     for each in advice:
