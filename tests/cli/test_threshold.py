@@ -138,11 +138,11 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     stored = json.loads((tmp_path / "out/threshold.json").read_text())
     assert not stored["thresholds"]["model"]["decided"]
     assert re.search(r"^model .* \d (or|to) \d \(\d+.\d+ %\) +\d \(", done.stdout, re.MULTILINE)
-    doubt = "the model goes bad (other patients may give another result)"
+    doubt = "the model goes bad (other seeds or patients may give another result)"
     assert re.search(
         rf"With \d[^.<]*{re.escape(doubt)}", (tmp_path / "out/threshold.html").read_text()
     )
-    assert "other patients may give" in (tmp_path / "out/threshold.svg").read_text()
+    assert "other seeds or patients" in (tmp_path / "out/threshold.svg").read_text()
     # SCP may be delayed by attackers that go on, which is a note and changes no number.
     halt = stored["thresholds"]["halt"]
     assert (halt["tolerated"], halt["agrees"]) == (1, True)

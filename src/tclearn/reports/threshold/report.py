@@ -179,7 +179,7 @@ def _describe_finding(facts: ToleranceFacts) -> Iterator[str]:
     if not by_count:
         yield "No attack that was tried breaks this coalition."
     if facts.thresholds["model"].breaks is None and _depends_on_patients(facts):
-        yield "For the model, other patients may give another result."
+        yield "For the model, other seeds or patients may give another result."
 
 
 def _qualify_failure(name: str, tolerance: Tolerance) -> str:
@@ -188,7 +188,7 @@ def _qualify_failure(name: str, tolerance: Tolerance) -> str:
     if tolerance.decided:
         return failure
     if name == "model" and tolerance.is_measured and not tolerance.is_void:
-        return f"{failure} (other patients may give another result)"
+        return f"{failure} (other seeds or patients may give another result)"
     return f"{failure} (not decided)"
 
 
@@ -230,7 +230,7 @@ def _chart_thresholds(facts: ToleranceFacts) -> BarChart:
     notes = tuple(_describe_bar(each) for each in measured)
     axis = f"malicious hospitals, of {count}"
     if _depends_on_patients(facts):
-        axis += "\n(other patients may give\nthe model another result)"
+        axis += "\n(other seeds or patients\nmay give the model\nanother result)"
     return BarChart(
         key="threshold",
         title="Malicious hospitals that the coalition tolerates",

@@ -169,7 +169,7 @@ def _describe_doubt(model: Tolerance | None, hospital_count: int) -> str:
         return f", but the model may already go bad with {fewest}{_share(hospital_count, fewest)}"
     if model.untested is not None:
         return f", but the model was not tested with {model.untested}"
-    return ", but other patients may give the model another result"
+    return ", but other seeds or patients may give the model another result"
 
 
 def describe_weakest(result: FaultTolerance) -> str:

@@ -228,7 +228,7 @@ def _read_tolerance(drops: Sequence[ScoreDrop], margin: float) -> Tolerance:
     if undecided:
         note = (
             f"not decided with {join_names(undecided)} malicious: "
-            "other patients may give another result"
+            "other seeds or patients may give another result"
         )
     ends = [_bound_drop(each) for each in drops]
     least = next((count for count, (_, high) in enumerate(ends) if high > margin), len(drops))
