@@ -31,7 +31,7 @@ from tclearn.loading.scenario import load
 from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
-from tests.releases.record import HERE, write_inputs
+from tests.releases.record import HERE, REFUSED, write_inputs
 from tests.support.campaign import CAMPAIGN, stride
 from tests.support.places import ROOT
 from tests.support.program import called, environment, tclearn
@@ -249,6 +249,12 @@ def test_commands_end_with_the_statuses_of_the_release(stored, written_today):
         then |= {line: each["status"] for line, each in recorded(stored.name, group).items()}
     _, now, _ = written_today
     assert {line: status for line, status in now.items() if then.get(line, status) != status} == {}
+
+
+def test_no_command_that_writes_a_record_is_refused(written_today):
+    """A record leaves out refused commands, so the next release would lack their files."""
+    _, statuses, _ = written_today
+    assert [line for line in COMMANDS["write"] if statuses[line] == REFUSED] == []
 
 
 def test_the_figures_of_the_early_releases_are_still_written(written_today):
