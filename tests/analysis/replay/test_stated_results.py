@@ -159,11 +159,11 @@ def unmarked_parts(run):
     page = run_page(tclearn.load_run(run))
     return (
         page.title,
-        [each for each in re.split(r"(?<=\.) ", page.story) if STATED not in each],
+        page.story.rpartition(f"{STATED}). ")[2],  # the mark covers all that comes before it
         page.verdict.words.partition("·")[0],
         [repr(each.parts) for each in page.sections if not each.is_stated],
         [each.command for each in page.sections if STATED not in each.words],
-        [each for each in page.repeat if STATED not in each[0]],
+        page.repeat,
     )
 
 
@@ -365,7 +365,7 @@ def test_a_page_takes_from_the_ledger_what_the_ledger_holds(run):
     after = run_page(tclearn.load_run(run))
     assert collect_charts(after) == collect_charts(before)
     assert after.sections[0] == before.sections[0]
-    assert after.repeat == before.repeat
+    assert (after.repeat, after.stated_repeat) == (before.repeat, before.stated_repeat)
 
 
 def test_a_page_marks_stated_values_where_they_stand(run):
@@ -373,6 +373,11 @@ def test_a_page_marks_stated_values_where_they_stand(run):
     edit_summary(run, test_score={"coalition": 999_000}, trace_digest="0", warnings=["x"])
     assert unmarked_parts(run) == shown
     page = run_page(tclearn.load_run(run))
-    assert f"99.9 % on test patients ({STATED})." in page.story
+    marked, checked = page.story.split(STATED)
+    assert "99.9 % on test patients" in marked
+    assert "The ledger is valid." in checked
+    checked, marked = render(page).partition("<footer>")[2].partition("</footer>")[0].split(STATED)
+    assert "chain head" in checked
+    assert "trace digest" in marked
     results = replace(page, sections=[each for each in page.sections if each.key == "results"])
     assert f'Results</h2><span class="stated">{STATED}</span>' in render(results)

@@ -22,7 +22,7 @@ from ..drawing import svg
 from ..sequence.diagram import Diagrams
 from ..sequence.viewer import draw_diagrams
 from .gallery import Gallery, draw_gallery
-from .parts import STATED, Absent, Choice, Listing, Page, PageSection, Part, Verdict
+from .parts import STATED, Absent, Choice, Labelled, Listing, Page, PageSection, Part, Verdict
 from .trust_player import TrustPart
 
 SCRIPT: Final = "page.js"
@@ -146,8 +146,16 @@ def _navigation(page: Page) -> Markup:
 
 
 def _footer(page: Page) -> Markup:
-    rows = (tag("p", tag("strong", f"{name} "), tag("code", value)) for name, value in page.repeat)
-    return tag("footer", *rows)
+    return tag(
+        "footer",
+        _footer_rows(page.repeat),
+        tag("span", STATED, class_="stated") if page.stated_repeat else None,
+        _footer_rows(page.stated_repeat),
+    )
+
+
+def _footer_rows(rows: Labelled) -> Markup:
+    return join(*(tag("p", tag("strong", f"{name} "), tag("code", value)) for name, value in rows))
 
 
 def _section(section: PageSection) -> Markup:

@@ -12,6 +12,9 @@ from ..sequence.diagram import Diagram, Diagrams
 from .gallery import Gallery
 from .trust_player import TrustPart
 
+Labelled: TypeAlias = tuple[tuple[str, str], ...]
+"""Values, each after its label."""
+
 STATED: Final = "stated by the run"
 """The mark of values that the audit of a page has not checked."""
 
@@ -104,11 +107,11 @@ class Page:
     """The paragraph under the summary, such as the description of the scenario or study."""
     verdict: Verdict | None
     """The headline with the result; None for a page that judges nothing."""
-    facts: tuple[tuple[str, str], ...]
+    facts: Labelled
     """The key facts, as names and values."""
     sections: tuple[PageSection, ...]
     """The sections below the first screen, in order."""
-    repeat: tuple[tuple[str, str], ...]
+    repeat: Labelled
     """The commands, digests and versions that reproduce the results, each with its label."""
     picture: ChainTree | Chart | Choice | Table | None = None
     """The figure or table of the first screen."""
@@ -116,6 +119,8 @@ class Page:
     """Charts that are written as files with the page's own, although it need not show them."""
     outages: tuple[Band, ...] = ()
     """The partitions and crashes that are shaded in the picture of a chain."""
+    stated_repeat: Labelled = ()
+    """Further rows like those of `repeat`, which are marked as stated by the run."""
 
 
 def collect_diagrams(page: Page) -> tuple[Diagram, ...]:

@@ -30,7 +30,7 @@ from ..chain.blocks import read_replica
 from ..chain.branches import read_tree
 from ..chain.ledger_part import ledger_section
 from ..charts.chart import Band
-from ..page.parts import STATED, Absent, Page, PageSection, Part, Verdict, mark_stated
+from ..page.parts import STATED, Absent, Labelled, Page, PageSection, Part, Verdict, mark_stated
 from ..run_charts import judgement_charts, learning_charts, traffic_charts
 from ..sequence.slots import link_slots, sequence_section
 from .accounts_part import hospital_tables
@@ -122,7 +122,10 @@ def run_page(
             security,
         ),
     )
-    description = scenario.description and mark_stated(scenario.description)
+    description = (
+        scenario.description and f"The run describes itself: “{scenario.description.strip()}”"
+    )
+    checked_repeat, stated_repeat = _list_repeat(run)
     return Page(
         "tclearn · report of a run",
         scenario.name,
@@ -131,9 +134,10 @@ def run_page(
         _verdict(_read_verdict(run), audit),
         (),
         tuple(map(_mark_section, sections)),
-        tuple(_repeat(run)),
+        checked_repeat,
         tree,
         outages=_find_outages(run),
+        stated_repeat=stated_repeat,
     )
 
 
@@ -324,23 +328,23 @@ def _rule(scenario: Scenario) -> str:
     return f"rule {scenario.protocol.rule}"
 
 
-def _repeat(run: RunResult) -> Iterator[tuple[str, str]]:
+def _list_repeat(run: RunResult) -> tuple[Labelled, Labelled]:
+    """The rows of the footer: those from the audited ledger, and those that the run states."""
     facts = run.facts
-    mark = str if isinstance(run, LedgerBackedRun) else mark_stated
-    for name, words in (
-        (mark_stated("repeat"), facts.repeat),
-        (mark_stated("started"), facts.started),
-        (mark("chain id"), facts.chain_id),
-        (mark("chain head"), facts.chain_head),
-        (mark_stated("trace digest"), facts.trace_digest),
-    ):
-        if words is not None:
-            yield name, words
-    if facts.environment is not None:
-        yield (
-            mark("versions"),
-            ", ".join(f"{name} {each}" for name, each in facts.environment.items()),
-        )
+    versions = ", ".join(f"{name} {each}" for name, each in (facts.environment or {}).items())
+    of_chain = _keep_known(
+        {"chain id": facts.chain_id, "chain head": facts.chain_head, "versions": versions}
+    )
+    of_run = _keep_known(
+        {"repeat": facts.repeat, "started": facts.started, "trace digest": facts.trace_digest}
+    )
+    if isinstance(run, LedgerBackedRun):
+        return of_chain, of_run
+    return (), of_chain + of_run
+
+
+def _keep_known(values: dict[str, str | None]) -> Labelled:
+    return tuple((label, value) for label, value in values.items() if value)
 
 
 def _faults(scenario: Scenario) -> Scenario:

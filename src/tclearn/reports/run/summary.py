@@ -11,7 +11,7 @@ from tclearn.ledger.audit.attribution import ProvenFault, list_proven_faults
 from tclearn.simulation.runs.reading.results import RunResult
 
 from ..chain.branches import ChainTree
-from ..page.parts import mark_stated
+from ..page.parts import STATED, mark_stated
 from .accounts_part import find_acted_faults
 from .poisoning import describe_poisoning, name_or_count
 
@@ -27,13 +27,24 @@ def write_headline(run: RunResult, tree: ChainTree | None, audit: AuditReport | 
     """Summarise a run for a hospital's board: its gain, main event and the state of its ledger."""
     if tree is not None and tree.forked:  # no model is the coalition's, so none is scored
         return describe_ledger(tree, audit)
-    stated = chain(_describe_violations(run), _describe_recalls(run), describe_poisoning(run))
     events = chain(
-        map(mark_stated, stated), map(mark_stated, _describe_outages(run)), _describe_decisions(run)
+        _describe_violations(run),
+        _describe_recalls(run),
+        describe_poisoning(run),
+        _describe_outages(run),
     )
-    gain = map(mark_stated, _describe_gain(run))
-    sentences = (f"{each}." for each in (*gain, *islice(events, 1)))
-    return " ".join((*sentences, describe_ledger(tree, audit)))
+    event = list(islice(events, 1))
+    decision = () if event else islice(_describe_decisions(run), 1)
+    sentences = (*_mark_together([*_describe_gain(run), *event]), *decision)
+    return " ".join((*(f"{each}." for each in sentences), describe_ledger(tree, audit)))
+
+
+def _mark_together(sentences: Sequence[str]) -> list[str]:
+    """Give one mark to all the sentences, at the end of the last."""
+    if len(sentences) <= 1:
+        return [mark_stated(each) for each in sentences]
+    *earlier, last = sentences
+    return [*earlier, f"{last} (all of this is {STATED})"]
 
 
 def describe_ledger(tree: ChainTree | None, audit: AuditReport | None) -> str:
