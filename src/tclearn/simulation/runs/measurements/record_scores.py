@@ -7,8 +7,10 @@ from typing import Final
 
 import numpy as np
 
+from tclearn.config.errors import MisfitError
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection
+from tclearn.config.yaml_loader import dotted
 from tclearn.fl.data.timeline import NEVER, Timeline
 from tclearn.fl.evaluation.scoring import try_evaluate
 from tclearn.fl.models.model import from_bytes
@@ -64,8 +66,17 @@ def measure_records(scenario: Scenario, coalition: Coalition, run: Path) -> Reco
         if isinstance(step, ChainStep):
             moments.append(_moment(step))
             last = step.after
+    years: tuple[YearScore, ...] = ()
+    misfit_key = None
+    try:
+        years = tuple(_years(scenario, coalition.random_secret, moments, score))
+    except MisfitError as misfit:
+        # Only the key is kept: the sentence may count patients, and the summary can be shared.
+        path, _sentence = misfit.args
+        misfit_key = dotted(path)
     return RecordsResult(
-        years=tuple(_years(scenario, coalition.random_secret, moments, score)),
+        years=years,
+        first_data_misfit=misfit_key,
         withdrawn=rounded_count(_withdrawn_count(data.timeline)),
         not_unlearned=tuple(
             node

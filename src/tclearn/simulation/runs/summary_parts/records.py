@@ -43,7 +43,9 @@ class RecordsResult:
     """Arrivals and withdrawals in one run."""
 
     years: tuple[YearScore, ...]
-    """Empty without arrivals, or without T."""
+    """Empty without arrivals, without T, or with `first_data_misfit`."""
+    first_data_misfit: str | None = None
+    """A scenario key whose value fits all the data but not the first block, if there is one."""
     withdrawn: int
     """Patients, rounded up to tens."""
     not_unlearned: tuple[str, ...]
@@ -56,6 +58,8 @@ def record_rows(result: RecordsResult) -> Lines:
     for last in result.years[-1:]:
         scores = f"{percent(last.coalition)} on T in year {last.year}"
         yield "arrivals", f"{scores}; {percent(last.first_data)} with the first block only"
+    if key := result.first_data_misfit:
+        yield "arrivals", f"their gain was not measured: {key} does not fit the first block alone"
     if result.withdrawn:
         yield "withdrawn", f"up to {result.withdrawn} patients (rounded up to tens)"
     for each in result.unlearning:
