@@ -203,8 +203,8 @@ def describe_unfinished(scan: ReplicaScan, level: Level) -> Iterator[str]:
             yield f"{replica.name} contains no block."
     for height, names in sorted(stopped.items()):
         yield (
-            f"There is no end block after height {height} in {', '.join(names)}. The run is"
-            " unfinished, or the ledger was truncated."
+            f"There is no end block after height {height} in {', '.join(names)}. The cause may"
+            " be a hospital that stayed offline, an unfinished run, or a truncated ledger."
         )
 
 
