@@ -195,7 +195,7 @@ def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(metric, 
     ("halt", "opening", "ending"),
     [
         ({"breaks": 2}, "The coalition fails below", "'halt' breaks at 2 of 9 (22 %)."),
-        ({"breaks": 3}, "Nothing broke below", "'halt' breaks at 3 of 9 (33 %)."),
+        ({"breaks": 3}, "Nothing broke below", "From there on, 'halt' breaks at 3 of 9 (33 %)."),
         ({"breaks": 2, "members": "five", "member_count": 5}, "Nothing", "at 2 of 5 (40 %)."),
     ],
 )

@@ -78,7 +78,10 @@ def _summarise(result: FaultTolerance) -> Iterator[tuple[str, str]]:
         yield "fork", describe_fork(run, result.path)
     yield from (("next", line) for line in advise(result, is_brief=True).splitlines())
     page = explain_address_limit() or f"See {result.path / PAGE_FILE}, or use --verbose."
-    yield "more", f"Worse attacks may exist. {page}"
+    limit = "Worse attacks may exist"
+    if any(each.kind != "poison" for each in result.scenario.faults):
+        limit += ", and the scenario's faults other than poison were left out"
+    yield "more", f"{limit}. {page}"
 
 
 def _summarise_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:

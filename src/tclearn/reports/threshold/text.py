@@ -143,7 +143,9 @@ def compare_with_third(thresholds: Mapping[str, Tolerance], hospital_count: int)
     intact = "Nothing broke" if is_model_judged else "The ledger held"
     answer = "The coalition fails" if below else intact
     doubt = _describe_doubt(model, hospital_count)
-    return f"{answer} below one third of the hospitals{': ' if clauses else ''}{clauses}{doubt}."
+    if clauses:
+        clauses = f": {clauses}" if below else f". From there on, {clauses}"
+    return f"{answer} below one third of the hospitals{clauses}{doubt}."
 
 
 def fails_below_third(thresholds: Mapping[str, Tolerance], hospital_count: int) -> bool:
