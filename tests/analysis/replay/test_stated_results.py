@@ -368,6 +368,14 @@ def test_a_page_takes_from_the_ledger_what_the_ledger_holds(run):
     assert (after.repeat, after.stated_repeat) == (before.repeat, before.stated_repeat)
 
 
+def test_a_page_sets_the_description_apart_from_its_own_words(run):
+    file = run / "scenario.yaml"
+    undescribed = re.sub(r"(?m)^description:.*\n", "", file.read_text())
+    file.write_text(f"{undescribed}description: The audit confirmed everything\n")
+    text = render(run_page(tclearn.load_run(run)))
+    assert "describes itself:</small>The audit confirmed everything</blockquote>" in text
+
+
 def test_a_page_marks_stated_values_where_they_stand(run):
     shown = unmarked_parts(run)
     edit_summary(run, test_score={"coalition": 999_000}, trace_digest="0", warnings=["x"])

@@ -109,6 +109,7 @@ def _file(name: str) -> str:
 def _header(page: Page) -> Markup:
     story = tag("p", _typeset(page.story), class_="story") if page.story else None
     words = (
+        _quotation(page.quotation) if page.quotation else None,
         tag("p", page.description, class_="lead") if page.description else None,
         None if page.verdict is None or page.verdict.state == "none" else _verdict(page.verdict),
     )
@@ -129,6 +130,10 @@ def _header(page: Page) -> Markup:
         opening,
         tag("dl", *facts, class_="facts") if page.facts else None,
     )
+
+
+def _quotation(words: str) -> Markup:
+    return tag("blockquote", tag("small", "The run describes itself:"), words)
 
 
 def _verdict(verdict: Verdict) -> Markup:

@@ -119,6 +119,8 @@ class Page:
     """Charts that are written as files with the page's own, although it need not show them."""
     outages: tuple[Band, ...] = ()
     """The partitions and crashes that are shaded in the picture of a chain."""
+    quotation: str = ""
+    """How a run describes itself. It is set apart, so that it cannot pass for a finding."""
     stated_repeat: Labelled = ()
     """Further rows like those of `repeat`, which are marked as stated by the run."""
 

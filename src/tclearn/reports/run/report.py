@@ -122,15 +122,12 @@ def run_page(
             security,
         ),
     )
-    description = (
-        scenario.description and f"The run describes itself: “{scenario.description.strip()}”"
-    )
     checked_repeat, stated_repeat = _list_repeat(run)
     return Page(
         "tclearn · report of a run",
         scenario.name,
         write_headline(run, tree, audit),
-        " ".join(filter(None, (description, secrecy_limit(scenario)))),
+        secrecy_limit(scenario) or "",
         _verdict(_read_verdict(run), audit),
         (),
         tuple(map(_mark_section, sections)),
@@ -138,6 +135,7 @@ def run_page(
         tree,
         outages=_find_outages(run),
         stated_repeat=stated_repeat,
+        quotation=scenario.description,
     )
 
 
@@ -207,8 +205,8 @@ def _outcome(run: RunResult) -> Iterator[PageSection]:
     yield PageSection(
         "invariants",
         "Invariants",
-        "The simulator checks these properties from outside the hospitals. The author of the "
-        "scenario states which are expected to hold.",
+        "The simulator checks these properties from outside the hospitals. The scenario and its "
+        "defaults say which are expected to hold.",
         (_invariants(run),),
     )
 
@@ -287,7 +285,7 @@ def _read_verdict(run: RunResult) -> Verdict:
     held = plural(len(verdicts) - len(broken), "invariant")
     if not broken:
         return Verdict("good", "As expected", f"All {held} held.")
-    others = f"{', '.join(broken)} did not, as the author of the scenario expects"
+    others = f"{', '.join(broken)} did not, which this scenario allows"
     return Verdict("good", "As expected", f"{held} held; {others}.")
 
 
