@@ -98,6 +98,7 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     # Without hospital-2, hospital-1 has no quorum, and the other two need it.
     assert (result.thresholds["halt"].breaks, result.thresholds["halt"].stops_all) == (1, 1)
     assert len(repr(result).splitlines()) <= 25
+    assert "faults other than poison were left out" in repr(result)
     details = plain(result.parts(verbose=True))
     assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", details)
 
@@ -142,7 +143,9 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     assert re.search(
         rf"With \d[^.<]*{re.escape(doubt)}", (tmp_path / "out/threshold.html").read_text()
     )
-    assert "other seeds or patients" in (tmp_path / "out/threshold.svg").read_text()
+    chart = (tmp_path / "out/threshold.svg").read_text()
+    assert "other seeds or patients" in chart
+    assert "may give the model" in chart
     # SCP may be delayed by attackers that go on, which is a note and changes no number.
     halt = stored["thresholds"]["halt"]
     assert (halt["tolerated"], halt["agrees"]) == (1, True)

@@ -381,9 +381,10 @@ def test_a_page_marks_stated_values_where_they_stand(run):
     edit_summary(run, test_score={"coalition": 999_000}, trace_digest="0", warnings=["x"])
     assert unmarked_parts(run) == shown
     page = run_page(tclearn.load_run(run))
-    marked, checked = page.story.split(STATED)
-    assert "99.9 % on test patients" in marked
-    assert "The ledger is valid." in checked
+    assert page.story == (
+        "In this run, the coalition scores 99.9 % on test patients. hospital-4 poisoned round 1; "
+        f"it was left out (all of this is {STATED}). The ledger is valid."
+    )
     checked, marked = render(page).partition("<footer>")[2].partition("</footer>")[0].split(STATED)
     assert "chain head" in checked
     assert "trace digest" in marked
