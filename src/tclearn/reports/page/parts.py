@@ -104,7 +104,7 @@ class Page:
     story: str
     """A summary of up to three sentences."""
     description: str
-    """The paragraph under the summary, such as the description of the scenario or study."""
+    """The paragraph under the summary, such as the description of a study."""
     verdict: Verdict | None
     """The headline with the result; None for a page that judges nothing."""
     facts: Labelled
