@@ -67,8 +67,6 @@ CHANGED = {
 """Verdicts that differ from those of a release on purpose."""
 EXPECTED_TODAY = {
     ("3c210e3", "two-faced-leader"): "termination=held",  # as in a3abdcc
-    ("3c210e3", "authority-lies"): "learning=violated",
-    ("a3abdcc", "authority-lies"): "learning=violated",
     ("a3abdcc", "dose-planning"): "learning=violated",
     ("a3abdcc", "hidden-poisoner"): "learning=violated",
     ("a3abdcc", "masked-colluders"): "learning=any",
