@@ -16,7 +16,6 @@ from tclearn.fl.data.quality import image_quality
 from tclearn.fl.data.timeline import Calendar, RecordSet
 from tclearn.fl.models.model import from_bytes
 from tclearn.fl.privacy.dp import number_patients
-from tclearn.fl.validation.validate import evaluate
 from tclearn.ledger.data_commitments import DataCommitmentState
 from tclearn.ledger.format.data_blocks import (
     DataBlock,
@@ -31,6 +30,7 @@ from .salts import (
     SetSalts,
     keyed_records,
 )
+from .scorable import score_global_set
 
 FileOf = Callable[[ModelFile], bytes]
 """Reads a model that the chain names."""
@@ -134,8 +134,9 @@ class GlobalRecords(CommittedSet):
         for model in models:
             if (samples, model.file) not in self._scores:
                 weights = from_bytes(plan.model, file_of(model))
-                score = evaluate(plan.model, weights, samples, plan.thresholds.score)
-                self._scores[samples, model.file] = score
+                self._scores[samples, model.file] = score_global_set(
+                    plan.model, weights, samples, plan.thresholds.score, state.round_count + 1
+                )
         return max((self._scores[samples, model.file] for model in models), default=None)
 
 

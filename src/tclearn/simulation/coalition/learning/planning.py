@@ -25,7 +25,6 @@ from tclearn.fl.validation.candidate import Candidate, make_claim
 from tclearn.fl.validation.validate import (
     BOTH_CHECKS,
     Thresholds,
-    evaluate,
 )
 from tclearn.ledger.format.guide import GuideRule
 from tclearn.ledger.format.norm import NormRule
@@ -38,7 +37,7 @@ from .norm_planning import make_norm
 from .plan import TrainingPlan, first_weights
 from .plugins import Check, load_check, load_rule
 from .privacy import calibrate_privacy
-from .scorable import check_public_sets
+from .scorable import check_public_sets, score_global_set
 
 COST_TOLERANCE: Final = 100
 """The millionths by which machines may differ on a cost; another order of summation gives 1."""
@@ -223,5 +222,7 @@ def make_first_model(seed: int, plan: TrainingPlan) -> Candidate:
     """The untrained model of the genesis, with its score on G."""
     weights = first_weights(seed, plan.model)
     file = to_bytes({**weights, **zero_moments(plan.model)})
-    score = evaluate(plan.model, weights, plan.global_set, plan.thresholds.score)
+    score = score_global_set(
+        plan.model, weights, plan.global_set, plan.thresholds.score, round_number=1
+    )
     return Candidate(file, make_claim(file, score))

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 
 from tclearn.config.errors import MisfitError
-from tclearn.fl.data import Cohort
+from tclearn.fl.data import Cohort, Samples
+from tclearn.fl.errors import DataError
 from tclearn.fl.evaluation.scoring import Score, try_evaluate
-from tclearn.fl.models.model import ModelSpec, initial_weights
+from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.tasks import Task
 from tclearn.fl.validation.validate import Thresholds, estimate, score_on_local
 
@@ -38,6 +39,23 @@ def check_public_sets(spec: ModelSpec, thresholds: Thresholds, cohort: Cohort) -
     if len(test_set) and try_evaluate(spec, weights, test_set, score) is None:
         problem = f"the {len(test_set)} rows of T have too few different outcomes for the {score}"
         raise MisfitError(("data", "test_fraction"), f"{problem}; raise it, or enlarge data.test")
+
+
+def score_global_set(
+    spec: ModelSpec, weights: Weights, global_set: Samples, score: Score, round_number: int
+) -> int:
+    """Score a model on the G of one round, which may be smaller than that of the last.
+
+    Raises:
+        DataError: This G has no score.
+    """
+    score_ppm = try_evaluate(spec, weights, global_set, score)
+    if score_ppm is None:
+        problem = f"in round {round_number}, G has too few different outcomes for the {score}"
+        raise DataError(
+            f"{problem}; raise data.global_fraction, or enlarge the first block of data"
+        )
+    return score_ppm
 
 
 def find_unscored(
