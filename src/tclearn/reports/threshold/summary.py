@@ -24,6 +24,7 @@ from .text import (
 )
 from .votes import tabulate_counts, tabulate_shares
 
+_OWN_FAULTS: Final = "of the scenario's own faults, only its poisoners were tried"
 _STUDIES: Final = ("ledger", "model", "votes")
 
 
@@ -80,7 +81,7 @@ def _summarise(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     page = explain_address_limit() or f"See {result.path / PAGE_FILE}, or use --verbose."
     limit = "Worse attacks may exist"
     if any(each.kind != "poison" for each in result.scenario.faults):
-        limit += ", and the scenario's faults other than poison were left out"
+        limit += f"; {_OWN_FAULTS}"
     yield "more", f"{limit}. {page}"
 
 
@@ -105,7 +106,7 @@ def _list_details(result: FaultTolerance) -> Iterator[Part]:
     """The evidence, the files, the plans, and the weakest point with advice."""
     rows = list(describe_evidence(result, result.path))
     if result.scenario.faults:
-        rows.append(("faults", "of the scenario's own, only poisoning joined the search"))
+        rows.append(("faults", _OWN_FAULTS))
     studies = (quote_word(str(result.path / f"{name}.yaml")) for name in _STUDIES)
     rows.append(("studies", ", ".join(studies)))
     if obstacle := explain_address_limit():
