@@ -96,7 +96,7 @@ def share_run(
     exposed = _name_secrets(result.scenario) if genesis.keys == KEYS_FROM_SEED else ""
     if exposed and not force:
         raise StoreError(
-            f"{run} is not shared: its {exposed} derive from the seed, which a receiver can guess; "
+            f"{run} is not shared: a receiver can guess the seed, and derive its {exposed}; "
             "run it again with --set secrets=random, or give --force if the data are public"
         )
     files = [*_list_public_files(run)]
@@ -233,7 +233,7 @@ def _list_warnings(genesis: Genesis, exposed: str, *, consent: bool, locked: boo
             "prevents that."
         )
     if exposed:
-        yield f"The {exposed} protect nobody from such a receiver."
+        yield f"The {exposed} will protect nobody from such a receiver."
     if consent:
         yield f"{HOSPITALS_FOLDER}/ has the ids of patients, and says who withdrew."
     if not locked:
