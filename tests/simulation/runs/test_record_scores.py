@@ -1,4 +1,4 @@
-"""The comparison of arrivals with the first block never costs a finished run."""
+"""The scores of runs with arriving records, and their comparison with the first block."""
 
 import pytest
 
@@ -14,16 +14,51 @@ signature: Ed25519
 model: mlp
 training: {scheme: fedavg, epochs: 1, baselines: none}
 data: {arrivals: {first: 10 %, rate: 45 %, rounds_per_year: 1}}
-privacy: {epsilon: 10, delta: 0.001}
 expect: {learning: any}
 """
 
 
+def run_growing(folder, *settings):
+    (folder / "growing.yaml").write_text(SCENARIO)
+    options = [f"--set={each}" for each in settings]
+    return called("run", folder / "growing.yaml", "--out", folder / "run", *options)
+
+
 def test_a_run_ends_well_if_its_first_block_is_too_small_for_its_privacy(tmp_path):
-    (tmp_path / "growing.yaml").write_text(SCENARIO)
     run = tmp_path / "run"
-    status, out, err = called("run", tmp_path / "growing.yaml", "--out", run)
+    status, out, err = run_growing(tmp_path, "privacy={epsilon: 10, delta: 0.001}")
     assert status == 0, err
     assert "their gain was not measured: privacy.epsilon" in out
     assert summary(run)["records"]["years"] == []
     assert called("audit", run, "--level", "L5")[0] == 0
+
+
+@pytest.mark.parametrize("aggregation", ["clear", "masking"])
+def test_a_norm_bound_is_not_mistaken_for_an_effect_of_arrivals(tmp_path, aggregation):
+    status, _, err = run_growing(
+        tmp_path,
+        "data.arrivals.used=false",
+        "proof.norm_bound=0.01",
+        f"protection.aggregation={aggregation}",
+    )
+    assert status == 0, err
+    years = summary(tmp_path / "run")["records"]["years"]
+    assert len(years) == 3
+    assert [each["first_data"] for each in years] == [each["coalition"] for each in years]
+
+
+@pytest.mark.parametrize(
+    ("setting", "round_number"),
+    [("data.arrivals.first=3 %", 1), ("withdraw=[{from_round: 2, patients: 55 %}]", 2)],
+)
+def test_a_g_without_a_score_is_named_with_its_round(tmp_path, setting, round_number):
+    status, _, err = run_growing(
+        tmp_path,
+        "data={global_fraction: 5 %, arrivals: {first: 15 %, rounds_per_year: 1}}",
+        "validation.score=auroc",
+        "hospitals=3",
+        "seed=4",
+        setting,
+    )
+    assert status == 2
+    assert f"in round {round_number}, G has too few different outcomes" in err

@@ -138,7 +138,9 @@ def _undisturbed_models(
     scenario: Scenario, secret: bytes | None, rounds: Set[int]
 ) -> Mapping[int, bytes]:
     """The models after some rounds if all hospitals only train, validate and vote."""
-    without = {"faults": (), "notices": (), "proof": None, "protection": None}
+    # The bound stays, because it clips and weighs the updates. Adapting it would need a full run.
+    proof = scenario.proof and scenario.proof.model_copy(update={"adaptive": None})
+    without = {"faults": (), "notices": (), "proof": proof, "protection": None}
     plain = scenario.model_copy(update={**without, "protocol": ProtocolSection(quarantine_after=0)})
     # With the secret of the run, an audit draws the same privacy noise.
     coalition = bootstrap(plain, random_secret=secret)
