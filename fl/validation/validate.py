@@ -163,8 +163,14 @@ def score_on_global(
     """
     on_g = estimate(spec, weights, global_set, thresholds.score, thresholds.epsilon_global_ppm)
     if on_g is None:
-        raise DataError(f"G has too few different outcomes for the {thresholds.score}")
+        raise DataError(explain_unscored_global(thresholds.score))
     return ScoredCandidate(weights, on_g.ppm, on_g.replicates)
+
+
+def explain_unscored_global(score: Score) -> str:
+    """Say why G has no score, and what helps."""
+    remedy = "raise data.global_fraction, or enlarge the first block of data"
+    return f"G has too few different outcomes for the {score}; {remedy}"
 
 
 def score_on_local(

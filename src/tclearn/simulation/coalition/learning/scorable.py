@@ -8,7 +8,12 @@ from tclearn.fl.errors import DataError
 from tclearn.fl.evaluation.scoring import Score, try_evaluate
 from tclearn.fl.models.model import ModelSpec, Weights, initial_weights
 from tclearn.fl.tasks import Task
-from tclearn.fl.validation.validate import Thresholds, estimate, score_on_local
+from tclearn.fl.validation.validate import (
+    Thresholds,
+    estimate,
+    explain_unscored_global,
+    score_on_local,
+)
 
 
 def reported_score(task: Task, score: Score) -> Score:
@@ -51,10 +56,7 @@ def score_global_set(
     """
     score_ppm = try_evaluate(spec, weights, global_set, score)
     if score_ppm is None:
-        problem = f"in round {round_number}, G has too few different outcomes for the {score}"
-        raise DataError(
-            f"{problem}; raise data.global_fraction, or enlarge the first block of data"
-        )
+        raise DataError(f"in round {round_number}, {explain_unscored_global(score)}")
     return score_ppm
 
 
