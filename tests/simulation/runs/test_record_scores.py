@@ -47,6 +47,21 @@ def test_a_norm_bound_is_not_mistaken_for_an_effect_of_arrivals(tmp_path, aggreg
     assert [each["first_data"] for each in years] == [each["coalition"] for each in years]
 
 
+def test_the_first_block_keeps_the_start_of_an_adaptive_bound(tmp_path):
+    baselines = []
+    for name, settings in {"fixed": [], "adaptive": ["proof.adaptive.floor=0.1"]}.items():
+        folder = tmp_path / name
+        folder.mkdir()
+        status, _, err = run_growing(
+            folder, "proof.norm_bound=1", "protection.aggregation=masking", *settings
+        )
+        assert status == 0, err
+        years = summary(folder / "run")["records"]["years"]
+        baselines.append([each["first_data"] for each in years])
+    assert len(baselines[0]) == 3
+    assert baselines[0] == baselines[1]
+
+
 @pytest.mark.parametrize(
     ("setting", "round_number"),
     [("data.arrivals.first=3 %", 1), ("withdraw=[{from_round: 2, patients: 55 %}]", 2)],

@@ -140,8 +140,14 @@ def _undisturbed_models(
     """The models after some rounds if all hospitals only train, validate and vote."""
     # The bound stays, because it clips and weighs the updates. Adapting it would need a full run.
     proof = scenario.proof and scenario.proof.model_copy(update={"adaptive": None})
-    without = {"faults": (), "notices": (), "proof": proof, "protection": None}
-    plain = scenario.model_copy(update={**without, "protocol": ProtocolSection(quarantine_after=0)})
+    changes = {
+        "faults": (),
+        "notices": (),
+        "proof": proof,
+        "protection": None,
+        "protocol": ProtocolSection(quarantine_after=0),
+    }
+    plain = scenario.model_copy(update=changes)
     # With the secret of the run, an audit draws the same privacy noise.
     coalition = bootstrap(plain, random_secret=secret)
     return {number: file for number, file in models_by_round(plain, coalition) if number in rounds}
