@@ -98,7 +98,7 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     # Without hospital-2, hospital-1 has no quorum, and the other two need it.
     assert (result.thresholds["halt"].breaks, result.thresholds["halt"].stops_all) == (1, 1)
     assert len(repr(result).splitlines()) <= 25
-    assert "only its poisoners were tried" in repr(result)
+    assert "faults other than poison were left out" in repr(result)
     details = plain(result.parts(verbose=True))
     assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", details)
 

@@ -100,7 +100,7 @@ def test_what_lies_beyond_a_size_is_left_out_and_named_once() -> None:
     assert found.expect.containment == "any"
     (sentence,) = said
     settings, _, left_out = sentence.partition(" drops ")
-    assert settings == "--set rounds=4 and --set hospitals=4"
+    assert settings == "--set rounds=4 with --set hospitals=4"
     assert left_out == "silence of hospital-5 (x.yaml:7), leave of hospital-4 (x.yaml:10)"
 
 

@@ -24,7 +24,7 @@ from .text import (
 )
 from .votes import tabulate_counts, tabulate_shares
 
-_OWN_FAULTS: Final = "of the scenario's own faults, only its poisoners were tried"
+_OWN_FAULTS: Final = "the scenario's faults other than poison were left out"
 _STUDIES: Final = ("ledger", "model", "votes")
 
 
