@@ -3,6 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import takewhile
 from statistics import fmean, median
 from typing import Final
@@ -79,11 +80,17 @@ def _warn_of_floor(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
         and not row.accept_count
         and round_of.get(row.height, 0) not in poisoned_rounds
     ]
-    first = coalition.first_model.file
     count_min = _REPEATED if outcome.accepted_count else 1
-    if len(scores) < count_min or is_reference(coalition.plan, first):
+    if len(scores) < count_min:
         return
-    floor_ppm = find_floor(coalition.plan, first)
+    first = coalition.first_model.file
+    plan = coalition.plan
+    if coalition.data is not None:
+        # The plan has the G of the last round, but the first vote had that of the first.
+        plan = replace(plan, global_set=coalition.data.timeline.cohort_at(1).global_set)
+    if is_reference(plan, first):
+        return
+    floor_ppm = find_floor(plan, first)
     points = math.ceil((floor_ppm - scores[0]) / 10_000)
     if points > 0:
         yield (
