@@ -10,7 +10,7 @@ its predecessor in the new terms.
     v6   tclearn 0.3.0, commit 76695823
     v7   tclearn 0.4.0, commit 6faf8ad3
     v8   tclearn 0.5.0, commit ed90b2c8
-    v9   tclearn 0.6.0
+    v9   tclearn 0.6.0, commit b7dd51da
 
 Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, versions.
 """
