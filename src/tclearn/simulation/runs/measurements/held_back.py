@@ -84,10 +84,8 @@ def _warn_of_floor(coalition: Coalition, outcome: Outcome) -> Iterator[str]:
     if len(scores) < count_min:
         return
     first = coalition.first_model.file
-    plan = coalition.plan
-    if coalition.data is not None:
-        # The plan has the G of the last round, but the first vote had that of the first.
-        plan = replace(plan, global_set=coalition.data.timeline.cohort_at(1).global_set)
+    # The plan has the G of the last round, but the first vote had that of the first.
+    plan = replace(coalition.plan, global_set=coalition.first_cohort.global_set)
     if is_reference(plan, first):
         return
     floor_ppm = find_floor(plan, first)
