@@ -82,7 +82,7 @@ def test_faulty_hospitals_take_their_roles_in_turn():
         ("{roles: [[{kind: hide}]], kind: hide}", "and no other key"),
         ("{roles: [[{kind: hide, hospital: hospital-1}]]}", "is filled in by the study"),
         ("{roles: [[{kind: hide}], [{kind: hide, shows: -1}]]}", "shows"),
-        ("{roles: [[{kind: hide}], [{kind: silence}]]}", "a fault of messages"),
+        ("{roles: [[{kind: hide}], [{kind: equivocate}]]}", "a fault of messages"),
     ],
 )
 def test_bad_roles_are_refused(roles, message):

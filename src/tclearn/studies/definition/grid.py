@@ -14,7 +14,6 @@ from tclearn.config.checks import Problem, suggest_known, unknown_hospital
 from tclearn.config.document import Document, anchor_paths, put, report
 from tclearn.config.error_messages import describe_errors
 from tclearn.config.errors import MisfitError, ScenarioError, SimulationError
-from tclearn.config.faults import Crash
 from tclearn.config.fields import Section
 from tclearn.config.plugins import read_sources
 from tclearn.config.scenario import Scenario
@@ -28,7 +27,7 @@ from tclearn.loading.scenario import grammar as scenario_grammar
 from ..errors import StudyError
 from ..estimation.theory import family_theory, verdicts_hide_forks
 from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault
-from ..execution.task import Task, replication_seed
+from ..execution.task import FULL_RUN_FAULTS, Task, replication_seed
 from ..faults.incentives import PRICED
 from ..faults.random_faults import RandomFaultModel
 from .axes import Point, Setting, matches, name_cell
@@ -149,8 +148,7 @@ class Combination:
             return
         from tclearn.simulation.coalition.fl_only import unsupported_reason
 
-        # A replication with a crash takes a full run, as do all in which time matters.
-        if any(isinstance(each, Crash) for each in scenario.faults):
+        if any(each.kind in FULL_RUN_FAULTS for each in scenario.faults):
             return
         more = unsupported_reason(scenario)
         if more is not None:

@@ -153,10 +153,12 @@ def _protocol_rows(task: Task, first: int, count: int) -> Iterator[tuple[int, Ma
         yield from _attacked_rows(task, first, count)
         return
 
+    has_random_graph = task.scenario.network.graph == "random-regular"
+    depends_on_seed = has_random_graph or task.chance is not None or task.placement == "random"
     trial = None
     for index in range(first, first + count):
         seed = replication_seed(task.seed, index)
-        if trial is None or task.chance is not None or task.placement == "random":
+        if trial is None or depends_on_seed:
             trial = trial_at(task, build_scenario(task, seed))
         trial = replace(trial, seed=seed)
         yield seed, _with_prices(task, trial, protocol_row(trial))

@@ -15,6 +15,7 @@ from tclearn.simulation.engine.protocols import protocol_kind
 from ..faults.idle_faults import account_for_timed, count_idle_faults
 from ..measures import MEASURES, UNTIMELY, Row
 from ..measures.trial_readings import TrialReadings
+from .task import FULL_RUN_FAULTS
 
 if TYPE_CHECKING:
     from tclearn.simulation.coalition.bootstrap import Coalition
@@ -57,21 +58,20 @@ def full_row(scenario: Scenario) -> Row:
 def learning_row(scenario: Scenario) -> Row:
     """Run only the learning of a scenario, and return the measures that a full run gives of it.
 
-    Where time may change the models, this takes a full run, and the row names the setting.
+    Where time or messages may change the models, this takes a full run. The row names the cause.
 
     Raises:
         DataError: The data cannot be read or divided.
         ScenarioError: The cost profile cannot be read.
     """
-    from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
+    from tclearn.simulation.coalition.fl_only import learn
     from tclearn.simulation.coalition.timeouts import find_untimely_setting
 
     from ..measures.outcomes import measure_run
 
     coalition = found_coalition(scenario)
-    setting = (
-        "crash" if unsupported_reason(scenario) else find_untimely_setting(scenario, coalition)
-    )
+    kinds = (fault.kind for fault in scenario.faults if fault.kind in FULL_RUN_FAULTS)
+    setting = next(kinds, None) or find_untimely_setting(scenario, coalition)
     if setting is None:
         return measure_run(scenario, learn(scenario, coalition), coalition, "learning")
     row = measure_run(scenario, _simulate(scenario, coalition), coalition, "learning")

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from tclearn.config.rng import stream_seed
 from tclearn.config.scenario import Scenario
@@ -13,6 +13,9 @@ from ..faults.incentives import IncentivesSection
 from ..faults.placement import Placement
 from ..faults.random_faults import RandomFaultModel, group_hospitals
 from ..measures import Fidelity
+
+FULL_RUN_FAULTS: Final = frozenset({"crash", "silence", "miscount", "long-randomness"})
+"""The kinds of fault for which a replication of the fidelity `learning` takes a full run."""
 
 
 @dataclass(frozen=True, slots=True)
