@@ -222,6 +222,13 @@ def find_splitting_by(
     raise SimulationError(f"expected at most {SEARCH_MAX} hospitals, {actual}")
 
 
+def has_disjoint_quorums(quorum_sets: QuorumSets) -> bool:
+    """Whether a partition splits the hospitals without any liar; raises as `find_splitting_by`."""
+    splitting = closed_form(quorum_sets)
+    splitting = splitting or find_splitting_by(frozenset(), quorum_sets, deletion=True)
+    return splitting is not None and not splitting.liars
+
+
 def _try_division(
     liars: frozenset[NodeId], nodes: Sequence[NodeId], quorum_sets: QuorumSets, *, deletion: bool
 ) -> Splitting | None:

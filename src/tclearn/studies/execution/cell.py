@@ -13,16 +13,17 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 from pydantic import TypeAdapter
 
-from tclearn.config.faults import Fault
+from tclearn.config.faults import Fault, Split
 from tclearn.config.permission import allow_code
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.osutil.engines.versions import describe_versions
 from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.adversaries.splitting import has_disjoint_quorums
 
 from ..faults.corruption import corrupt_gradually
 from ..faults.incentives import price_fork
-from ..faults.placement import place, place_groups, purpose_of
+from ..faults.placement import place, place_groups, purpose_of, sets_of
 from ..faults.random_faults import draw_faulty
 from ..measures import Fidelity
 from .task import Task, replication_seed
@@ -112,8 +113,10 @@ def build_scenario(task: Task, seed: int) -> Scenario:
         StudyError: The faulty hospitals cannot be placed.
     """
     scenario = task.scenario.model_copy(update={"seed": seed})
-    if task.fault is None or not (task.faulty or task.chance):
+    if task.fault is None:
         return scenario
+    if not (task.faulty or task.chance):
+        return _split_without_liars(scenario) if task.fault.get("kind") == SPLIT else scenario
     if task.chance is not None:
         chosen = draw_faulty(task.chance, scenario, seed)
     elif task.by is not None:
@@ -126,6 +129,14 @@ def build_scenario(task: Task, seed: int) -> Scenario:
     faults = (*scenario.faults, *_FAULTS.validate_python(tuple(added_faults)))
     scenario = scenario.model_copy(update={"faults": faults})
     return scenario if task.corruption is None else corrupt_gradually(scenario, task.corruption)
+
+
+def _split_without_liars(scenario: Scenario) -> Scenario:
+    """Add the partition of a split if two quorums are disjoint, so that it alone forks them."""
+    if not has_disjoint_quorums(sets_of(scenario)):
+        return scenario
+    split = Split(kind="split", hospitals=())
+    return scenario.model_copy(update={"faults": (*scenario.faults, split)})
 
 
 def trial_at(task: Task, scenario: Scenario) -> "Trial":
