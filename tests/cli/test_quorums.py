@@ -206,3 +206,15 @@ def test_chances_are_counted_and_a_network_becomes_a_scenario_of_a_study(tmp_pat
     status, _, error = called(*words, "--scenario", out)
     assert status == 2
     assert f"{out} exists; give another file with --scenario" in error
+
+
+def test_only_split_finds_the_fork_outside_the_core_as_the_whole_report_does():
+    case = Path(__file__).parents[1] / "cases" / "studies" / "only-split-hides-fork.yaml"
+    whole = one_object(called("quorums", case, "--json")[1])["smallest"]
+    alone = one_object(called("quorums", case, "--only", "split", "--json")[1])
+    assert alone["smallest"]["nodes"] == ["hub"]
+    assert alone["smallest"] == whole["splitting_whole"]
+    assert alone["smallest_in_core"] == whole["splitting"]
+    answer = called("quorums", case, "--only", "split")[1]
+    assert answer.startswith("1 of these 5")
+    assert answer in called("quorums", case)[1]

@@ -151,7 +151,11 @@ class QuorumAnswer:
     disjoint: tuple[frozenset[NodeId], frozenset[NodeId]] | None = None
     """Two disjoint quorums, if any."""
     smallest: Minimum | None = None
-    """The smallest set that was asked for."""
+    """The smallest set that was asked for; a splitting set may split any satisfiable nodes."""
+    splitting_core: Minimum | None = None
+    """If a splitting set was asked for, a smallest one within the core."""
+    satisfiable: frozenset[NodeId] = frozenset()
+    """If a splitting set was asked for, the nodes that some quorum contains."""
 
     @property
     def settled(self) -> bool:
@@ -173,11 +177,23 @@ def ask(
     failed: frozenset[NodeId] = frozenset(),
 ) -> QuorumAnswer:
     """Ask one question about a trust graph; the arguments are those of `analyse`."""
-    core_fbas = core(_without(graph.fbas(), failed))
+    fbas = _without(graph.fbas(), failed)
+    core_fbas = core(fbas)
     if question == "intersection":
         return QuorumAnswer(question, core_fbas.members, *_check_intersection(core_fbas, deadline))
+    in_core = _SEARCHES[question](core_fbas, deadline)
+    if question != "split":
+        return QuorumAnswer(question, core_fbas.members, smallest=in_core)
+
+    # Every quorum contains one of the core, but fewer liars may split the nodes around it.
+    whole = satisfiable(fbas)
+    is_all_core = whole.members == core_fbas.members
     return QuorumAnswer(
-        question, core_fbas.members, smallest=_SEARCHES[question](core_fbas, deadline)
+        question,
+        core_fbas.members,
+        smallest=in_core if is_all_core else minimum_splitting_set(whole, deadline),
+        splitting_core=in_core,
+        satisfiable=whole.members,
     )
 
 

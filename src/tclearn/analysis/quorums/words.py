@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Mapping
 from itertools import islice
-from types import MappingProxyType
 from typing import Any, Final
 
 from tclearn.consensus.quorums.analysis import Family, Minimum
@@ -15,12 +14,7 @@ SETS_MAX: Final = 5
 """Sets of a family that are listed in words; ``--json`` has all, in orbits."""
 
 _NO_QUORUM: Final = "There is no quorum: the network cannot decide."
-_EFFECTS: Final[Mapping[str, str]] = MappingProxyType(
-    {
-        "halt": "halt the rest by failing together",
-        "split": "split the rest by lying together",
-    }
-)
+_HALT: Final = "halt the rest by failing together"
 
 Names = Mapping[NodeId, str]
 """The display name of each node."""
@@ -38,12 +32,8 @@ def describe_analysis(report: QuorumAnalysis) -> list[str]:
     lines.append(_describe_intersection(report, names))
     core = len(report.core)
     lines.append(_describe_minimum("The smallest quorum has", report.quorum, core, names))
-    lines.append(_describe_smallest(report.blocking, core, names, _EFFECTS["halt"]))
-    lines.append(_describe_smallest(report.splitting, core, names, _EFFECTS["split"]))
-    if report.splitting_whole.upper != report.splitting.upper:
-        count = len(report.satisfiable)
-        effect = "split off a node by lying together (counting all nodes in some quorum)"
-        lines.append(_describe_smallest(report.splitting_whole, count, names, effect))
+    lines.append(_describe_smallest(report.blocking, core, names, _HALT))
+    lines.extend(_describe_splits(report, report.splitting, report.splitting_whole, names))
     lines.append(_describe_top_tier(report, names))
     lines.append(_describe_family("Minimal quorums", report.quorums, names))
     lines.append(_describe_family("Minimal blocking sets", report.blocking_sets, names))
@@ -67,12 +57,16 @@ def describe_answer(answer: QuorumAnswer, names: Names) -> str:
         return _describe_minimum(
             "The smallest quorum has", answer.smallest, len(answer.core), names
         )
-    return _describe_smallest(answer.smallest, len(answer.core), names, _EFFECTS[answer.question])
+    if answer.splitting_core is not None:
+        return "\n".join(_describe_splits(answer, answer.splitting_core, answer.smallest, names))
+    return _describe_smallest(answer.smallest, len(answer.core), names, _HALT)
 
 
 def answer_json(answer: QuorumAnswer) -> dict[str, Any]:
     """The answer to one question as JSON values, under the names of the whole report."""
     common: dict[str, Any] = {"question": answer.question, "core": sorted(answer.core)}
+    if answer.splitting_core is not None:
+        common["smallest_in_core"] = _minimum_json(answer.splitting_core)
     if answer.smallest is not None:
         return {**common, "smallest": _minimum_json(answer.smallest), "complete": answer.settled}
     disjoint = None if answer.disjoint is None else [sorted(each) for each in answer.disjoint]
@@ -140,6 +134,21 @@ def _describe_intersection(report: QuorumAnalysis | QuorumAnswer, names: Names) 
     return "Every two quorums share a node."
 
 
+def _describe_splits(
+    report: QuorumAnalysis | QuorumAnswer, in_core: Minimum, in_whole: Minimum, names: Names
+) -> list[str]:
+    """Describe a smallest splitting set, and then that of the core if it may be larger."""
+    core = len(report.core)
+    is_same = (in_core.lower, in_core.upper) == (in_whole.lower, in_whole.upper)
+    if is_same or report.core == report.satisfiable:
+        return [_describe_smallest(in_core, core, names, "split the rest by lying together")]
+    effect = "split off a node by lying together (counting all nodes in some quorum)"
+    return [
+        _describe_smallest(in_whole, len(report.satisfiable), names, effect),
+        _describe_smallest(in_core, core, names, "split the core by lying together"),
+    ]
+
+
 def _describe_smallest(minimum: Minimum, count: int, names: Names, effect: str) -> str:
     """Describe a smallest set that can halt or split the others, with an example."""
     if minimum.lower is None:
@@ -200,7 +209,7 @@ def _describe_groups(report: QuorumAnalysis) -> list[str]:
     return [
         _describe_family("Groups that can agree alone", merged.quorums, itself),
         _describe_family("Groups that can halt the rest by failing", merged.blocking, itself),
-        _describe_family("Groups that can split the rest by lying", merged.splitting, itself),
+        _describe_family("Groups that can split the core by lying", merged.splitting, itself),
     ]
 
 
