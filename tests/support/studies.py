@@ -116,3 +116,8 @@ def files(path: Path, *, but: tuple[str, ...] = ("lock", "study.json")) -> dict[
         for each in sorted(path.rglob("*"))
         if each.is_file() and each.name not in but
     }
+
+
+def read_case(name: str) -> str:
+    """The text of a study in ``tests/cases/studies``."""
+    return (Path(__file__).parents[1] / "cases" / "studies" / f"{name}.yaml").read_text("utf-8")

@@ -142,6 +142,13 @@ class CellResult(_Shape):
     """G and T, whose origin decides what the intervals of scores cover; only with training."""
     guided: bool = False
     """Whether the runs have a guide, so that their baselines also train on the root set."""
+    by: str | None = None
+    """The tag whose groups the axis `faulty` counts; None if it counts hospitals."""
+
+    @property
+    def unit(self) -> str:
+        """What the cell's value on the axis `faulty` counts."""
+        return "group" if self.by else "hospital"
 
     def read_mean(self, of: str) -> Estimate:
         """Return the mean of any measure, in a study that asks for means."""
@@ -217,6 +224,15 @@ class ThresholdResult(_Shape):
     replications: int
     probes: list[ProbeResult] = []
     tried: dict[str, AttackCounts] = {}
+    placement: str | list[str] | None = None
+    """How the faulty hospitals were chosen; None if the attack chose, and in earlier releases."""
+    by: str | None = None
+    """The tag whose groups all numbers count, also `hospitals`; None if they count hospitals."""
+
+    @property
+    def unit(self) -> str:
+        """What the numbers of the threshold count."""
+        return "group" if self.by else "hospital"
 
     @property
     def held(self) -> int | None:
@@ -277,6 +293,11 @@ class StudyThresholds(_Shape):
     axes: list[AxisValues]
     thresholds: list[ThresholdResult]
 
+    @property
+    def unit(self) -> str:
+        """What the thresholds count; beside groups, a hospital is a group of one."""
+        return "group" if any(threshold.by for threshold in self.thresholds) else "hospital"
+
 
 class StudyFacts(_Shape):
     """Everything that a study found."""
@@ -300,6 +321,11 @@ class StudyFacts(_Shape):
     """The axes that set nothing but faults; None in the results of earlier releases."""
     outranked: list[str] | None = None
     """The id of the worst cell of each method that did worse than the best one, beyond doubt."""
+
+    @property
+    def unit(self) -> str:
+        """What the axis `faulty` counts; beside groups, a hospital is a group of one."""
+        return "group" if any(cell.by for cell in self.cells) else "hospital"
 
     @property
     def checked_expectations(self) -> list[ExpectationResult]:

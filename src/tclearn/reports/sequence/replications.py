@@ -80,7 +80,7 @@ def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
             f"replication {index} of cell {result.id} does not fail in {of} when this version "
             "repeats it"
         )
-    where = f" with {name_point(result.axes)}" if result.axes else ""
+    where = f" with {name_point(result.axes, result.unit)}" if result.axes else ""
     attack = f" The attack is '{row.get('adversary')}'." if cell.task.adversaries else ""
     reason = "" if of in ("agreement", "termination") else f": {violations[of]}"  # else summarised
     finding = f"Replication {index}{where}{reason}.{attack}"

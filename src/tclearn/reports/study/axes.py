@@ -163,5 +163,7 @@ def line_name(name: str | None, value: Value | None) -> str:
 def make_title(title: str, where: Where, results: StudyFacts | StudyThresholds) -> str:
     """A title with the values that the reader has chosen."""
     several = {name for name, values in axes_of(results) if len(values) > 1}
-    chosen = name_point({name: value for name, value in where.items() if name in several})
+    chosen = name_point(
+        {name: value for name, value in where.items() if name in several}, results.unit
+    )
     return f"{title}: {chosen}" if chosen else title

@@ -62,7 +62,7 @@ def _draw_rates(
     results: StudyFacts, cells: Sequence[CellResult], where: Where, lines: str | None
 ) -> Chart | None:
     drawn: list[Line] = []
-    share = all(_size(each) for each in cells)
+    share = all(_size(each) and not each.by for each in cells)
     for number, value in enumerate(values_of(results, lines)):
         point = {**where, **({} if lines is None or value is None else {lines: value})}
         on_line = sorted(select_at(cells, point), key=lambda each: position(each, FAULTY))
@@ -88,7 +88,7 @@ def _draw_rates(
         make_title(capitalise(name_statistic(results, of)), where, results),
         "Lines between points only guide the eye.",
         ChartAxis(
-            "share of faulty hospitals" if share else "faulty hospitals",
+            "share of faulty hospitals" if share else f"faulty {results.unit}s",
             percent=share,
             whole=not share,
         ),
@@ -123,7 +123,8 @@ def _describe_estimate(cell: CellResult, scale: Scale) -> str:
     value = format_estimate(cell.estimate.numbers, scale.quantity)
     theory = cell.estimate.theory
     prediction = "" if theory is None else f"\ntheory {format_value(theory, scale.quantity)}"
-    return f"{value}\n{name_point(cell.axes)}\n{cell.replications} replications{prediction}"
+    point = name_point(cell.axes, cell.unit)
+    return f"{value}\n{point}\n{cell.replications} replications{prediction}"
 
 
 def _is_deterministic(cells: Sequence[CellResult]) -> bool:

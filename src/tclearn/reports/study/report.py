@@ -79,8 +79,8 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("comparisons", "Comparisons", words, tuple(tables)))
     if results.thresholds:
         words = (
-            "The greatest number of faulty hospitals with which the property still holds, as "
-            "measured and as predicted by theory."
+            f"The greatest number of faulty {results.unit}s with which the property still holds, "
+            "as measured and as predicted by theory."
         )
         properties = dict.fromkeys(each.of for each in results.thresholds)
         words = " ".join([words, *(find_measure(of).detail for of in properties)]).rstrip()
@@ -88,7 +88,7 @@ def study_page(study: StudyResults) -> Page:
         sections.append(PageSection("thresholds", "Thresholds", words, parts))
     if curves:
         words = (
-            "How often the property holds as more hospitals are faulty. Dashed lines are "
+            f"How often the property holds as more {results.unit}s are faulty. Dashed lines are "
             "theory, not measurements."
         )
         sections.append(PageSection("curves", "Curves", words, tuple(curves)))
@@ -232,7 +232,8 @@ def _tabulate_thresholds(results: StudyFacts) -> Part:
         for row, each in zip(table.rows, results.thresholds, strict=True)
     ]
     is_provisional = any(each.provisional for each in results.thresholds)
-    about = THRESHOLD_LEGEND + " More runs may lower a number with a '?'." * is_provisional
+    about = THRESHOLD_LEGEND.format(unit=results.unit)
+    about += " More runs may lower a number with a '?'." * is_provisional
     columns = (*table.columns, "tolerated share", "replications", "note")
     return Table(
         columns,

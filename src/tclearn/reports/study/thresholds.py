@@ -38,7 +38,7 @@ def threshold_parts(results: StudyFacts | Mapping[str, Any]) -> Iterator[Part]:
 def _draw_thresholds(results: StudyThresholds) -> Iterator[Part]:
     axes = [each for each in axes_of(results) if each[0] != FAULTY]
     counts = next((values for name, values in axes if name == HOSPITALS), [])
-    if len(counts) > 1 and all(map(is_number, counts)):
+    if len(counts) > 1 and all(map(is_number, counts)) and results.unit == "hospital":
         lines = next(
             (name for name, values in axes if name != HOSPITALS and 2 <= len(values) <= 8), None
         )
@@ -117,7 +117,7 @@ def _draw_bars(results: StudyThresholds) -> Chart | None:
     )
     return BarChart(
         "thresholds",
-        "Tolerated number of faulty hospitals",
+        f"Tolerated number of faulty {results.unit}s",
         "Measured by simulation, with theory for comparison.",
         ChartAxis(""),
         ChartAxis("greatest tolerated number", whole=True),

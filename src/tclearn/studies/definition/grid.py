@@ -182,12 +182,11 @@ class Combination:
         stated = own.verdicts is not None or study.calibration is not None
         count = _replications(study, self._labels)
         most = count if isinstance(count, int) else count.at_most
-        return Task(
+        task = Task(
             fidelity=study.fidelity,
             scenario=scenario,
             seed=study.seed,
             fault=None if faulty is None or question.adversaries else dict(faulty.fault or {}),
-            placement="last" if faulty is None else faulty.placement,
             good_ppm=good_ppm,
             poisoned_ppm=poisoned_ppm,
             budget=(question.budget or most) if question.adversaries else 0,
@@ -202,6 +201,21 @@ class Combination:
             corruption=None if faulty is None else faulty.corruption,
             incentives=None if faulty is None else faulty.incentives,
         )
+        if faulty is not None and faulty.placement is not None:
+            return replace(task, placement=faulty.placement)
+        return self._aim(task) if question.kind == "threshold" else task
+
+    def _aim(self, task: Task) -> Task:
+        """Make the most harmful hospitals faulty, in a threshold's cell without a placement."""
+        # Releases up to 0.6.0 stored a placement in every section `faulty`, but none in the axes
+        # that replace it. Those cells took the last hospitals, and a stored study must still do so.
+        section = self._file.study.faulty
+        if section is None or section.placement is not None or task.finds_own_hospitals:
+            return task
+        kinds = [fault.get("kind") for fault in self._list_faults(task.fault or {})]
+        if "poison" in kinds and task.fidelity != "protocol":
+            return replace(task, largest_first=True)
+        return replace(task, placement="targeted")
 
     def _code(
         self, scenario: Scenario, faulty: FaultySection | None, question: Question
@@ -251,8 +265,8 @@ class Combination:
         if len(set(counts)) < len(counts):
             raise self._own_fault(path, "a number is listed twice")
         if max(counts) > hospitals:
-            actual = f"found {max(counts)}"
-            raise self._own_fault(path, f"expected at most all {hospitals} hospitals, {actual}")
+            everybody = f"{hospitals} {'groups' if section.by else 'hospitals'}"
+            raise self._own_fault(path, f"expected at most all {everybody}, found {max(counts)}")
         return tuple(sorted(counts))
 
     def _check_chance(self, section: FaultySection, family: Family) -> None:
@@ -293,7 +307,7 @@ class Combination:
         for key in _FILLED:
             if any(key in each for each in self._list_faults(fault)):
                 raise self._own_fault((*path, key), "is filled in by the study; remove it")
-        if fault.get("kind") == SPLIT and family.task.placement != "last" and not family.task.by:
+        if family.task.finds_own_hospitals and family.task.placement not in ("last", "targeted"):
             where: YamlPath = ("faulty", "placement")
             raise self._own_fault(where, "a split finds its own hospitals; remove it")
         scenario = family.task.scenario
@@ -311,10 +325,11 @@ class Combination:
                 raise self._own_fault(path, str(error)) from None
 
     def _check_trial(self, family: Family, count: int) -> None:
-        cell = family.cell(count)
-        scenario = build_scenario(cell.task, replication_seed(cell.task.seed, 0))
+        # Any hospitals show whether the fault fits, so the data need not be divided yet.
+        task = replace(family.cell(count).task, largest_first=False)
+        scenario = build_scenario(task, replication_seed(task.seed, 0))
         self._check_learns(scenario)
-        if cell.task.fidelity == "protocol":
+        if task.fidelity == "protocol":
             from tclearn.simulation.consensus_only.trial import build_trial
 
             build_trial(scenario)

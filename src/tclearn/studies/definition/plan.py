@@ -119,9 +119,8 @@ def _check_rivals(file: StudyFile, families: Sequence[Family]) -> None:
     for first, *others in group_rivals(with_margin):
         for other in others:
             control = replace(other.task, fault=first.task.fault, placement=first.task.placement)
-            if replace(control, code=first.task.code) != first.task or (
-                other.question != first.question
-            ):
+            control = replace(control, code=first.task.code, largest_first=first.task.largest_first)
+            if control != first.task or other.question != first.question:
                 raise StudyError(
                     f"{place}: question.worst_over: with a margin, this axis may set only "
                     "'faulty.fault' and 'faulty.placement'"

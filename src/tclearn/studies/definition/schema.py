@@ -147,10 +147,12 @@ class FaultySection(Section):
     `faulty`. Required unless the question names `adversaries`. In a study that trains,
     `{roles: [[FAULT, ...], ...]}` gives each faulty hospital in turn its own list of faults."""
 
-    placement: Placements = "last"
+    placement: Placements | None = None
     """The choice of faulty hospitals: the `last` or `first` of `hospitals`, `random` in each
     replication, `targeted` for the greatest harm, or the successive `leaders` of the first round. A
-    list names the hospitals that are taken first. A `split` chooses its own."""
+    list names the hospitals that are taken first. A `split` chooses its own. By default a threshold
+    is `targeted`, or takes the largest hospitals if they poison models. Other questions take the
+    `last`."""
 
     chance_ppm: OpenFractionPpm | None = Field(default=None, alias="chance")
     """Instead of `count`: the probability that a hospital is faulty, drawn in each replication."""

@@ -56,7 +56,7 @@ def _judge_expectation(
         sentence, status, finding = _judge_theory({}, results)
     is_met = status == "met"
     if is_met and (absent := _find_absent(expected, results)):
-        finding += PARTLY_CHECKED + _describe_where(absent)
+        finding += PARTLY_CHECKED + _describe_where(absent, results)
     result = ExpectationResult(expects=sentence, met=is_met, found=finding)
     return result.model_copy(update={status: True}) if status in _UNSETTLED else result
 
@@ -85,7 +85,7 @@ def _find_absent(expected: Expectation, results: StudyFacts) -> _Where:
 
 def _judge_theory(where: _Where, results: StudyFacts) -> _Judgement:
     """Judge whether each selected threshold equals theory's prediction, where there is one."""
-    sentence = f"every threshold{_describe_where(where)} matches theory"
+    sentence = f"every threshold{_describe_where(where, results)} matches theory"
     chosen = [each for each in results.thresholds if matches(each.axes, where)]
     compared = [each for each in chosen if each.theory_interval is not None]
     apart = [each for each in compared if not each.agrees]
@@ -144,7 +144,7 @@ def _judge_estimates(
     what: str, where: _Where, results: StudyFacts, fits: Callable[[CellResult, int], bool]
 ) -> _Judgement:
     """Compare cells with theory; `fits` takes a cell, and how many are compared."""
-    sentence = f"every {what}{_describe_where(where)} matches theory"
+    sentence = f"every {what}{_describe_where(where, results)} matches theory"
     chosen = [each for each in results.cells if matches(each.axes, where)]
     compared = [each for each in chosen if each.estimate.theory is not None]
     if not chosen:
@@ -185,8 +185,8 @@ def _judge_claim(claim: ThresholdClaim, results: StudyFacts) -> _Judgement:
     if claim.located == "theory":
         return _judge_theory(claim.where, results)
     chosen = [each for each in results.thresholds if matches(each.axes, claim.where)]
-    wanted, holds = _interpret_claim(claim)
-    sentence = f"thresholds{_describe_where(claim.where)}: {wanted}"
+    wanted, holds = _interpret_claim(claim, f"faulty {results.unit}")
+    sentence = f"thresholds{_describe_where(claim.where, results)}: {wanted}"
     apart = [each for each in chosen if not (each.decided and holds(each.held, each.broken))]
     if not chosen:
         return sentence, "skipped", _NO_CELLS
@@ -211,21 +211,23 @@ def _breaks_below(claim: ThresholdClaim, threshold: ThresholdResult) -> bool:
     return least is not None and broken <= least
 
 
-def _interpret_claim(claim: ThresholdClaim) -> tuple[str, Callable[[int | None, int | None], bool]]:
+def _interpret_claim(
+    claim: ThresholdClaim, faulty: str
+) -> tuple[str, Callable[[int | None, int | None], bool]]:
     """A claim in words, and as a test of the last tolerated and the first fatal number."""
     words, tests = [], list[Callable[[int | None, int | None], bool]]()
     if claim.located == "never":
-        words.append("no number of faulty hospitals breaks it")
+        words.append(f"no number of {faulty}s breaks it")
         tests.append(lambda held, broken: held is not None and broken is None)
     elif isinstance(claim.located, int):
         wanted = claim.located
-        words.append(f"it holds with {plural(wanted, 'faulty hospital')} and breaks with more")
+        words.append(f"it holds with {plural(wanted, faulty)} and breaks with more")
         tests.append(lambda held, broken: held == wanted and broken is not None)
     if (least := claim.at_least) is not None:
-        words.append(f"it holds with at least {plural(least, 'faulty hospital')}")
+        words.append(f"it holds with at least {plural(least, faulty)}")
         tests.append(lambda held, _: held is not None and held >= least)
     if (most := claim.at_most) is not None:
-        words.append(f"it breaks with at most {plural(most + 1, 'faulty hospital')}")
+        words.append(f"it breaks with at most {plural(most + 1, faulty)}")
         tests.append(lambda _, broken: broken is not None and broken <= most + 1)
     return " and ".join(words), lambda held, broken: all(test(held, broken) for test in tests)
 
@@ -247,7 +249,7 @@ def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> 
                 words += f", by at least {_format_gap(_scale_bound(expected.by, of), of)}"
             side: Literal["less", "more"] = "less" if word == "less" else "more"
             tests.append((words, _compare_cells(expected, results, chosen, other, side, paired)))
-    subject = _name_subject(expected.of, results) + _describe_where(expected.where)
+    subject = _name_subject(expected.of, results) + _describe_where(expected.where, results)
     sentence = f"{subject} is {' and '.join(words for words, _ in tests)}"
     if expected.based_on == "interval":
         sentence += ", judged by intervals"
@@ -273,7 +275,7 @@ def _name_subject(of: str | None, results: StudyFacts) -> str:
 
 def _describe_reference(other: OtherCells, word: str, results: StudyFacts) -> str:
     measure = f" the {_name_subject(other.of, results)}" if other.of else ""
-    return f"{word} than{measure}{_describe_where(other.where)}"
+    return f"{word} than{measure}{_describe_where(other.where, results)}"
 
 
 def _check_bound(
@@ -342,12 +344,12 @@ def _select_estimate(cell: CellResult, of: str | None, results: StudyFacts) -> C
     return cell.estimate if of == cell.estimate.of and is_as_asked else cell.estimate_measure(of)
 
 
-def _describe_where(where: _Where) -> str:
-    return f" with {name_point(where)}" if where else ""
+def _describe_where(where: _Where, results: StudyFacts) -> str:
+    return f" with {name_point(where, results.unit)}" if where else ""
 
 
 def _name_cell(result: CellResult | ThresholdResult) -> str:
-    return name_point(result.axes) or "the cell"
+    return name_point(result.axes, result.unit) or "the cell"
 
 
 def _format_bracket(threshold: ThresholdResult) -> str:

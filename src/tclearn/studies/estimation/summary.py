@@ -9,6 +9,7 @@ from tclearn.formatting.humanize import plural
 
 from ..definition.family import Cell
 from ..definition.plan import StudyPlan
+from ..execution.task import Task
 from ..faults.idle_faults import describe_idle
 from ..measures import UNTIMELY
 from ..results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
@@ -66,10 +67,11 @@ def summarise_rows(
                 probes[cell.task.faulty] = rows
         if family.question.margin_ppm is not None:
             control = read_rows(controls[family.number].cell(0)) or ()
-            thresholds.append(margin_result(family, probes, control))
+            thresholds.append(_with_placement(margin_result(family, probes, control), family.task))
         elif plan.searches:
             counts = {each: count_probe(family, probes[each]) for each in probes}
-            thresholds.append(threshold_result(family, counts, tentative=runs_max is not None))
+            threshold = threshold_result(family, counts, tentative=runs_max is not None)
+            thresholds.append(_with_placement(threshold, family.task))
     question = _describe_question(plan)
     measured = StudyFacts(
         study=plan.study.name,
@@ -102,6 +104,15 @@ def summarise_rows(
     expectations += (*report_breaches(breached), *tallies.expectations())
     as_expected = all(each.met for each in expectations if not each.skipped)
     return measured.model_copy(update={"expectations": expectations, "as_expected": as_expected})
+
+
+def _with_placement(threshold: ThresholdResult, task: Task) -> ThresholdResult:
+    """Record which hospitals or groups were faulty."""
+    if task.finds_own_hospitals:
+        return threshold
+    written = list(task.placement) if isinstance(task.placement, tuple) else task.placement
+    placement = "largest" if task.largest_first else written
+    return threshold.model_copy(update={"placement": placement, "by": task.by})
 
 
 def _describe_full_runs(counts: Counter[str]) -> list[str]:

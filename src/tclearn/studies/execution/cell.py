@@ -25,6 +25,7 @@ from ..faults.corruption import corrupt_gradually
 from ..faults.incentives import price_fork
 from ..faults.placement import place, place_groups, purpose_of, sets_of
 from ..faults.random_faults import draw_faulty
+from ..faults.sizes import place_largest
 from ..measures import Fidelity
 from .task import Task, replication_seed
 
@@ -119,6 +120,8 @@ def build_scenario(task: Task, seed: int) -> Scenario:
         return _split_without_liars(scenario) if task.fault.get("kind") == SPLIT else scenario
     if task.chance is not None:
         chosen = draw_faulty(task.chance, scenario, seed)
+    elif task.largest_first:
+        chosen = place_largest(task.faulty, scenario, task.groups)
     elif task.by is not None:
         chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
     else:

@@ -56,6 +56,13 @@ class Task:
     """The utilities by which a fork is priced."""
     budget: int = 0
     """The number of attacks of the adversaries, which sizes the guided search."""
+    largest_first: bool = False
+    """Whether the hospitals with the most training rows are faulty, whatever `placement` says."""
+
+    @property
+    def finds_own_hospitals(self) -> bool:
+        """Whether the attack chooses the faulty hospitals, so that no placement applies."""
+        return self.fault is None or (self.fault.get("kind") == "split" and self.by is None)
 
     @property
     def groups(self) -> Sequence[tuple[NodeId, ...]]:

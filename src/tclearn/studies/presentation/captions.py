@@ -16,8 +16,8 @@ Point: TypeAlias = Mapping[str, object]
 
 NAMED_MAX: Final = 4
 """The most methods, or values of one axis, that a sentence names."""
-_COUNTED: Final = {FAULTY_AXIS: "faulty hospital", "hospitals": "hospital", "rounds": "round"}
-"""What the values of some axes count."""
+_COUNTED: Final = {FAULTY_AXIS: "faulty {}", "hospitals": "hospital", "rounds": "round"}
+"""What the values of some axes count; the faulty ones are hospitals or groups."""
 _SIMULATED: Final = {
     "protocol": "agreement alone",
     "learning": "training alone",
@@ -81,7 +81,7 @@ def name_statistic(results: StudyFacts, of: str | None) -> str:
         status = "holds" if question.status == "held" else f"is {question.status}"
         name = f"share of runs in which {name} {status}"
     if question.kind == "difference":
-        return f"{name}, minus that with {name_point(question.against)}"
+        return f"{name}, minus that with {name_point(question.against, results.unit)}"
     if question.kind == "quantile" and question.quantile is not None:
         share = percent_of_one(question.quantile, 0)
         return f"median {name}" if question.quantile == 0.5 else f"{share} quantile of {name}"
@@ -94,12 +94,12 @@ def find_quantity(question: QuestionAsked, of: str | None) -> Quantity:
     return quantity.difference if question.kind == "difference" else quantity
 
 
-def name_point(point: Mapping[str, object]) -> str:
+def name_point(point: Point, unit: str = "hospital") -> str:
     """Name the values of some axes in a sentence: `attack 'within', 4 hospitals`."""
-    return ", ".join(_name_value(axis, value) for axis, value in point.items())
+    return ", ".join(_name_value(axis, value, unit) for axis, value in point.items())
 
 
-def name_ties(tied: Sequence[Point], points: Sequence[Point]) -> str:
+def name_ties(tied: Sequence[Point], points: Sequence[Point], unit: str = "hospital") -> str:
     """Name some of a grid's points by what sets them apart: `0 to 2 faulty hospitals`."""
 
     def select(where: Mapping[str, Sequence[object]]) -> list[Point]:
@@ -111,29 +111,33 @@ def name_ties(tied: Sequence[Point], points: Sequence[Point]) -> str:
     }
     if FAULTY_AXIS in where and where.get("faulty.count") == where[FAULTY_AXIS]:
         del where["faulty.count"]  # both axes say the same
-    names = [_name_values(axis, values) for axis, values in where.items()]
+    names = [_name_values(axis, values, unit) for axis, values in where.items()]
     if len(tied) == 1 or (all(names) and len(select(where)) == len(tied)):
         return ", ".join(names)
     return f"{len(tied)} of the {len(points)} settings"
 
 
-def _name_values(axis: str, values: Sequence[object]) -> str:
+def _name_values(axis: str, values: Sequence[object], unit: str) -> str:
     """Name several values of one axis; empty if they are too many for a sentence."""
     if len(values) == 1:
-        return _name_value(axis, values[0])
+        return _name_value(axis, values[0], unit)
     counts = sorted(each for each in values if isinstance(each, int))
     is_counted = axis in _COUNTED and len(counts) == len(values)
     if is_counted and counts[-1] - counts[0] == len(counts) - 1:
-        return f"{counts[0]} to {counts[-1]} {_COUNTED[axis]}s"
+        return f"{counts[0]} to {counts[-1]} {_COUNTED[axis].format(unit)}s"
     if len(values) > NAMED_MAX:
         return ""
     listed = _quote(tuple(values))
-    return f"{listed} {_COUNTED[axis]}s" if is_counted else f"{shorten_axis(axis)} {listed}"
+    return (
+        f"{listed} {_COUNTED[axis].format(unit)}s"
+        if is_counted
+        else f"{shorten_axis(axis)} {listed}"
+    )
 
 
-def _name_value(axis: str, value: object) -> str:
+def _name_value(axis: str, value: object, unit: str = "hospital") -> str:
     if axis in _COUNTED and isinstance(value, int):
-        return plural(value, _COUNTED[axis])
+        return plural(value, _COUNTED[axis].format(unit))
     return f"{shorten_axis(axis)} {_quote(value)}"
 
 

@@ -15,6 +15,7 @@ from ..measures import find_measure
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 from .captions import NAMED_MAX, capitalise, find_quantity, name_method, name_statistic, name_ties
+from .placements import describe_placements
 
 
 def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
@@ -23,7 +24,8 @@ def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
     With `is_short`, the thresholds of several properties share one sentence.
     """
     if results.thresholds:
-        return _describe_thresholds(results, is_short=is_short)
+        thresholds = _describe_thresholds(results, is_short=is_short)
+        return f"{thresholds} {describe_placements(results)}".rstrip()
     if methods := rank_methods(results):
         return f"{_name_best(results, methods)} {_describe_leaders(results, methods[:2])}"
     measures = dict.fromkeys(cell.estimate.of for cell in results.cells)
@@ -77,7 +79,7 @@ def _format_ties(results: StudyFacts, tied: Sequence[CellResult]) -> str:
 
 
 def _name_cells(tied: Sequence[CellResult], cells: Sequence[CellResult]) -> str:
-    return name_ties([each.axes for each in tied], [each.axes for each in cells])
+    return name_ties([each.axes for each in tied], [each.axes for each in cells], tied[0].unit)
 
 
 def _describe_thresholds(results: StudyFacts, *, is_short: bool) -> str:
@@ -88,7 +90,7 @@ def _describe_thresholds(results: StudyFacts, *, is_short: bool) -> str:
     theory = f"theory agrees with {sum(compared)} of {plural(len(compared), 'threshold')}"
     have_shares = all(_is_located(each) and each.hospitals for each in results.thresholds)
     if is_short and len(by_property) > 1 and have_shares:
-        worst = _describe_worst_shares(by_property)
+        worst = _describe_worst_shares(by_property, results.unit)
         return f"{worst}; {theory}." if compared else f"{worst}."
     sentences = [f"{name} {_describe_property(each)}" for name, each in by_property.items()]
     if not is_short and any(each.provisional for each in results.thresholds):
@@ -98,12 +100,12 @@ def _describe_thresholds(results: StudyFacts, *, is_short: bool) -> str:
     return " ".join(f"{capitalise(each)}." for each in sentences)
 
 
-def _describe_worst_shares(by_property: Mapping[str, Sequence[ThresholdResult]]) -> str:
+def _describe_worst_shares(by_property: Mapping[str, Sequence[ThresholdResult]], unit: str) -> str:
     shares = {name: min(map(_breaking_share, each)) for name, each in by_property.items()}
     broken = [f"{percent_of_one(s, 0)} for {name}" for name, s in shares.items() if s < inf]
     if not broken:
-        return "No property broke with the numbers of faulty hospitals that were tried"
-    words = f"The smallest share of faulty hospitals that caused a failure is {join_names(broken)}"
+        return f"No property broke with the numbers of faulty {unit}s that were tried"
+    words = f"The smallest share of faulty {unit}s that caused a failure is {join_names(broken)}"
     unbroken = [name for name, share in shares.items() if share == inf]
     return f"{words}; {join_names(unbroken)} did not break" if unbroken else words
 
@@ -143,16 +145,19 @@ def _describe_equal_breaks(tied: Sequence[ThresholdResult]) -> str:
         return _describe_break(tied[0])
     if tied[0].broken is None:
         return "did not break with the numbers that were tried"
-    return f"breaks with {percent_of_one(_breaking_share(tied[0]), 0)} of the hospitals faulty"
+    return (
+        f"breaks with {percent_of_one(_breaking_share(tied[0]), 0)} of the {tied[0].unit}s faulty"
+    )
 
 
 def _describe_break(threshold: ThresholdResult) -> str:
+    faulty = f"faulty {threshold.unit}"
     size = f" of {threshold.hospitals}" if threshold.hospitals else ""
     if threshold.broken is None:
-        return f"did not break with up to {plural(threshold.held or 0, 'faulty hospital')}{size}"
+        return f"did not break with up to {plural(threshold.held or 0, faulty)}{size}"
     if threshold.hospitals:
         size += f" ({percent_of_one(threshold.broken / threshold.hospitals, 0)})"
-    return f"breaks with {plural(threshold.broken, 'faulty hospital')}{size}"
+    return f"breaks with {plural(threshold.broken, faulty)}{size}"
 
 
 def _breaking_share(threshold: ThresholdResult) -> float:

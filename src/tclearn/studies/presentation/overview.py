@@ -82,7 +82,8 @@ def difference_table(results: StudyFacts) -> Table | None:
     of = results.question.of or ""
     quantity = find_measure(of).quantity.difference
     differences = _tabulate(results, quantity, lambda cell: cell.difference)
-    name = f"{name_measure(results, of)}, minus that with {name_point(results.question.against)}"
+    reference = name_point(results.question.against, results.unit)
+    name = f"{name_measure(results, of)}, minus that with {reference}"
     about = f"The runs are paired by seed. {describe_means(results, of)}"
     return replace(differences, key="differences", title=_entitle(name, quantity), about=about)
 

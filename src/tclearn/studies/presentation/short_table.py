@@ -76,6 +76,7 @@ def _fold_estimates(
 
 
 def _fold_thresholds(results: StudyFacts) -> Table:
+    size = f"{results.unit}s"
     entries = []
     for each in results.thresholds:
         text = _write_threshold(each)
@@ -85,8 +86,8 @@ def _fold_thresholds(results: StudyFacts) -> Table:
             text += "!"
         # Dotted names keep these two apart from the axes that a user has named.
         point: dict[str, object] = {**each.axes, "question.property": each.of}
-        if "hospitals" not in each.axes:
-            point["scenario.hospitals"] = each.hospitals
+        if size not in each.axes:
+            point[f"scenario.{size}"] = each.hospitals
         entries.append(Entry(point, text, -1 if each.held is None else each.held))
     # A number of faulty hospitals says nothing without the size of the coalition.
     mergeable = [name for name in list_varying_axes(results) if name != "hospitals"]
@@ -94,7 +95,7 @@ def _fold_thresholds(results: StudyFacts) -> Table:
     for mark, meaning in _MARKS.items():
         if any(mark in each.text for each in entries):
             table = _remark(table, f"'{mark}' means that {meaning}.")
-    return replace(table, title="Fewest faulty hospitals that break a property")
+    return replace(table, title=f"Fewest faulty {results.unit}s that break a property")
 
 
 def _write_threshold(threshold: ThresholdResult) -> str:

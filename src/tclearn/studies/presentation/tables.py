@@ -50,7 +50,7 @@ _GUIDED = {
 """The headings of the guided search's coverage."""
 
 THRESHOLD_LEGEND = (
-    "'holds' is the most faulty hospitals that were tolerated, and 'breaks' the fewest that were "
+    "'holds' is the most faulty {unit}s that were tolerated, and 'breaks' the fewest that were "
     "not. 'theory' predicts both numbers from the quorum sets."
 )
 
@@ -70,7 +70,7 @@ def result_parts(results: StudyFacts, directory: Path) -> Iterator[Part]:
         yield from ("", *titled) if leads_with_overview else (*titled, "")
     if results.thresholds:
         yield threshold_table(results, ROW_COUNT_MAX)
-        yield from map(dim, wrap_prose(THRESHOLD_LEGEND))
+        yield from map(dim, wrap_prose(THRESHOLD_LEGEND.format(unit=results.unit)))
     elif not leads_with_overview:
         cells = cell_table(results, ROW_COUNT_MAX)
         yield from (*show_caption(cells), "", cells)
@@ -170,7 +170,7 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
         if counts["count"] and counts["first"]
     ]
     if violated and results.thresholds:
-        yield "The search adds faulty hospitals until a run fails. To see those runs:"
+        yield f"The search adds faulty {results.unit}s until a run fails. To see those runs:"
     for cell, of, counts in violated[:VIOLATION_COUNT_MAX]:
         words = ["tclearn", "study", str(directory), "--show", cell.id, str(counts["first"][0])]
         often = f"{counts['count']} of {plural(counts['replications'], 'run')}"
@@ -182,7 +182,8 @@ def _list_violations(results: StudyFacts, directory: Path) -> Iterator[Text]:
 def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
     """Each threshold beside theory's, for the terminal and the page."""
     names = [axis.name for axis in results.axes if axis.name != "faulty"]
-    sized = "hospitals" not in names
+    size = f"{results.unit}s"
+    sized = size not in names
     rows = [
         (
             *(format_label(each.axes[name]) for name in names),
@@ -195,7 +196,7 @@ def threshold_table(results: StudyFacts, rows_max: int | None = None) -> Table:
         )
         for each in results.thresholds[:rows_max]
     ]
-    axes = [*map(shorten_axis, names), *(["hospitals"] if sized else [])]
+    axes = [*map(shorten_axis, names), *([size] if sized else [])]
     return Table([*axes, "property", "holds", "breaks", "theory", "result"], rows)
 
 
@@ -332,7 +333,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
     confidence = percent_of_one(question.confidence, 0)
     columns = [*map(shorten_axis, names), *([] if question.of else ["measure"])]
     columns.append(f"estimate ({confidence} interval)")
-    columns += [f"minus {name_point(question.against)}, paired"] if is_paired else []
+    columns += [f"minus {name_point(question.against, results.unit)}, paired"] if is_paired else []
     columns += [*baselines.values(), *(["theory"] if has_theory else []), "runs"]
     rows: list[Sequence[Text]] = []
     for cell in cells[:rows_max]:

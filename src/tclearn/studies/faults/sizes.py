@@ -1,0 +1,26 @@
+"""Chooses poisoners by the size of their data, which is their weight in an average."""
+
+from collections.abc import Sequence
+
+from tclearn.config.scenario import Scenario
+from tclearn.crypto.keys.identity import NodeId
+
+
+def place_largest(
+    count: int, scenario: Scenario, groups: Sequence[tuple[NodeId, ...]]
+) -> tuple[NodeId, ...]:
+    """Return the members of the `count` groups with the most training rows; of equals, the last.
+
+    Raises:
+        DataError: The data cannot be read.
+        MisfitError: There are too few patients.
+    """
+    from tclearn.loading.data import split_cohort  # agreement alone needs no readers of data
+
+    sizes = [len(share.train) for share in split_cohort(scenario).shares]
+    # An even division leaves some hospitals one spare row, which does not make them larger.
+    if max(sizes) - min(sizes) <= 1:
+        sizes = [1] * len(sizes)
+    rows = dict(zip(scenario.hospitals, sizes, strict=True))
+    ordered = sorted(groups, key=lambda group: sum(rows[name] for name in group))[::-1]
+    return tuple(name for group in ordered[:count] for name in group)

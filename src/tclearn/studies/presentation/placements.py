@@ -1,0 +1,39 @@
+"""Says which hospitals a threshold is about, unless they are the most harmful ones."""
+
+from typing import Final
+
+from tclearn.formatting.humanize import abbreviate_names, join_names
+
+from ..results_schema import StudyFacts, ThresholdResult
+from .captions import NAMED_MAX, name_ties
+
+_WORDS: Final = {
+    "last": "the last {}s",
+    "first": "the first {}s",
+    "random": "random {}s",
+    "leaders": "the leaders",
+    "largest": "the largest {}s",
+}
+"""The faulty hospitals or groups of each placement that may miss the most harmful ones."""
+
+
+def describe_placements(results: StudyFacts) -> str:
+    """Name the placements that limit a study's thresholds; empty if none does."""
+    by_placement: dict[str, list[ThresholdResult]] = {}
+    for threshold in results.thresholds:
+        if words := _name_placement(threshold):
+            by_placement.setdefault(words, []).append(threshold)
+    if not by_placement:
+        return ""
+    points = [threshold.axes for threshold in results.thresholds]
+    clauses = []
+    for words, thresholds in by_placement.items():
+        where = name_ties([threshold.axes for threshold in thresholds], points)
+        clauses.append(f"{words} for {where}" if where else words)
+    return f"The placement takes {join_names(clauses)}; others may do more harm."
+
+
+def _name_placement(threshold: ThresholdResult) -> str:
+    if isinstance(threshold.placement, list):
+        return f"{abbreviate_names(threshold.placement, NAMED_MAX)} first"
+    return _WORDS.get(threshold.placement or "", "").format(threshold.unit)

@@ -1,0 +1,75 @@
+"""A threshold is that of the most harmful hospitals, or says whose it is."""
+
+import pytest
+
+from tclearn.formatting.terminal import plain
+from tclearn.loading.data import split_cohort
+from tclearn.studies.execution.cell import build_scenario
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.presentation.short_output import short_parts
+from tclearn.studies.presentation.tables import result_parts
+from tclearn.studies.results_schema import parse_study_facts
+from tests.support.studies import Here, planned, read_case, run
+
+NESTED = read_case("threshold-of-the-last")
+
+
+def measure(folder, text, *settings):
+    return parse_study_facts(run(planned(text, "replications=1", *settings), Here(), folder), "")
+
+
+def test_two_university_hospitals_halt_what_four_clinics_cannot(tmp_path):
+    results = measure(tmp_path, NESTED)
+    (threshold,) = results.thresholds
+    assert (threshold.broken, threshold.agrees, threshold.placement) == (2, True, "targeted")
+    assert "placement" not in describe_finding(results)
+
+
+@pytest.mark.parametrize(
+    ("placement", "broken", "words"), [("last", 5, "the last hospitals"), ("[mons]", 3, "mons")]
+)
+def test_a_written_placement_is_used_and_named(tmp_path, placement, broken, words):
+    results = measure(tmp_path, NESTED, f"faulty.placement={placement}")
+    assert results.thresholds[0].broken == broken
+    assert words in describe_finding(results, is_short=True)
+
+
+@pytest.mark.parametrize(
+    ("setting", "placement"),
+    [("seed=1", "targeted"), ("faulty.placement=last", "last"), ("question.kind=rate", "last")],
+    ids=["new", "stored by an earlier release", "no threshold"],
+)
+def test_an_axis_that_replaces_the_faulty_hospitals_keeps_its_meaning(setting, placement):
+    axis = "sweep.adversary={silent: {faulty: {fault: {kind: silence}}}}"
+    assert planned(NESTED, axis, setting).families[0].task.placement == placement
+
+
+def test_the_poisoner_is_the_largest_hospital_of_each_seed():
+    study = """
+study: poisoners
+fidelity: learning
+scenario: {hospitals: 4, data: {partition: quantity, alpha: 5}}
+faulty: {fault: {kind: poison, attack: sign-flip}}
+question: {kind: threshold, of: test_score, margin: 3 %}
+"""
+    task = planned(study).families[0].cell(1).task
+    for seed in range(3):
+        scenario = build_scenario(task, seed)
+        sizes = [len(share.train) for share in split_cohort(scenario).shares]
+        assert sizes[scenario.hospitals.index(scenario.faults[0].hospital)] == max(sizes)
+
+
+@pytest.mark.parametrize(
+    ("kind", "claim", "words"),
+    [
+        ("threshold", "{thresholds: {located: 1}}", "2 faulty groups of 4"),
+        ("rate", "{where: {faulty: 1}, at_least: 1}", "2 to 3 faulty groups"),
+    ],
+)
+def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
+    settings = f"question.kind={kind}", f"expect=[{claim}]"
+    results = measure(tmp_path, read_case("groups-called-hospitals"), *settings)
+    for parts in (short_parts, result_parts):
+        text = " ".join(plain(parts(results, tmp_path)).split())
+        assert words in text
+        assert "faulty hospital" not in text
