@@ -110,10 +110,11 @@ def _load_valid(name: str, overrides: Sequence[str], *, study: bool) -> tuple[st
         return document.text, scenarios.resolve_scenario(
             scenarios.scenario_from(document, overrides)
         )
+    from tclearn.studies.definition.effective import resolve_plan
     from tclearn.studies.definition.plan import plan
-    from tclearn.studies.definition.source import resolved, study_from
+    from tclearn.studies.definition.source import study_from
 
-    return document.text, resolved(plan(study_from(document, overrides)).file)
+    return document.text, resolve_plan(plan(study_from(document, overrides)))
 
 
 @command(commands, "examples", json=False)

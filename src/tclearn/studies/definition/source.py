@@ -35,15 +35,14 @@ from tclearn.config.library import (
     read_schema,
 )
 from tclearn.config.optional_proofs import has_optional_proofs
-from tclearn.config.plugin_refs import SUFFIX, is_plugin
-from tclearn.config.scenario import Scenario
+from tclearn.config.plugin_refs import SUFFIX
 from tclearn.config.short_forms import expand_path, expand_short_forms
 from tclearn.config.source import open_document
 from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
 from tclearn.loading.scenario import FILES, read_base
-from tclearn.loading.scenario import resolve_scenario as resolved_scenario
 
 from .axes import Axis, read_axes
+from .defaults import spell_defaults
 from .schema import SCENARIO_KEYS, Study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
@@ -122,41 +121,16 @@ def library() -> Sequence[LibraryEntry]:
 
 
 def resolved(file: StudyFile) -> dict[str, Any]:
-    """Return a study as a file would contain it, with every default in its units.
-
-    A scenario that is complete by itself has all its defaults. One that the axes complete stays as
-    its author wrote it.
-    """
+    """Return a study as a file would contain it, with the defaults that all its cells share."""
     tree: dict[str, Any] = without_none(file.study.model_dump(mode="json"))
     tree.pop("base", None)
-    try:
-        scenario = Scenario.model_validate({"scenario": file.study.name, **file.scenario})
-    except ValidationError:
-        tree["scenario"] = deepcopy(dict(file.scenario))
-    else:
-        spelled = resolved_scenario(scenario)
-        if _has_own_model(file) and "scale" not in scenario.data.prepare.model_fields_set:
-            # Each cell chooses this default, by whether its model reads token ids.
-            del spelled["data"]["prepare"]["scale"]
-        tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
+    spelled = spell_defaults({"scenario": file.study.name, **file.scenario}, file.axes)
+    tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
     return tree
 
 
-def _has_own_model(file: StudyFile) -> bool:
-    """Whether the scenario or an axis takes a model from a Python file."""
-    settings = (each for axis in file.axes for point in axis.points for each in point.settings)
-    swept = [each.value for each in settings if each.path.partition(".")[0] == "model"]
-    return any(map(_names_code, [file.scenario.get("model"), *swept]))
-
-
-def _names_code(value: object) -> bool:
-    if isinstance(value, dict):
-        return any(map(_names_code, value.values()))
-    return isinstance(value, str) and is_plugin(value)
-
-
 def resolved_yaml(file: StudyFile) -> str:
-    """Write a study with every default spelled out; it loads back to an equal study."""
+    """Write a study with its defaults spelled out; it loads back to an equal study."""
     return as_yaml(resolved(file))
 
 

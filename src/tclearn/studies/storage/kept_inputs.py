@@ -16,8 +16,8 @@ from tclearn.loading.data_digest import FILE_SIZE_MAX
 from tclearn.loading.scenario import is_data, iter_files
 from tclearn.osutil.portable_names import fold_name, make_portable
 
+from ..definition.effective import resolve_plan
 from ..definition.plan import StudyPlan
-from ..definition.source import resolved
 from .store import INPUTS_FOLDER
 
 
@@ -32,7 +32,7 @@ def collect_inputs(plan: StudyPlan) -> tuple[dict[str, Any], dict[str, bytes]]:
     for family in plan.families:
         contents.update(family.task.code)
     copies = _name_copies(contents)
-    study = _replace_paths(resolved(plan.file), {file: copies[file] for file in settings})
+    study = resolve_plan(plan, {file: copies[file] for file in settings})
     return study, {copies[file]: contents[file] for file in sorted(contents)}
 
 
@@ -55,11 +55,3 @@ def _name_copies(contents: Mapping[str, bytes]) -> dict[str, str]:
         prefix = f"{sha256(contents[file]).hex()[:8]}-" if counts[fold_name(name)] > 1 else ""
         copies[file] = f"{INPUTS_FOLDER}/{prefix}{name}"
     return copies
-
-
-def _replace_paths(value: Any, copies: Mapping[str, str]) -> Any:
-    if isinstance(value, dict):
-        return {key: _replace_paths(each, copies) for key, each in value.items()}
-    if isinstance(value, list):
-        return [_replace_paths(each, copies) for each in value]
-    return copies.get(value, value) if isinstance(value, str) else value

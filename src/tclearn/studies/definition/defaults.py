@@ -1,0 +1,89 @@
+"""Spells out the defaults of a study's scenario, without changing any of its cells.
+
+A default may depend on what an axis sets, as the rule does on `protocol.quorum`, and so may a word
+such as `hospital: last`. A key is therefore spelled out only if no axis sets it and all cells have
+the same value. Every other key stays as its author wrote it.
+"""
+
+import warnings
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
+from itertools import chain
+from typing import Any
+
+from pydantic import ValidationError
+
+from tclearn.config.document import Document, put
+from tclearn.config.errors import DroppedSettingWarning, ScenarioError
+from tclearn.config.fault_pruning import prune_and_check
+from tclearn.config.grammar import default_at
+from tclearn.config.kind_changes import KIND_KEYS
+from tclearn.config.models import ModuleModel
+from tclearn.config.short_forms import expand_path
+from tclearn.loading.scenario import grammar, resolve_scenario
+
+from .axes import Axis, Setting, combinations
+from .schema import OWN_KEYS
+
+
+def spell_defaults(written: Mapping[str, Any], axes: Sequence[Axis]) -> dict[str, Any]:
+    """Return a scenario with the defaults that all its cells share."""
+    tree = deepcopy(dict(written))
+    variants = _list_variants(axes)
+    try:
+        cells = [_resolve_cell(written, settings) for settings in variants]
+    except (ScenarioError, ValidationError):
+        return tree  # only its data complete the scenario, as with `hospitals: by-site`
+    paths = {expand_path(setting.path, setting.value) for setting in chain(*variants)}
+    swept = [path.split(".") for path in paths]
+
+    shared = dict(_find_shared(cells, {path[0] for path in swept}))
+    for name in cells[0]:
+        if name in shared:
+            tree[name] = shared[name]
+            continue
+        # The keys of a section depend on its kind, so only one of a fixed kind is filled in.
+        swept_keys = {path[1] for path in swept if path[0] == name and path[1:]}
+        sections: list[Any] = [cell.get(name) for cell in cells]
+        section = tree.get(name, default_at((name,), grammar()) or {})
+        are_mappings = all(isinstance(value, dict) for value in (section, *sections))
+        if are_mappings and swept_keys.isdisjoint(KIND_KEYS) and [name] not in swept:
+            tree[name] = {**section, **dict(_find_shared(sections, swept_keys))}
+    return {name: tree[name] for name in (*cells[0], *tree) if name in tree}
+
+
+def _list_variants(axes: Sequence[Axis]) -> list[list[Setting]]:
+    """The distinct lists of settings that the cells apply to the scenario."""
+    variants = {}
+    for points in combinations(axes):
+        settings = [
+            setting
+            for point in points
+            for setting in point.settings
+            if setting.path.partition(".")[0] not in OWN_KEYS
+        ]
+        variants[tuple(setting.origin for setting in settings)] = settings
+    return list(variants.values())
+
+
+def _resolve_cell(written: Mapping[str, Any], settings: Sequence[Setting]) -> dict[str, Any]:
+    document = Document("", deepcopy(dict(written)))
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DroppedSettingWarning)  # the plan has reported them
+        for setting in settings:
+            put(document, setting.path, deepcopy(setting.value), "", grammar())
+    scenario = prune_and_check(document, grammar())
+    tree = resolve_scenario(scenario)
+    has_own_model = isinstance(scenario.model, ModuleModel)
+    if has_own_model and "scale" not in scenario.data.prepare.model_fields_set:
+        # This default depends on whether the model reads token ids, which only its code knows.
+        del tree["data"]["prepare"]["scale"]
+    return tree
+
+
+def _find_shared(trees: Sequence[Mapping[str, Any]], swept: set[str]) -> Iterator[tuple[str, Any]]:
+    """Yield the keys that are not swept and have one value in all trees, with that value."""
+    first, *others = trees
+    for key, value in first.items():
+        if key not in swept and all(other.get(key) == value for other in others):
+            yield key, value
