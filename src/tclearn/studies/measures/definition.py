@@ -64,6 +64,10 @@ class Measure:
     _: KW_ONLY
     detail: str = ""
     """Whole sentences that say what the heading leaves open."""
+    missing: str = "there was nothing to measure"
+    """Why a run may have no value, in words that follow "runs in which"."""
+    missing_is_failure: bool = False
+    """Whether a run without a value did worse than all that have one."""
     kind: Literal["status", "number"] = "number"
     """Whether the measure is a status (held, violated, undecided), or a number that may be null."""
     measured_on: Literal["T", "G"] | None = None

@@ -79,7 +79,15 @@ def _score_on_g(what: str, compute: OfRun, detail: str = "") -> Measure:
 
 def _loss_on_g(model: str, compute: OfRun) -> Measure:
     heading = f"loss of the {model} model on the validation set G"
-    return Measure(heading, NUMBER, "lower", measured_on="G", learning=compute)
+    return Measure(
+        heading,
+        NUMBER,
+        "lower",
+        missing="the loss was not finite",
+        missing_is_failure=True,
+        measured_on="G",
+        learning=compute,
+    )
 
 
 def _score_on_t(what: str, compute: OfRun, detail: str = "") -> Measure:
@@ -89,6 +97,7 @@ def _score_on_t(what: str, compute: OfRun, detail: str = "") -> Measure:
         "higher",
         detail=detail,
         measured_on="T",
+        missing="it was not measured on T",
         has_jackknife=True,
         learning=compute,
     )
@@ -165,6 +174,8 @@ _AGREEMENT: Final = {
         TIME,
         "lower",
         detail="The latency is the mean time per slot until the last correct hospital decides.",
+        missing="a correct hospital did not decide",
+        missing_is_failure=True,
         protocol=lambda run: run.last_us,
     ),
     "first_us": Measure(
@@ -172,6 +183,8 @@ _AGREEMENT: Final = {
         TIME,
         "lower",
         detail="It is the mean time per slot until one correct hospital decides.",
+        missing="a slot was never decided",
+        missing_is_failure=True,
         protocol=lambda run: run.first_us,
     ),
     "two_thirds_us": Measure(
@@ -179,6 +192,8 @@ _AGREEMENT: Final = {
         TIME,
         "lower",
         detail="It is the mean time per slot until more than two thirds have decided.",
+        missing="too few hospitals decided",
+        missing_is_failure=True,
         protocol=lambda run: run.two_thirds_us,
     ),
     "messages": Measure(
@@ -226,6 +241,7 @@ _AGREEMENT: Final = {
         NUMBER,
         "higher",
         detail="It has the unit of the study's incentives, and no value without a fork.",
+        missing="the ledger did not fork",
         protocol=lambda _: None,
     ),
     "least_deposit": Measure(
@@ -273,6 +289,7 @@ _MODEL: Final = {
         "lower",
         detail="It is the share of the targeted patients who get the attacker's class.",
         measured_on="T",
+        missing="no backdoor was tested",
         learning=lambda run: run.on_test.triggered if run.on_test else None,
     ),
     **_baseline(
@@ -298,6 +315,7 @@ _MODEL: Final = {
         NUMBER,
         "lower",
         detail="It is the largest loss of any record or hospital.",
+        missing="training was not private",
         learning=_compute_epsilon,
     ),
     "mean_score": _score_on_g(
@@ -305,10 +323,13 @@ _MODEL: Final = {
         lambda run: _mean([score for _, score in run.scores]),
         "Each round counts the model that was accepted last.",
     ),
-    "lowest_score": _score_on_g(
-        "lowest score under attack",
-        lambda run: min(run.list_attacked_scores(), default=None),
-        "The rounds from the first poisoned update on count.",
+    "lowest_score": replace(
+        _score_on_g(
+            "lowest score under attack",
+            lambda run: min(run.list_attacked_scores(), default=None),
+            "The rounds from the first poisoned update on count.",
+        ),
+        missing="no update was poisoned",
     ),
 }
 
@@ -327,6 +348,7 @@ _UPDATES: Final = {
         RATE,
         "lower",
         detail="Updates that were refused or left out are in no candidate.",
+        missing="no honest update was submitted",
         learning=lambda run: run.honest.share(run.honest.rejected),
     ),
     "honest_left_out": Measure(
@@ -346,6 +368,7 @@ _UPDATES: Final = {
         RATE,
         "lower",
         detail="A filter by norm would lose them.",
+        missing="no honest update was submitted",
         full=lambda run: run.honest.share(run.honest.over_bound),
     ),
     "poisoned_count": Measure(
@@ -362,6 +385,7 @@ _UPDATES: Final = {
         RATE,
         "higher",
         detail="An update that a rule such as the median only outweighs is not kept out.",
+        missing="no update was poisoned",
         learning=_compute_detection,
     ),
     "poisoned_over_bound": Measure(
@@ -375,6 +399,7 @@ _UPDATES: Final = {
         RATE,
         "higher",
         detail="A filter by norm would catch them.",
+        missing="no update was poisoned",
         full=lambda run: run.poisoned.share(run.poisoned.over_bound),
     ),
     "forged_updates": Measure(
@@ -408,7 +433,12 @@ _COSTS: Final = {
         "simulated time of the last event", TIME, "lower", full=lambda run: run.outcome.time_us
     ),
     "round_us": Measure(
-        "simulated time per block", TIME, "lower", full=lambda run: _mean(run.list_block_times())
+        "simulated time per block",
+        TIME,
+        "lower",
+        missing="no block was decided",
+        missing_is_failure=True,
+        full=lambda run: _mean(run.list_block_times()),
     ),
     "busy_us": Measure(
         "simulated computing time of all hospitals",
@@ -451,6 +481,7 @@ _VOTES: Final = {
         "share of honest models lost",
         RATE,
         "lower",
+        missing="no model was honest",
         learning=lambda run: _share(run.votes.lost, run.votes.honest),
     ),
     "poisoned_models": Measure(
@@ -471,7 +502,16 @@ _VOTES: Final = {
         "share of poisoned models adopted",
         RATE,
         "lower",
+        missing="no update was poisoned",
         learning=lambda run: _share(run.votes.adopted, run.votes.poisoned),
+    ),
+    "accepted_rate": Measure(
+        "share of accepted models",
+        RATE,
+        None,
+        detail="Each round counts, also one without a candidate or a decision.",
+        missing="nobody was asked for a verdict",
+        protocol=lambda run: run.accepted_share,
     ),
 }
 

@@ -7,6 +7,7 @@ from tclearn.config.faults import hospital_of
 from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import TrialOutcome
 from tclearn.simulation.consensus_only.trial import Trial
+from tclearn.simulation.consensus_only.values import derive_slot_values
 from tclearn.simulation.engine.findings import Finding, Status
 
 from .judgement import judge_decisions
@@ -31,16 +32,33 @@ class TrialReadings:
     """The mean time per slot until all correct hospitals have decided."""
     statuses: Mapping[str, str]
     """The status of each property, by its name."""
+    accepted_share: float | None
+    """The share of slots in which a correct hospital adopted a candidate; None without verdicts."""
 
     def __init__(self, trial: Trial, outcome: TrialOutcome) -> None:
         self.outcome = outcome
         self.first_us, self.two_thirds_us, self.last_us = _latencies(trial, outcome)
+        self.accepted_share = _compute_accepted_share(trial, outcome)
         self.statuses = {
             **{name.value: each.status.value for name, each in outcome.findings.items()},
             "judgement": judge_decisions(trial, outcome).value,
             "consistency": _all_held(outcome.findings[each] for each in _CONSISTENT).value,
             "accountability": _accountability(outcome).value,
         }
+
+
+def _compute_accepted_share(trial: Trial, outcome: TrialOutcome) -> float | None:
+    if trial.mode == "bare":
+        return None
+    adopted_slots = {
+        slot
+        for instance, decisions in outcome.decisions.items()
+        if hospital_of(instance) not in outcome.faulty
+        for slot, decision in enumerate(decisions, 1)
+        # An equivocating leader has a second candidate.
+        if any(decision.value == derive_slot_values(slot, face).accepted for face in (0, 1))
+    }
+    return len(adopted_slots) / trial.slots
 
 
 def _all_held(findings: Iterable[Finding]) -> Status:
