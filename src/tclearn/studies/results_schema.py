@@ -150,6 +150,17 @@ class CellResult(_Shape):
         """What the cell's value on the axis `faulty` counts."""
         return "group" if self.by else "hospital"
 
+    @property
+    def halted_count(self) -> int:
+        """The number of runs that did not terminate."""
+        statuses = self.measures.get("termination", MeasureSummary())
+        return statuses.get("violated", 0) + statuses.get("undecided", 0)
+
+    def count_missing(self, of: str) -> int:
+        """Count the runs that have no value of a measure."""
+        summary = self.measures.get(of, MeasureSummary())
+        return self.replications - summary.get("count", self.replications)
+
     def read_mean(self, of: str) -> Estimate:
         """Return the mean of any measure, in a study that asks for means."""
         return (self.estimate if of == self.estimate.of else self.estimate_measure(of)).numbers

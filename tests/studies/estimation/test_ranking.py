@@ -5,7 +5,7 @@ import pytest
 
 from tclearn.studies.estimation.summary import summarise_rows
 from tclearn.studies.presentation.headline import describe_finding
-from tests.support.studies import planned
+from tests.support.studies import Here, planned, read_case, run
 
 STUDY = """
 study: methods
@@ -93,3 +93,29 @@ def test_the_best_method_has_the_lowest_success_of_a_backdoor(backdoors):
 
 def test_the_worst_backdoor_is_the_most_successful(backdoors):
     assert [each["axes"]["attack"] for each in backdoors.worst] == ["y", "z"]
+
+
+THREE = planned(STUDY, "sweep.defence.c={rounds: 3}")
+NOISE = np.array([0.0, 1, -1, 2, -2, 0])
+
+
+@pytest.mark.parametrize("step", [0, 0.01])
+def test_a_method_that_collapses_more_often_is_beaten_like_its_equal(step):
+    # The gap is certain with an error of 5 %, but not with a third of that.
+    good, bad = 90 + NOISE / 100, 72 + 10 * NOISE
+    always = [bad - step, bad - 2 * step, bad - 3 * step]
+    results = summarise_scores([*[good] * 3, good, good, bad, *always], THREE)
+    assert len(results.outranked) == 2
+
+
+def test_equal_winners_are_named_together():
+    results = summarise_scores([*[90 + NOISE] * 6, *[50 - NOISE] * 3], THREE)
+    assert "'a' and 'b' beat 'c'" in describe_finding(results)
+
+
+@pytest.mark.slow
+def test_defences_that_accept_no_model_are_beaten_alike_and_noted(tmp_path):
+    results = run(planned(read_case("finding-splits-equals")), Here(), tmp_path)
+    beaten = [cell for cell in results["cells"] if cell["id"] in results["outranked"]]
+    assert [cell["axes"]["defence"] for cell in beaten] == ["plain", "median"]
+    assert results["notes"][0].startswith("No model was accepted")

@@ -14,6 +14,7 @@ from tclearn.studies.presentation.captions import (
     name_statistic,
     rename_baselines,
 )
+from tclearn.studies.presentation.omissions import mark_omissions
 from tclearn.studies.results_schema import AxisValues, CellResult, StudyFacts, ThresholdResult
 
 from ..charts.chart import BarChart, Bars, Chart, ChartAxis, HeatMap, Line, LineChart
@@ -121,6 +122,7 @@ def _draw_measured(
 def _describe_estimate(cell: CellResult, scale: Scale) -> str:
     """The tooltip of a cell's point or bar."""
     value = format_estimate(cell.estimate.numbers, scale.quantity)
+    value += mark_omissions(cell, cell.estimate.of)
     theory = cell.estimate.theory
     prediction = "" if theory is None else f"\ntheory {format_value(theory, scale.quantity)}"
     point = name_point(cell.axes, cell.unit)

@@ -48,6 +48,21 @@ class Comparisons:
             one = replace(one, question=replace(one.question, confidence=confidence))
         return difference(of, one, self._rows_of(one), self._rows_of(other))[1]
 
+    def is_never_better(
+        self, of: str, first: Mapping[str, Label], second: Mapping[str, Label]
+    ) -> bool:
+        """Whether one cell does at most as well as another with each of the other's seeds."""
+        values, others = (
+            [row[of] for row in self._rows_of(self._cells[_place(axes)])]
+            for axes in (first, second)
+        )
+        if len(values) != len(others) or None in (*values, *others):
+            return values == others
+        sign = MEASURES[of].sign
+        return all(
+            sign * value <= sign * other for value, other in zip(values, others, strict=True)
+        )
+
     def worst(self, axis: str) -> list[WorstCell]:
         """The cell with the worst mean along an axis, for all values of the others; best first.
 

@@ -12,6 +12,7 @@ from ..definition.claims import Bound, Expectation, Label, OtherCells, Threshold
 from ..measures import MEASURES, find_measure
 from ..measures.notation import format_interval, format_value
 from ..presentation.captions import name_measure, name_point, name_statistic
+from ..presentation.omissions import count_failed, describe_omitted
 from ..results_schema import (
     CellEstimate,
     CellResult,
@@ -25,6 +26,8 @@ SHOWN_MAX: Final = 3
 """The most cells that a sentence names."""
 PARTLY_CHECKED: Final = "; not checked"
 """The words with which a met expectation goes on to name the cells that the study lacks."""
+DESPITE: Final = "despite "
+"""The word with which a met expectation begins if runs failed or have no value."""
 
 
 _Where = Mapping[str, Label | tuple[Label, ...]]
@@ -260,7 +263,32 @@ def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> 
         return sentence, "not met", f"fails in {len(apart)} of {len(outcomes)}: {shown}"
     if not all(by_test):
         return sentence, "skipped", "the study has no cell to compare with" if chosen else _NO_CELLS
-    return sentence, "met", _summarise_met([finding for _, finding in outcomes])
+    summary = _summarise_met([finding for _, finding in outcomes])
+    return sentence, "met", _qualify_met(chosen, expected.of) + summary
+
+
+def _qualify_met(cells: Sequence[CellResult], of: str | None) -> str:
+    """The words that put missing or failed runs before a met expectation; empty without any."""
+    for name in dict.fromkeys(of or cell.estimate.of for cell in cells):
+        measured = [cell for cell in cells if name == (of or cell.estimate.of)]
+        if omitted := describe_omitted(measured, name):
+            return f"{DESPITE}no value in {omitted}: "
+        if failed := sum(count_failed(cell, name) for cell in measured):
+            return f"{DESPITE}{plural(failed, 'run')} that did not terminate: "
+    return ""
+
+
+def _refuse_flattered(cell: CellResult, of: str, claimed: str, results: StudyFacts) -> str:
+    """Why a mean cannot show that a cell is `lower` or `higher` than something; empty if it can.
+
+    A mean that leaves out failed runs is too good. A quantile counts them as infinite.
+    """
+    measure = find_measure(of)
+    is_quantile = results.question.kind == "quantile" and of == cell.estimate.of
+    if is_quantile or not measure.missing_is_failure or claimed != measure.better:
+        return ""
+    omitted = describe_omitted([cell], of)
+    return f"{_name_cell(cell)}: the mean leaves out {omitted}" if omitted else ""
 
 
 def _name_subject(of: str | None, results: StudyFacts) -> str:
@@ -283,6 +311,10 @@ def _check_bound(
 ) -> Iterator[tuple[bool, str]]:
     for cell in chosen:
         estimate = _select_estimate(cell, expected.of, results)
+        claimed = "higher" if side == "low" else "lower"
+        if refusal := _refuse_flattered(cell, estimate.of, claimed, results):
+            yield False, refusal
+            continue
         limit = estimate.low if side == "low" else estimate.high
         end = estimate.value if expected.based_on == "estimate" else limit
         if side == "low":
@@ -311,6 +343,11 @@ def _compare_cells(
             if against is cell and theirs.of == mine.of:
                 continue
             less, more = (mine, theirs) if side == "less" else (theirs, mine)
+            lower, higher = (cell, against) if side == "less" else (against, cell)
+            refusal = _refuse_flattered(lower, less.of, "lower", results)
+            if refusal := refusal or _refuse_flattered(higher, more.of, "higher", results):
+                yield False, refusal
+                continue
             exact, of = expected.based_on == "estimate", mine.of
             means = results.question.kind == "mean" and of == theirs.of
             if means and not exact and (gap := paired(of, cell.axes, against.axes)):

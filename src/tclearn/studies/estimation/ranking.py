@@ -1,19 +1,16 @@
 """Ranks the methods of a study by their worst attacks, and says which ranks are certain."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
+from typing import TYPE_CHECKING
 
 from ..definition.axes import FAULTY_AXIS
 from ..definition.claims import Label
 from ..measures import find_measure
 from ..results_schema import CellEstimate, CellResult, StudyFacts
-from ..statistics import Interval
 
-Paired: TypeAlias = Callable[
-    [str, Mapping[str, Label], Mapping[str, Label], float], Interval | None
-]
-"""Gives the interval of a measure in one cell minus that in another, with some confidence."""
+if TYPE_CHECKING:
+    from .comparisons import Comparisons
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +26,11 @@ class Method:
     def worst(self) -> CellResult:
         """The cell of the method's worst attack."""
         return self.cells[0]
+
+    @property
+    def estimates(self) -> list[CellEstimate]:
+        """The estimates of the method's cells, the worst first."""
+        return [cell.estimate for cell in self.cells]
 
 
 def list_varying_axes(results: StudyFacts) -> list[str]:
@@ -80,7 +82,7 @@ def _read_merit(cell: CellResult) -> float:
     return find_measure(cell.estimate.of).sign * (cell.estimate.value or 0)
 
 
-def find_outranked(results: StudyFacts, paired: Paired) -> list[str] | None:
+def find_outranked(results: StudyFacts, compared: "Comparisons") -> list[str] | None:
     """The worst cells of the methods that the best one beats, by paired seeds; None if unranked."""
     methods = rank_methods(results)
     if not methods:
@@ -93,11 +95,17 @@ def find_outranked(results: StudyFacts, paired: Paired) -> list[str] | None:
         # The same runs chose the other's worst attack, so the candidates share the error
         # (Bonferroni).
         confidence = 1 - (1 - results.question.confidence) / _count_candidates(other)
-        gap = paired(of, cell.axes, other.worst.axes, confidence)
+        gap = compared.paired(of, cell.axes, other.worst.axes, confidence)
         return gap is not None and min(sign * gap.low, sign * gap.high) > 0
 
     # Any attack may be the best method's true worst, so each of its cells must win.
-    return [each.worst.id for each in others if all(beats(cell, each) for cell in best.cells)]
+    beaten = [other.worst for other in others if all(beats(cell, other) for cell in best.cells)]
+    # The error is shared unequally, which must not spare a method that is as bad as a beaten one.
+    return [
+        other.worst.id
+        for other in others
+        if any(compared.is_never_better(of, other.worst.axes, cell.axes) for cell in beaten)
+    ]
 
 
 def _count_candidates(method: Method) -> int:

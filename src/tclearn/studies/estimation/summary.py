@@ -11,7 +11,8 @@ from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..execution.task import Task
 from ..faults.idle_faults import describe_idle
-from ..measures import UNTIMELY
+from ..measures import MEASURES, UNTIMELY
+from ..presentation.captions import name_ties
 from ..results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
 from ..storage.store import StudyDirectory
 from .brackets import count_probe, threshold_result
@@ -89,9 +90,11 @@ def summarise_rows(
         thresholds=thresholds,
         fault_axes=[axis.name for axis in plan.file.axes if axis.sets_only_faults],
     )
-    if (outranked := find_outranked(measured, compared.paired)) is not None:
+    if (outranked := find_outranked(measured, compared)) is not None:
         measured = measured.model_copy(update={"outranked": outranked})
-    if notes := [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]:
+    notes = [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]
+    notes += _note_untrained(measured)
+    if notes:
         measured = measured.model_copy(update={"notes": notes})
     if runs_max is not None:
         measured = _mark_provisional(measured, runs_max)
@@ -130,6 +133,16 @@ def _note_idle(cells: Sequence[str]) -> Iterator[str]:
         others = f", and in runs of {plural(len(cells) - 1, 'more cell')}" if cells[1:] else ""
         remedy = "try more rounds, or another faulty.placement"
         yield f"Not every fault was tested: {cells[0]}{others}; {remedy}"
+
+
+def _note_untrained(results: StudyFacts) -> Iterator[str]:
+    """Yield one note for the cells whose scores are those of the first model."""
+    scored = [cell for cell in results.cells if MEASURES[cell.estimate.of].measured_on]
+    untrained = [cell.axes for cell in scored if cell.measures.get("accepted", {}).get("max") == 0]
+    if untrained:
+        place = name_ties(untrained, [cell.axes for cell in results.cells], results.unit)
+        where = f" with {place}" if place else ""
+        yield f"No model was accepted{where}; those scores are the first model's"
 
 
 def _mark_provisional(facts: StudyFacts, runs_max: int) -> StudyFacts:

@@ -170,7 +170,8 @@ def _quote(value: object) -> str:
 
 def describe_means(results: StudyFacts, of: str) -> str:
     """Say how many seeds the means of a measure have, and what their intervals cover."""
-    counts = sorted({cell.replications for cell in results.cells})
+    measured = {cell.replications - cell.count_missing(of) for cell in results.cells}
+    counts = sorted(measured - {0}) or [0]
     seeds = plural(counts[-1], "seed")
     if len(counts) > 1:
         seeds = f"{counts[0]} to {seeds}"

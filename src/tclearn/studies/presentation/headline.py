@@ -15,6 +15,7 @@ from ..measures import find_measure
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 from .captions import NAMED_MAX, capitalise, find_quantity, name_method, name_statistic, name_ties
+from .omissions import compute_failed_share, describe_failures
 from .placements import describe_placements
 
 
@@ -24,12 +25,13 @@ def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
     With `is_short`, the thresholds of several properties share one sentence.
     """
     if results.thresholds:
-        thresholds = _describe_thresholds(results, is_short=is_short)
-        return f"{thresholds} {describe_placements(results)}".rstrip()
-    if methods := rank_methods(results):
-        return f"{_name_best(results, methods)} {_describe_leaders(results, methods[:2])}"
-    measures = dict.fromkeys(cell.estimate.of for cell in results.cells)
-    return " ".join(filter(None, (_describe_estimates(results, of) for of in measures)))
+        sentences = [_describe_thresholds(results, is_short=is_short), describe_placements(results)]
+    elif methods := rank_methods(results):
+        sentences = [_name_best(results, methods), _describe_leaders(results, methods[:2])]
+    else:
+        measures = dict.fromkeys(cell.estimate.of for cell in results.cells)
+        sentences = [_describe_estimates(results, of) for of in measures]
+    return " ".join(filter(None, (describe_failures(results), *sentences)))
 
 
 def _name_best(results: StudyFacts, methods: Sequence[Method]) -> str:
@@ -42,7 +44,9 @@ def _name_best(results: StudyFacts, methods: Sequence[Method]) -> str:
     doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
     if not beaten:
         return doubt
-    return f"{doubt} They do show that {name_method(best.axes)} beats {_list_methods(beaten)}."
+    winners = [method for method in tied if method.estimates == best.estimates]
+    verb = "beat" if winners[1:] else "beats"
+    return f"{doubt} They do show that {_list_methods(winners)} {verb} {_list_methods(beaten)}."
 
 
 def _list_methods(methods: Sequence[Method]) -> str:
@@ -180,7 +184,23 @@ def _describe_estimates(results: StudyFacts, of: str) -> str:
     if len(lowest) == len(cells):
         where = f" in {plural(len(cells), 'cell')}" if len(asked) > 1 else ""
         return f"{subject} is {low}{where}.{rest}"
+    if reliable := _find_reliable_best(results, cells):
+        return (
+            f"Of the cells with the fewest failures, the {name_statistic(results, of)} is best "
+            f"with {_name_cells(reliable, asked)}: {_format_ties(results, reliable)}.{rest}"
+        )
     return (
         f"{subject} is lowest with {_name_cells(lowest, asked)}: {low}. "
         f"It is highest with {_name_cells(highest, asked)}: {high}.{rest}"
     )
+
+
+def _find_reliable_best(results: StudyFacts, ascending: Sequence[CellResult]) -> list[CellResult]:
+    """The best cells of those that fail least; empty unless one that fails more looks better."""
+    better = find_measure(ascending[0].estimate.of).better
+    ranked = ascending if better == "lower" else ascending[::-1]
+    fewest = min(map(compute_failed_share, ranked))
+    if better is None or compute_failed_share(ranked[0]) == fewest:
+        return []
+    reliable = [cell for cell in ranked if compute_failed_share(cell) == fewest]
+    return _find_ties(results, reliable[0], reliable)

@@ -21,6 +21,7 @@ from .captions import (
     name_point,
     rename_baselines,
 )
+from .omissions import explain_omissions, mark_omissions
 
 TERMINAL_WIDTH: Final = 80
 """The widest table, in characters, that is printed without splitting its columns into blocks."""
@@ -81,23 +82,25 @@ def difference_table(results: StudyFacts) -> Table | None:
         return None
     of = results.question.of or ""
     quantity = find_measure(of).quantity.difference
-    differences = _tabulate(results, quantity, lambda cell: cell.difference)
+    differences = _tabulate(results, of, quantity, lambda cell: cell.difference)
     reference = name_point(results.question.against, results.unit)
     name = f"{name_measure(results, of)}, minus that with {reference}"
     about = f"The runs are paired by seed. {describe_means(results, of)}"
+    about = f"{about} {explain_omissions(results, of)}".rstrip()
     return replace(differences, key="differences", title=_entitle(name, quantity), about=about)
 
 
 def mean_table(results: StudyFacts, of: str) -> Table:
     """The table of the means of one measure."""
     measure = find_measure(of)
-    table = _tabulate(results, measure.quantity, lambda cell: cell.read_mean(of))
+    table = _tabulate(results, of, measure.quantity, lambda cell: cell.read_mean(of))
     has_gaps = any(cell.read_mean(of)["value"] is None for cell in results.cells)
     sentences = (
         rename_baselines(results, measure.detail),
         f"{capitalise(measure.better)} is better." if measure.better else "",
         describe_means(results, of),
-        "A dash means that no run had anything to measure." if has_gaps else "",
+        explain_omissions(results, of),
+        "A dash means that no run has a value." if has_gaps else "",
     )
     title = _entitle(name_measure(results, of), measure.quantity)
     return replace(table, key=f"mean-{of}", title=title, about=" ".join(filter(None, sentences)))
@@ -135,15 +138,17 @@ def split_columns(table: Table) -> Iterator[Table]:
 
 
 def _tabulate(
-    results: StudyFacts, quantity: Quantity, read: Callable[[CellResult], Estimate | None]
+    results: StudyFacts, of: str, quantity: Quantity, read: Callable[[CellResult], Estimate | None]
 ) -> Table:
     layout = lay_out(results)
-    by_row: dict[tuple[str, ...], dict[str, Estimate | None]] = {}
+    by_row: dict[tuple[str, ...], dict[str, Span]] = {}
     for cell in results.cells:
-        by_row.setdefault(layout.row_of(cell), {})[layout.column_of(cell)] = read(cell)
+        entry = _format_estimate(read(cell), quantity, mark_omissions(cell, of))
+        by_row.setdefault(layout.row_of(cell), {})[layout.column_of(cell)] = entry
+    dash = _format_estimate(None, quantity)
     rows: list[list[Text]] = [
-        [*labels, *(_format_estimate(estimates.get(column), quantity) for column in layout.columns)]
-        for labels, estimates in by_row.items()
+        [*labels, *(entries.get(column, dash) for column in layout.columns)]
+        for labels, entries in by_row.items()
     ]
     headings = [name_label(layout.attack or "", label) for label in layout.columns]
     return Table([*map(shorten_axis, layout.methods), *headings], rows)
@@ -186,5 +191,7 @@ def _label_cell(cell: CellResult, axes: Sequence[str]) -> tuple[str, ...]:
     return tuple(format_label(cell.axes[name]) for name in axes)
 
 
-def _format_estimate(estimate: Estimate | None, quantity: Quantity) -> Span:
-    return Span("-" if estimate is None else format_compactly(estimate, quantity), number=True)
+def _format_estimate(estimate: Estimate | None, quantity: Quantity, mark: str = "") -> Span:
+    return Span(
+        "-" if estimate is None else format_compactly(estimate, quantity) + mark, number=True
+    )

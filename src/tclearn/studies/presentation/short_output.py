@@ -9,12 +9,13 @@ from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Part, Text, bad, dim, unsure
 from tclearn.formatting.shell import command_line
 
-from ..estimation.findings import PARTLY_CHECKED
+from ..estimation.findings import DESPITE, PARTLY_CHECKED
 from ..measures import SAFETY, SCORE
 from ..measures.notation import format_interval, format_value
 from ..results_schema import StudyFacts
 from .captions import name_baselines, name_fidelity, name_point
 from .headline import describe_finding
+from .omissions import describe_failures
 from .overview import difference_table, fits_terminal, has_overview
 from .pivot import ROWS_MAX
 from .short_table import choose_table
@@ -108,11 +109,13 @@ def _state_limits(results: StudyFacts) -> Iterator[Text]:
 
 
 def _show_expectations(results: StudyFacts) -> Iterator[Text]:
-    """Yield each expectation that was checked and not met, and then the verdict with counts."""
+    """Yield each expectation that is unmet or has a caveat, and then the verdict with counts."""
     checked = results.checked_expectations
+    has_named_failures = bool(describe_failures(results))
     for each in checked:
+        has_new_caveat = each.found.startswith(DESPITE) and not has_named_failures
         # After an early pass, the line on provisional results gives the reason once.
-        if not each.met and not (each.undecided and results.provisional):
+        if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
             yield show_expectation(each)
     counts = []
     if checked:

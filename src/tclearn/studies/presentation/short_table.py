@@ -12,6 +12,7 @@ from ..estimation.ranking import find_attack_axes, list_varying_axes, rank_metho
 from ..measures.notation import format_estimate, format_value
 from ..results_schema import StudyFacts, ThresholdResult
 from .captions import capitalise, find_quantity, name_measure, name_statistic
+from .omissions import explain_omissions, mark_omissions
 from .overview import fits_terminal, has_overview, mean_table
 from .pivot import ROWS_MAX, Entry, pivot
 from .tables import cell_table, worst_table
@@ -51,7 +52,7 @@ def _thin(table: Table) -> Table:
 
 
 def _remark(table: Table, sentence: str) -> Table:
-    return replace(table, about=f"{table.about} {sentence}".lstrip())
+    return replace(table, about=f"{table.about} {sentence}".strip())
 
 
 def _fold_estimates(
@@ -65,10 +66,12 @@ def _fold_estimates(
         text = format_value(estimate.value, quantity)
         if has_intervals:
             text = format_estimate(estimate.numbers, quantity)
+        text += mark_omissions(cell, estimate.of)
         point = {**cell.axes, "question.measure": names[estimate.of]}
         entries.append(Entry(point, text, inf if estimate.value is None else estimate.value))
     title = capitalise(name_statistic(results, results.question.of))
     table = replace(pivot(entries, "estimate", mergeable), title=title)
+    table = _remark(table, explain_omissions(results))
     if not has_intervals:
         return _remark(table, "--verbose has the intervals.")
     confidence = percent_of_one(results.question.confidence, 0)

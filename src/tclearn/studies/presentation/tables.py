@@ -36,6 +36,7 @@ from .captions import (
     rename_baselines,
 )
 from .headline import describe_finding
+from .omissions import explain_omissions, mark_omissions
 from .overview import TERMINAL_WIDTH, has_overview, overview_tables, split_columns
 
 VIOLATION_COUNT_MAX = 8
@@ -268,12 +269,13 @@ def worst_table(results: StudyFacts) -> Table | None:
     confidence = percent_of_one(results.question.confidence, 0)
     has_intervals = any(each["low"] is not None for each in results.worst)
     heading = f"mean ({confidence} interval)" if has_intervals else "mean, without an interval"
+    about = "Half of the seeds chose the worst case, and the other half measured it."
     return Table(
         [*map(shorten_axis, names), f"worst {axis}", heading],
         rows,
         key="worst",
         title=capitalise(f"{name_measure(results, results.question.of)}, at worst"),
-        about="Half of the seeds chose the worst case, and the other half measured it.",
+        about=f"{about} {explain_omissions(results)}".rstrip(),
     )
 
 
@@ -342,7 +344,7 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         quantity = find_quantity(question, estimate.of)
         labels = [format_label(cell.axes[name]) for name in names]
         labels += [] if question.of else [rename_baselines(results, measure.heading)]
-        numbers = [format_estimate(estimate.numbers, quantity)]
+        numbers = [format_estimate(estimate.numbers, quantity) + mark_omissions(cell, estimate.of)]
         if is_paired:
             gap = cell.difference
             numbers.append(format_estimate(gap, quantity.difference) if gap else "")
@@ -355,4 +357,4 @@ def cell_table(results: StudyFacts, rows_max: int) -> Table:
         rows.append([*labels, *(Span(each, number=True) for each in numbers)])
     title = capitalise(name_statistic(results, question.of))
     about = rename_baselines(results, find_measure(question.of).detail)
-    return Table(columns, rows, title=title, about=about)
+    return Table(columns, rows, title=title, about=f"{about} {explain_omissions(results)}".strip())
