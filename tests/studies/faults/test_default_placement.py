@@ -1,5 +1,7 @@
 """A threshold is that of the most harmful hospitals, or says whose it is."""
 
+from dataclasses import replace
+
 import pytest
 
 from tclearn.formatting.terminal import plain
@@ -57,6 +59,8 @@ question: {kind: threshold, of: test_score, margin: 3 %}
         scenario = build_scenario(task, seed)
         sizes = [len(share.train) for share in split_cohort(scenario).shares]
         assert sizes[scenario.hospitals.index(scenario.faults[0].hospital)] == max(sizes)
+    for name in task.scenario.hospitals:  # as the search of `tclearn threshold` names them
+        assert build_scenario(replace(task, placement=(name,)), 0).faults[0].hospital == name
 
 
 @pytest.mark.parametrize(

@@ -120,7 +120,7 @@ def build_scenario(task: Task, seed: int) -> Scenario:
         return _split_without_liars(scenario) if task.fault.get("kind") == SPLIT else scenario
     if task.chance is not None:
         chosen = draw_faulty(task.chance, scenario, seed)
-    elif task.largest_first:
+    elif task.largest_first and task.placement == "last":
         chosen = place_largest(task.faulty, scenario, task.groups)
     elif task.by is not None:
         chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)

@@ -57,7 +57,7 @@ class Task:
     budget: int = 0
     """The number of attacks of the adversaries, which sizes the guided search."""
     largest_first: bool = False
-    """Whether the hospitals with the most training rows are faulty, whatever `placement` says."""
+    """Whether the placement `last` takes the hospitals with the most training rows first."""
 
     @property
     def finds_own_hospitals(self) -> bool:
