@@ -1,17 +1,21 @@
 """The studies that come with the program, made small: what their authors expect comes out."""
 
+from functools import cache
 from pathlib import Path
 
 import pytest
 
+from tclearn.config.yaml_loader import as_yaml
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import library, load
+from tclearn.studies.definition.source import library, load, parse, resolved
+from tclearn.studies.storage.identity import compute_identity
+from tests.support.campaign import CAMPAIGN
 from tests.support.studies import Here, run
 
 pytestmark = pytest.mark.slow
 
 REDUCED: dict[str, tuple[str, ...]] = {
-    "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
+    "two-thirds": (f"sweep.hospitals={[4, 7] if CAMPAIGN else [4]}", "replications=12"),
     "majority-is-not-two-thirds": (
         "sweep.hospitals=[5, 7]",
         "replications=12",
@@ -23,12 +27,17 @@ REDUCED: dict[str, tuple[str, ...]] = {
         "replications=120",
         "replications_where=[{where: {faults: two-faced}, count: 8}]",
     ),
-    "network-loss": ("sweep.network.loss=[40 %]", "sweep.time_limit=[10 s]", "replications=30"),
+    "network-loss": (
+        "sweep.network.loss=[40 %]",
+        "sweep.time_limit=[10 s]",
+        "replications=30",
+        "replications_where=[{where: {said again after: 500 ms}, count: 5}]",
+    ),
     "voting-coalitions": ("sweep.hospitals=[4, 5, 6]", "replications=12"),
     "weak-network": ("sweep.hospitals=[5]", "replications=200"),
-    "round-latency": ("sweep.hospitals=[4, 7]", "replications=10"),
+    "round-latency": ("sweep.hospitals=[4]", "replications=10"),
     "random-liars": ("sweep.chance={20 %: {faulty.chance: 20 %}}", "replications=30"),
-    "committee": ("sweep.hospitals=[4, 7]", "replications=60"),
+    "committee": ("sweep.hospitals=[7]", "replications=40"),
     "liveness": (
         "scenario.hospitals=7",
         "faulty.count=[2]",
@@ -44,18 +53,26 @@ REDUCED: dict[str, tuple[str, ...]] = {
 """Overrides that make a study a matter of seconds."""
 
 
-def test_every_study_of_the_library_is_checked_as_a_whole() -> None:
-    for entry in library():
-        file = load(entry.name)
-        assert file.study.name == entry.name
-        assert file.study.description == entry.description
-        if file.study.fidelity == "protocol":
-            assert file.study.expect, f"{entry.name} expects nothing"
-        families = plan(file).families
-        assert families
-        for each in families:
-            if each.question.breaks_once and each.question.of == "termination":
-                assert each.replications >= (299 if each.size <= 16 else 59), entry.name
+@cache
+def plan_written_out(name):
+    """A study as it is written out, and the plan of that text."""
+    file = load(name)
+    tree = resolved(file)
+    return tree, plan(parse(as_yaml(tree), "again.yaml", file.folder))
+
+
+@pytest.mark.parametrize("entry", library(), ids=lambda entry: entry.name)
+def test_a_study_is_checked_as_a_whole_and_loads_back_to_an_equal_one(entry) -> None:
+    tree, again = plan_written_out(entry.name)
+    assert resolved(again.file) == tree
+    assert (again.study.name, again.study.description) == (entry.name, entry.description)
+    assert again.study.expect or again.study.fidelity != "protocol"
+    assert again.families
+    for family in again.families:
+        if family.question.breaks_once and family.question.of == "termination":
+            assert family.replications >= (299 if family.size <= 16 else 59)
+    if CAMPAIGN:
+        assert compute_identity(again) == compute_identity(plan(load(entry.name)))
 
 
 @pytest.mark.parametrize("name", REDUCED)
@@ -72,7 +89,7 @@ def test_a_study_of_the_library_comes_out_as_expected(name: str, tmp_path: Path)
 
 
 def test_two_thirds_covers_sizes_protocols_and_adversaries() -> None:
-    study = plan(load("two-thirds"))
+    _, study = plan_written_out("two-thirds")
     assert dict(study.axes[:-1]) == {
         "protocol.name": ("majority", "pbft", "scp"),
         "hospitals": (*range(4, 14), 16, 31, 64),

@@ -1,7 +1,6 @@
 """The library's studies with real training: each loads, plans, and runs when it is made small."""
 
 from collections.abc import Iterator, Mapping
-from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
@@ -10,13 +9,8 @@ import pytest
 from tclearn.studies.definition.claims import Expectation
 from tclearn.studies.definition.plan import StudyPlan, plan
 from tclearn.studies.definition.source import load
-from tclearn.studies.estimation.summary import summarise
-from tclearn.studies.execution.cell import BatchResult, replications
-from tclearn.studies.execution.scheduler import execute_plan
-from tclearn.studies.execution.task import Task
 from tclearn.studies.measures import measures_of
-from tclearn.studies.storage.identity import compute_identity
-from tclearn.studies.storage.store import new_directory
+from tests.support.studies import Here, run
 
 pytestmark = pytest.mark.slow
 
@@ -49,49 +43,13 @@ SMALL: Mapping[str, tuple[str, ...]] = {
 """What makes each small enough for a test."""
 
 
-class Nobody:
-    """Progress that nobody sees."""
-
-    def replications(self, cell: object, count: int) -> None:
-        """Say nothing."""
-
-    def cell(self, job: object) -> None:
-        """Say nothing."""
-
-    def source(self, source: object) -> None:
-        """Say nothing."""
-
-
-class Here:
-    """An engine in this process."""
-
-    capacity = 1
-
-    def submit(self, function, task: Task, first: int, count: int) -> "Future[BatchResult]":
-        """Compute at once."""
-        future: Future[BatchResult] = Future()
-        future.set_result(replications(task, first, count))
-        return future
-
-    def survives(self, failed: object) -> bool:
-        """Nothing is lost here."""
-        return False
-
-    def close(self) -> None:
-        """Nothing to close."""
-
-
 def small(name: str) -> StudyPlan:
     return plan(load(name, [*SMALL[name], "replications=1", "expect=[]"]))
 
 
 def results_of(folder: Path, name: str) -> dict[str, Any]:
     """What a small study found."""
-    made = small(name)
-    with new_directory(None, folder, name) as directory:
-        identity = compute_identity(made)
-        assert execute_plan(made, directory, identity, Here(), Nobody(), lambda: False)
-        results = summarise(made, directory, identity).to_json()
+    results = run(small(name), Here(), folder)
     assert all(cell["replications"] == 1 for cell in results["cells"])
     return results
 
@@ -103,17 +61,12 @@ def cells_of(folder: Path, name: str) -> dict[tuple[Any, ...], dict[str, Any]]:
 
 
 @pytest.mark.parametrize("name", SMALL)
-def test_a_study_plans_cells_of_full_replicas(name: str) -> None:
+def test_a_study_plans_cells_with_training_and_expects_something_of_them(name: str) -> None:
     made = plan(load(name))
     assert made.study.name == name
     assert made.study.fidelity in ("full", "learning")
     assert made.study.description
     assert sum(len(list(family.cells())) for family in made.families) <= 80
-
-
-@pytest.mark.parametrize("name", SMALL)
-def test_a_study_says_what_it_expects_of_cells_that_it_has(name: str) -> None:
-    made = plan(load(name))
     values = dict(made.axes)
     assert made.study.expect
     for expected in made.study.expect:

@@ -7,7 +7,7 @@ import pytest
 from tclearn.config.errors import ScenarioError
 from tclearn.studies.definition import plan as planning
 from tclearn.studies.definition.plan import plan
-from tclearn.studies.definition.source import library, load, parse, resolved, resolved_yaml
+from tclearn.studies.definition.source import parse
 from tclearn.studies.storage.identity import compute_identity
 from tests.support.studies import RATES, SMALL, planned
 
@@ -387,14 +387,6 @@ def test_the_identity_is_of_what_changes_cells_and_of_nothing_else() -> None:
     assert compute_identity(planned("# a comment\n" + SMALL)) == first
     for override in ("seed=1", "scenario.rounds=2", "replications=31", "batch=4"):
         assert compute_identity(planned(SMALL, override)) != first
-
-
-@pytest.mark.parametrize("name", [entry.name for entry in library()])
-def test_a_study_written_out_loads_back_to_an_equal_one(name: str) -> None:
-    file = load(name)
-    again = parse(resolved_yaml(file), "again.yaml", file.folder)
-    assert resolved(again) == resolved(file)
-    assert compute_identity(plan(again)) == compute_identity(plan(file))
 
 
 def test_a_single_number_of_faulty_hospitals_needs_no_list():

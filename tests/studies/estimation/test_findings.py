@@ -1,13 +1,11 @@
 """What is concluded from replications: when they suffice, thresholds, expectations, data frames."""
 
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tclearn import load_study
-from tclearn.osutil.engines.local import LocalEngine
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.definition.claims import Expectation
 from tclearn.studies.definition.family import Family
@@ -19,7 +17,7 @@ from tclearn.studies.results_schema import StudyFacts
 from tclearn.studies.statistics import rate_interval
 from tclearn.studies.storage.store import RESULTS_FILE, as_json
 from tests.support.program import tclearn
-from tests.support.studies import RATES, SMALL, planned, run
+from tests.support.studies import RATES, SMALL, Here, planned, run
 
 
 def lines(first: int, statuses: str) -> tuple[bytes, ...]:
@@ -240,6 +238,7 @@ def test_an_expectation_without_its_cells_is_neither_met_nor_refuted(expected) -
     assert not facts.refuted
 
 
+@pytest.mark.usefixtures("without_workers")
 def test_a_study_whose_expectations_were_all_removed_claims_nothing(tmp_path: Path) -> None:
     (tmp_path / "s.yaml").write_text(
         "study: s\nscenario: {rounds: 1}\nsweep: {hospitals: [4, 5, 6]}\nreplications: 2\n"
@@ -258,8 +257,7 @@ def test_a_study_whose_expectations_were_all_removed_claims_nothing(tmp_path: Pa
 
 
 def test_a_study_is_data_frames(tmp_path: Path) -> None:
-    with closing(LocalEngine(1)) as engine:
-        results = run(planned(SMALL, "sweep.hospitals=[4]"), engine, tmp_path)
+    results = run(planned(SMALL, "sweep.hospitals=[4]"), Here(), tmp_path)
     with pytest.raises(ReportError, match="is no study: it has no "):
         load_study(tmp_path)
     (tmp_path / "study.json").write_text('{"status": "interrupted", "repeat": "tclearn study x"}')

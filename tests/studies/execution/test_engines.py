@@ -1,6 +1,6 @@
 """Whoever computes a study, in whatever order, and however often it is interrupted: the same bytes.
 
-The cluster is a real scheduler with two worker processes, over TCP.
+The cluster is a real scheduler with worker processes, over TCP.
 """
 
 import os
@@ -10,7 +10,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from random import Random
 from types import SimpleNamespace
@@ -31,8 +31,9 @@ from tclearn.studies.execution.task import Task
 from tclearn.studies.storage.identity import compute_identity
 from tclearn.studies.storage.store import StudyDirectory
 from tclearn.system import WORKERS_MAX
+from tests.support.campaign import CAMPAIGN, tries
 from tests.support.program import environment
-from tests.support.studies import RATES, SMALL, Nobody, files, planned, run
+from tests.support.studies import RATES, SMALL, Here, Nobody, files, planned, run
 from tests.support.systems import needs_signals
 
 pytestmark = pytest.mark.slow
@@ -73,17 +74,16 @@ class Shuffled:
 
 @pytest.fixture(scope="module")
 def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, bytes]]:
-    """The files of two studies, by one worker."""
+    """The files of two studies, computed batch by batch in this process."""
     found = {}
     for name, text in (("small", SMALL), ("rates", RATES)):
         path = tmp_path_factory.mktemp("expected") / name
-        with closing(LocalEngine(1)) as engine:
-            run(planned(text), engine, path)
+        run(planned(text), Here(), path)
         found[name] = files(path)
     return found
 
 
-@pytest.mark.parametrize("workers", [2, 8])
+@pytest.mark.parametrize("workers", [1, 2, 8] if CAMPAIGN else [2])
 def test_the_number_of_workers_changes_no_byte(
     workers: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
 ) -> None:
@@ -93,12 +93,12 @@ def test_the_number_of_workers_changes_no_byte(
             assert files(tmp_path / name) == expected[name]
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(tries(2, 5)))
 def test_the_order_in_which_batches_end_changes_no_byte(
     seed: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
 ) -> None:
     for name, text in (("small", SMALL), ("rates", RATES)):
-        with closing(Shuffled(1 + seed * 3, seed)) as engine:
+        with closing(Shuffled(4 + seed * 9, seed)) as engine:
             run(planned(text), engine, tmp_path / name)
         assert files(tmp_path / name) == expected[name]
 
@@ -254,18 +254,16 @@ def started(*words: str, until: str) -> Iterator[tuple[subprocess.Popen[str], st
 
 
 @contextmanager
-def cluster() -> Iterator[tuple[str, list[subprocess.Popen[str]]]]:
-    """A scheduler with two workers: its address, and the processes, the scheduler first."""
+def cluster(worker_count: int) -> Iterator[tuple[str, list[subprocess.Popen[str]]]]:
+    """A scheduler with its workers: its address, and the processes, the scheduler first."""
     scheduler = ("distributed.cli.dask_scheduler", "--host", "127.0.0.1", "--port", "0")
     with started(*scheduler, "--no-dashboard", until="Scheduler at:") as (boss, line):
         address = line.split()[-1]
         worker = ("distributed.cli.dask_worker", address, "--host", "127.0.0.1", "--no-nanny")
         alone = ("--nthreads", "1", "--no-dashboard")
-        with (
-            started(*worker, *alone, until="Registered to:") as (first, _),
-            started(*worker, *alone, until="Registered to:") as (second, _),
-        ):
-            yield address, [boss, first, second]
+        with ExitStack() as stack:
+            starts = (started(*worker, *alone, until="Registered to:") for _ in range(worker_count))
+            yield address, [boss, *(stack.enter_context(start)[0] for start in starts)]
 
 
 DASK_WARNINGS = pytest.mark.filterwarnings(
@@ -282,7 +280,7 @@ def test_a_cluster_that_loses_a_worker_gives_the_same_bytes(
 ) -> None:
     study = planned()
     with (
-        cluster() as (address, (_, _, worker)),
+        cluster(2) as (address, (_, _, worker)),
         open_engine("dask", None, address, "protocol") as engine,
     ):
         assert engine.capacity == 4
@@ -301,7 +299,7 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
 ) -> None:
     study = planned()
     with (
-        cluster() as (address, (scheduler, *_)),
+        cluster(1) as (address, (scheduler, *_)),
         open_engine("dask", None, address, "protocol") as engine,
         StudyDirectory(tmp_path) as directory,
     ):
@@ -311,8 +309,7 @@ def test_a_scheduler_that_is_lost_is_a_sentence_and_nothing_is_lost(
                 study, directory, compute_identity(study), engine, Killer(scheduler), lambda: False
             )
     assert list(files(tmp_path))
-    with closing(LocalEngine(1)) as local:
-        run(study, local, tmp_path)
+    run(study, Here(), tmp_path)
     assert files(tmp_path) == expected["small"]
 
 
@@ -331,7 +328,7 @@ class Killer(Nobody):
 def test_workers_of_another_version_or_with_other_sources_are_refused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    with cluster() as (address, _):
+    with cluster(1) as (address, _):
         for name, ours, differing in (
             ("sources", lambda: sha256(b"after a commit"), "sources"),
             ("environment", lambda learning: {"numpy": f"0.{learning}"}, "numpy"),

@@ -10,6 +10,8 @@ from tclearn.studies.faults.idle_faults import count_idle_faults, is_untested
 from tclearn.studies.measures import IDLE
 from tests.support.program import called
 
+pytestmark = pytest.mark.usefixtures("without_workers")
+
 STUDY = Path(__file__).parents[2] / "cases" / "accounts" / "idle-attackers-in-study.yaml"
 
 

@@ -149,6 +149,7 @@ def test_a_guide_renames_a_baseline_on_the_axis_of_a_chart():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_workers")
 def test_the_last_line_is_a_command_that_prints_the_details(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("small.yaml").write_text(SMALL, "utf-8")

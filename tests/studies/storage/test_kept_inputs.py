@@ -29,7 +29,7 @@ def study(folder, *words, status=0):
 
 
 @pytest.fixture
-def project(tmp_path):
+def project(tmp_path, without_workers):
     folder = tmp_path / "project"
     (folder / "other").mkdir(parents=True)
     with tarfile.open(RELEASE) as archive:
