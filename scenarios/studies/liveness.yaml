@@ -12,7 +12,7 @@ scenario:
   protocol: {rule: two-thirds}
   network:
     latency: {distribution: lognormal, mean: 40 ms, deviation: 10 ms}
-    gst: 2 s
+    gst: 7 s                  # under a silent leader, the first message leaves at 5 s
     before_gst: {latency: {distribution: lognormal, mean: 1 s, deviation: 1 s}}
 
 sweep:
