@@ -82,7 +82,7 @@ def test_there_are_not_more_faulty_hospitals_than_hospitals(count: int) -> None:
     ("fault", "purpose"),
     [
         ({"kind": "silence"}, "stop"),
-        ({"kind": "crash", "at": "0 s"}, "stop"),
+        ({"kind": "crash", "at": "0 s"}, "cut"),
         ({"kind": "delay", "extra": "1 s"}, "stop"),
         ({"kind": "bias", "verdict": "reject"}, "stop"),
         ({"kind": "bias", "verdict": "accept"}, "convince"),

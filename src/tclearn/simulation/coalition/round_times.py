@@ -16,7 +16,13 @@ from tclearn.ledger.format.data_blocks import rounded_count
 from tclearn.ledger.format.norm import derive_proof_params
 
 from ..engine.network import resolve_links
-from ..engine.network.bounds import NetworkBounds, bound_network
+from ..engine.network.bounds import (
+    BALLOT_MESSAGES,
+    LAG_MESSAGES,
+    STATEMENT_COUNT,
+    NetworkBounds,
+    bound_network,
+)
 from .baselines import count_authors
 from .bootstrap import Coalition
 from .learning.building import building_us
@@ -28,12 +34,6 @@ _FIELDS_BYTES: Final = 500
 """What a statement or an entry of a block holds beside its signature."""
 _PLEDGE_BYTES: Final = 1500
 """What masking adds to a message for each member: an encapsulated key, or a share of one."""
-_STATEMENT_COUNT: Final = 12
-"""What a hospital sends to each peer in a slot: its verdict, votes, checkpoint and cosignature."""
-_BALLOT_MESSAGES: Final = 4
-"""The messages in a row that a ballot or a view takes."""
-_LAG_MESSAGES: Final = 3
-"""The messages in a row by which a hospital may learn of a decision later than another."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,7 +87,7 @@ def estimate_round(scenario: Scenario, coalition: Coalition) -> RoundTimes:
     ranking_us = building_us(plan, costs, author_count, rows.shared)
     spreading_us = network.transfer_us(sizes.proposal, count - 1) + checking_us
     validating_us = ranking_us + costs.validate_us(count_validated(scenario, coalition))
-    voting_us = count * costs.sign_us + _STATEMENT_COUNT * (
+    voting_us = count * costs.sign_us + STATEMENT_COUNT * (
         costs.sign_us + count * costs.verify_us + network.transfer_us(sizes.statement, count - 1)
     )
     # A quorum opens the next slot while the last hospital still receives or validates a candidate.
@@ -98,23 +98,23 @@ def estimate_round(scenario: Scenario, coalition: Coalition) -> RoundTimes:
     ready_us = lag_us + _contributing_us(scenario, coalition, rows.train)
     averages = scenario.training.scheme == "fedavg"
     collecting_us = network.transfer_us(sizes.update) + checking_us if averages else 0
-    update_us = ready_us + collecting_us + network.latency_us(_LAG_MESSAGES + 1)
+    update_us = ready_us + collecting_us + network.latency_us(LAG_MESSAGES + 1)
     opening_us = _decrypting_us(scenario, coalition, network, sizes)
     if scenario.makes_keys:
         # Keys are sent twice in that wait. The shares that unmask a sum are smaller.
         keys_us = network.transfer_us(sizes.statement + count * _PLEDGE_BYTES, count - 1)
-        opening_us = max(opening_us, lag_us + 2 * keys_us + network.latency_us(_LAG_MESSAGES))
+        opening_us = max(opening_us, lag_us + 2 * keys_us + network.latency_us(LAG_MESSAGES))
     proposed_us = ready_us + opening_us + ranking_us + spreading_us
-    candidate_us = proposed_us + collecting_us + network.latency_us(_LAG_MESSAGES + 2)
+    candidate_us = proposed_us + collecting_us + network.latency_us(LAG_MESSAGES + 2)
     # A training delays a hospital's votes if it began ahead, or if the leader proposes a notice.
     # Timeouts that double in the meantime may outlast that delay by as much again.
-    decision_us = 2 * ready_us + network.latency_us(_STATEMENT_COUNT)
+    decision_us = 2 * ready_us + network.latency_us(STATEMENT_COUNT)
     return RoundTimes(
         update_us=update_us if averages else 0,
         opening_us=opening_us,
-        proposing_us=proposed_us + network.latency_us(_LAG_MESSAGES + 1),
+        proposing_us=proposed_us + network.latency_us(LAG_MESSAGES + 1),
         candidate_us=candidate_us,
-        ballot_us=voting_us + network.latency_us(_BALLOT_MESSAGES),
+        ballot_us=voting_us + network.latency_us(BALLOT_MESSAGES),
         decision_us=decision_us,
         slot_us=candidate_us + decision_us,
         resending_us=network.resending_us,

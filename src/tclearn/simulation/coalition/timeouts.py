@@ -10,6 +10,7 @@ from typing import Final
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection
 
+from ..engine.network.bounds import round_up_to_seconds
 from .bootstrap import Coalition
 from .learning.building import building_us
 from .round_times import RoundTimes, count_rows, count_validated, estimate_round
@@ -19,7 +20,6 @@ UNEXTENDED_MAX: Final = 2**22
 
 _DEFAULT_LIMIT_US: Final = 3_600_000_000
 _DEFAULTS: Final = ProtocolSection()
-_SECOND_US: Final = 1_000_000
 
 
 def extend_timeouts(scenario: Scenario, coalition: Coalition) -> Scenario:
@@ -63,7 +63,11 @@ def _list_short(fitted: Scenario, times: RoundTimes, delay_us: int = 0) -> dict[
     }
     if fitted.network.has_uplinks:
         timeouts["protocol.catch_up"] = protocol.catch_up_us, times.decision_us
-    return {key: _round_up(needed) for key, (given, needed) in timeouts.items() if given < needed}
+    return {
+        key: round_up_to_seconds(needed)
+        for key, (given, needed) in timeouts.items()
+        if given < needed
+    }
 
 
 def _fit_timeouts(scenario: Scenario, coalition: Coalition, times: RoundTimes) -> Scenario:
@@ -80,7 +84,7 @@ def _fit_timeouts(scenario: Scenario, coalition: Coalition, times: RoundTimes) -
         "catch_up_us": times.decision_us if scenario.network.has_uplinks else 0,
     }
     longer = {
-        name: _round_up(needed_us)
+        name: round_up_to_seconds(needed_us)
         for name, needed_us in needs.items()
         if getattr(scenario.protocol, name) == getattr(_DEFAULTS, name)
         and getattr(extended.protocol, name) < needed_us
@@ -97,10 +101,6 @@ def _run_us(scenario: Scenario, slot_us: int) -> int:
     """The time for the rounds, the notices, a block about each hospital, and the end."""
     slot_count = scenario.rounds + len(scenario.notices) + len(scenario.hospitals) + 1
     return slot_count * (slot_us + scenario.protocol.round_timeout_us)
-
-
-def _round_up(time_us: int) -> int:
-    return -(-time_us // _SECOND_US) * _SECOND_US
 
 
 def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:

@@ -23,6 +23,7 @@ from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.loading.scenario import check_code
 
 from ..adversaries import expand_faults
+from .timeouts import fit_to_latency
 
 PROTOCOLS: Final[tuple[BuiltIn, ...]] = get_args(BuiltIn)
 """Every protocol that is built in."""
@@ -133,7 +134,7 @@ def build_trial(scenario: Scenario) -> Trial:
         )
     check_code(scenario)
     scenario = expand_faults(scenario)
-    section = scenario.protocol
+    section = fit_to_latency(scenario)
     wait_us = section.round_timeout_us
     return Trial(
         declared_quorum_sets(section, scenario.hospitals),

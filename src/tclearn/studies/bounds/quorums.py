@@ -13,16 +13,21 @@ from typing import Final, Literal, TypeAlias
 from tclearn.config.checks import DEFAULT
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection, QuorumSetSection
+from tclearn.simulation.engine.network import find_relay_graph
 
 from .formula import AtLeast, blocking, fewest, overlap, satisfies, satisfying_counts
 from .search import SUBSETS_MAX, Subsets, least_overlap
 
-Power: TypeAlias = Literal["halt", "outvote", "split"]
+Power: TypeAlias = Literal["halt", "cut", "outvote", "split"]
 """What faulty hospitals can do to a coalition.
 
 They `halt` it if the others contain no quorum, `outvote` it if they contain one themselves, and
-`split` it if two quorums share no honest hospital.
+`split` it if two quorums share no honest hospital. Crashed relays `cut` it if they halt it, or
+leave a hospital no route to any of its running quorums.
 """
+
+Links: TypeAlias = tuple[tuple[str, str], ...]
+"""The pairs of hospitals that are linked directly."""
 
 _SHARES: Final = {"majority": "1/2", "two-thirds": "2/3"}
 
@@ -33,8 +38,12 @@ _TRIED_MAX: Final = 50_000
 class Quorums:
     """The quorums of a coalition."""
 
-    def __init__(self, trust: Mapping[str, AtLeast], *, deletion: bool) -> None:
-        """Take each hospital's quorum set, and whether liars may claim another one, as in SCP."""
+    def __init__(self, trust: Mapping[str, AtLeast], *, deletion: bool, links: Links = ()) -> None:
+        """Take each hospital's quorum set, and whether liars may claim another one, as in SCP.
+
+        Only the power `cut` needs the `links`.
+        """
+        self._links = links
         self._trust = trust
         self._deletion = deletion
         declared = set(trust.values())
@@ -48,9 +57,13 @@ class Quorums:
         """
         match power:
             case "halt":
-                return not self._contains_quorum(self._trust.keys() - faulty)
+                return not self._count_deciding(self._trust.keys() - faulty)
+            case "cut":
+                running = self._trust.keys() - faulty
+                reached = sum(map(self._count_deciding, self._list_islands(running)))
+                return not reached or reached < self._count_deciding(running)
             case "outvote":
-                return self._contains_quorum(faulty)
+                return bool(self._count_deciding(faulty))
             case "split":
                 if self.common is None:
                     return None if self._subsets is None else self._subsets.split_by(faulty)
@@ -61,7 +74,7 @@ class Quorums:
         total = comb(len(self._trust), count)
         if power == "split" and not self._leaves_two(count):
             return 0.0
-        if (common := self.common) is not None:
+        if power != "cut" and (common := self.common) is not None:
             formula = {"halt": blocking(common), "outvote": common, "split": overlap(common)}[power]
             return satisfying_counts(formula, len(self._trust))[count] / total
         if total > _TRIED_MAX:
@@ -94,13 +107,23 @@ class Quorums:
         """Whether at least two hospitals are honest, since a fork needs one on each side."""
         return len(self._trust) - liar_count >= 2
 
-    def _contains_quorum(self, hospitals: Set[str]) -> bool:
+    def _count_deciding(self, hospitals: Set[str]) -> int:
+        """The size of the greatest quorum among some hospitals."""
         while hospitals:
             satisfied = {each for each in hospitals if satisfies(hospitals, self._trust[each])}
             if satisfied == hospitals:
-                return True
+                break
             hospitals = satisfied
-        return False
+        return len(hospitals)
+
+    def _list_islands(self, running: Set[str]) -> set[frozenset[str]]:
+        """The groups of running hospitals that can reach each other."""
+        islands = {name: frozenset({name}) for name in running}
+        for first, second in self._links:
+            if first in running and second in running:
+                joined = islands[first] | islands[second]
+                islands.update(dict.fromkeys(joined, joined))
+        return set(islands.values())
 
 
 def quorum_size(rule: str, hospital_count: int) -> int:
@@ -112,13 +135,14 @@ def quorums_of(scenario: Scenario) -> Quorums:
     """The quorums that a scenario declares."""
     protocol, names = scenario.protocol, frozenset(scenario.hospitals)
     trust = tuple((name, _declared(protocol, name, names)) for name in scenario.hospitals)
-    return _shared(trust, protocol.name == "scp")
+    graph = find_relay_graph(scenario)
+    return _shared(trust, protocol.name == "scp", () if graph is None else tuple(graph.edges))
 
 
 @lru_cache(maxsize=16)
-def _shared(trust: tuple[tuple[str, AtLeast], ...], deletion: bool) -> Quorums:
+def _shared(trust: tuple[tuple[str, AtLeast], ...], deletion: bool, links: Links) -> Quorums:
     """Return the same `Quorums` for equal quorum sets, so that its searches run only once."""
-    return Quorums(dict(trust), deletion=deletion)
+    return Quorums(dict(trust), deletion=deletion, links=links)
 
 
 def _declared(protocol: ProtocolSection, hospital: str, names: frozenset[str]) -> AtLeast:

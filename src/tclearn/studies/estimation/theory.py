@@ -4,7 +4,7 @@
 |---|---|---|
 | split, or any adversary | agreement | the liars are fewer than it takes to split the others |
 | any adversary | accountability | always: nobody honest convicts itself |
-| silence, crash | termination, judgement | the others contain a quorum |
+| silence, crash | termination, judgement | the others contain a quorum, and can reach it |
 | bias reject | judgement | the others convince everybody: the liars do not block |
 | bias accept | judgement | the liars do not convince anybody |
 | silence, crash, bias | agreement | always, where any two quorums meet |
@@ -24,6 +24,7 @@ from tclearn.config.scenario import Scenario
 from tclearn.config.units import PPM
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.consensus_only.trial import Verdicts
+from tclearn.simulation.engine.network import find_relay_graph
 
 from ..bounds.quorums import Power, Quorums, quorums_of
 from ..definition.family import Cell, Family, Question
@@ -98,14 +99,15 @@ def verdicts_hide_forks(scenario: Scenario, of: str) -> bool:
     return of == "agreement" and is_scp and quorums_of(scenario).common is None
 
 
-def _heal_network(task: Task) -> Scenario:
+def _heal_network(task: Task, of: str) -> Scenario:
     """The scenario as theory sees it: a deadline in timeouts does not count the time before GST."""
     scenario = task.scenario
     if task.spare_timeouts is None or scenario.network.gst_us is None:
         return scenario
-    if scenario.network.gst_us >= min(
-        scenario.protocol.proposal_timeout_us, scenario.protocol.vote_timeout_us
-    ):
+    protocol = scenario.protocol
+    is_late = scenario.network.gst_us >= min(protocol.proposal_timeout_us, protocol.vote_timeout_us)
+    always_decides = of == "termination" and protocol.name in ("scp", "pbft")
+    if is_late and not always_decides:
         return scenario  # honest hospitals may miss the candidate, and then judge differently
     network = scenario.network.model_copy(update={"gst_us": None})
     return scenario.model_copy(update={"network": network})
@@ -128,7 +130,10 @@ def _predict_task(task: Task, question: Question) -> _Rate | None:
     unknown = task.fault is None and not task.adversaries
     if unknown or task.fidelity != "protocol" or question.status != "held":
         return None
-    scenario, verdicts = _heal_network(task), Verdicts(task.good_ppm, task.poisoned_ppm)
+    scenario, verdicts = (
+        _heal_network(task, question.of),
+        Verdicts(task.good_ppm, task.poisoned_ppm),
+    )
     if (chance := task.chance) is not None:
         return lambda _: chance_theory(scenario, question.of, task.fault or {}, chance, verdicts)
     if (by := task.by) is not None:
@@ -252,7 +257,10 @@ def _find_rule(
     if stops and of == "validity":
         return "nothing"
     if stops and of in ("termination", "judgement"):
-        return "halt"
+        if isinstance(fault, Silence) or find_relay_graph(scenario) is None:
+            return "halt"
+        # Each replication draws a random graph of its own.
+        return None if scenario.network.graph == "random-regular" else "cut"
     if not isinstance(fault, Bias) or of != "judgement" or quorums.common is None:
         return None
     if fault.verdict == "reject":

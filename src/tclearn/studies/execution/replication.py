@@ -12,6 +12,7 @@ from tclearn.simulation.consensus_only.trial import Trial
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.protocols import protocol_kind
 
+from ..faults.empty_slots import account_for_empty_slots
 from ..faults.idle_faults import account_for_timed, count_idle_faults
 from ..measures import MEASURES, UNTIMELY, Row
 from ..measures.trial_readings import TrialReadings
@@ -26,7 +27,8 @@ def protocol_row(trial: Trial) -> Row:
     """Run agreement alone, and measure it."""
     outcome = run_trial(trial)
     # Only declared faults can be idle. An adversary may plan more partitions than a run reaches.
-    idle = count_idle_faults([*account_for_timed(trial.faults, outcome.end_us)])
+    timed = account_for_timed(trial.faults, outcome.end_us)
+    idle = count_idle_faults([*timed, *account_for_empty_slots(trial, outcome)])
     return {**measure_trial(trial, outcome), **idle}
 
 

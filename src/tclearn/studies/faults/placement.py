@@ -27,9 +27,11 @@ from tclearn.consensus.quorums.sets import QuorumSet, QuorumSets
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.simulation.adversaries.splitting import minimum_splitting
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
+from tclearn.simulation.engine.network import find_relay_graph
 
 from ..errors import StudyError
 from .random_faults import group_hospitals
+from .relay_cuts import order_by_cut
 
 Placement = Literal["last", "first", "random", "targeted", "leaders"] | tuple[NodeId, ...]
 """The order in which hospitals become faulty.
@@ -38,8 +40,11 @@ They are taken from the end or the start of their list, at random, the most harm
 leaders first, or the named ones first.
 """
 
-Purpose = Literal["stop", "lie", "convince"]
-"""The aim of faulty hospitals: to block the others, to fork them, or to decide without them."""
+Purpose = Literal["stop", "cut", "lie", "convince"]
+"""The aim of faulty hospitals.
+
+They block the others, block them or cut their routes, fork them, or decide without them.
+"""
 
 _STEPS_MAX: Final = 200_000
 """The most steps of the search for a smallest set."""
@@ -47,7 +52,7 @@ _STEPS_MAX: Final = 200_000
 _LOTS: Final = 4
 """The rounds of SCP's nomination, per hospital, that are examined to find the leaders."""
 
-_STOPPING: Final = frozenset({"silence", "crash", "delay"})
+_STOPPING: Final = frozenset({"silence", "delay"})
 """The kinds of fault that withhold messages rather than falsify them."""
 
 
@@ -58,6 +63,8 @@ def purpose_of(fault: Mapping[str, object]) -> Purpose:
         return "stop" if fault.get("verdict") == "reject" else "convince"
     if kind == "collude":
         return "convince"
+    if kind == "crash":
+        return "cut"
     return "stop" if kind in _STOPPING else "lie"
 
 
@@ -126,7 +133,13 @@ def _order(
         case "targeted":
             deletion = isinstance(among, Scenario) and among.protocol.name == "scp"
             wanted = _find_smallest(sets, purpose, deletion=deletion)
-            return tuple(sorted(names, key=lambda each: each not in wanted))
+            graph = (
+                find_relay_graph(among)
+                if purpose == "cut" and isinstance(among, Scenario)
+                else None
+            )
+            by_cut = None if graph is None else order_by_cut(graph, sets, len(wanted))
+            return by_cut or tuple(sorted(names, key=lambda each: each not in wanted))
 
 
 @lru_cache(maxsize=16)  # every batch of a cell asks again

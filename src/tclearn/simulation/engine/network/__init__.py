@@ -21,7 +21,15 @@ from .uniform import UniformNetwork, supports_uniform
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Links", "Network", "Traffic", "list_separations", "open_network", "resolve_links"]
+__all__ = [
+    "Links",
+    "Network",
+    "Traffic",
+    "find_relay_graph",
+    "list_separations",
+    "open_network",
+    "resolve_links",
+]
 
 _GRAPH_CACHE_SIZE = 4
 """Graphs that are kept for the next replication of a study."""
@@ -94,11 +102,19 @@ def resolve_links(
     return Links(section, disturbances, graph, seed)
 
 
+def find_relay_graph(scenario: Scenario) -> "nx.Graph[str] | None":
+    """The graph of a scenario in which a crash can cut the routes of others; otherwise None."""
+    network = scenario.network
+    if network.relays_when_crashed or network.graph == "complete":
+        return None
+    return _resolve_graph(network, scenario.hospitals, scenario.seed)
+
+
 def list_separations(scenario: Scenario) -> tuple[Partition, ...]:
     """The partitions that arise in a run because crashed hospitals relay nothing."""
-    if scenario.network.relays_when_crashed:
+    graph = find_relay_graph(scenario)
+    if graph is None:
         return ()
-    graph = _resolve_graph(scenario.network, scenario.hospitals, scenario.seed)
     return Detours(graph, collect_disturbances(scenario.faults).crashes).partitions(
         scenario.instances
     )

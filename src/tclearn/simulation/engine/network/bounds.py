@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import permutations
 from math import ceil, hypot, prod, sqrt
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from tclearn.config.network import NetworkSection
 from tclearn.config.units import DURATION_MAX_US, PPM
@@ -16,6 +16,14 @@ from .delays import RARE, LinkLatency, load_latency, mean_us, rare_delay_us
 from .relays import Detours
 from .topology import Routes, latency_over
 from .uplink import MICROBITS
+
+STATEMENT_COUNT: Final = 12
+"""What a hospital sends to each peer in a slot: its verdict, votes, checkpoint and cosignature."""
+BALLOT_MESSAGES: Final = 4
+"""The messages in a row that a ballot or a view takes."""
+LAG_MESSAGES: Final = 3
+"""The messages in a row by which a hospital may learn of a decision later than another."""
+_SECOND_US: Final = 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,6 +75,11 @@ def bound_network(links: Links, hospitals: Sequence[str]) -> NetworkBounds:
         uplink_us_per_byte=max((MICROBITS / each for each in uplinks), default=0),
         resending_us=_resending_us(section, 1 - passing),
     )
+
+
+def round_up_to_seconds(time_us: int) -> int:
+    """The next whole number of seconds, in microseconds."""
+    return -(-time_us // _SECOND_US) * _SECOND_US
 
 
 def _list_routes(links: Links) -> Iterator[tuple[_Link, ...]]:

@@ -1,0 +1,42 @@
+"""Lengthens the default timeouts of a trial on a slow network, as a full run does.
+
+A full run also allows for training and for the size of a model, which a trial does not have.
+"""
+
+from typing import Final
+
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection
+
+from ..engine.network import resolve_links
+from ..engine.network.bounds import (
+    BALLOT_MESSAGES,
+    LAG_MESSAGES,
+    STATEMENT_COUNT,
+    bound_network,
+    round_up_to_seconds,
+)
+
+_DEFAULTS: Final = ProtocolSection()
+_MESSAGES_IN_A_ROW: Final = {
+    "proposal_timeout_us": LAG_MESSAGES + 2,
+    "vote_timeout_us": STATEMENT_COUNT,
+    "round_timeout_us": BALLOT_MESSAGES,
+}
+
+
+def fit_to_latency(scenario: Scenario) -> ProtocolSection:
+    """The protocol of a scenario, with longer default timeouts if a candidate could be late."""
+    protocol = scenario.protocol
+    if not scenario.data.behaviour.fits_timeouts:
+        return protocol
+    links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
+    network = bound_network(links, scenario.hospitals)
+    if network.latency_us(STATEMENT_COUNT) <= _DEFAULTS.vote_timeout_us:
+        return protocol  # the candidate is in time, and the protocol's own timeout grows by itself
+    fitted = {
+        name: max(getattr(protocol, name), round_up_to_seconds(network.latency_us(message_count)))
+        for name, message_count in _MESSAGES_IN_A_ROW.items()
+        if getattr(protocol, name) == getattr(_DEFAULTS, name)
+    }
+    return protocol.model_copy(update=fitted)
