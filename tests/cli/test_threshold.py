@@ -8,13 +8,15 @@ import pytest
 
 import tclearn as api
 from tclearn.formatting.terminal import plain
-from tclearn.studies.threshold import measuring
+from tclearn.studies.estimation import brackets
+from tclearn.studies.threshold import defences, measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
-from tests.support.thresholds import UNPROTECTED
+from tests.support.thresholds import UNPROTECTED, limit_attacks, shorten_search
 
 pytestmark = pytest.mark.slow
 
+CONFORMAL = "a vote that learns from earlier candidates"
 SMALL = """
 scenario: small
 hospitals: 4
@@ -40,6 +42,29 @@ def in_this_process(monkeypatch, tmp_path):
     monkeypatch.setattr(measuring, "open_engine", lambda *_: nullcontext(Here()))
     monkeypatch.chdir(tmp_path)
     (tmp_path / "small.yaml").write_text(SMALL)
+
+
+@pytest.fixture
+def few_runs(monkeypatch):
+    """Every step runs, but with few poisons, one defence, and five trials for a halt."""
+    limit_attacks(monkeypatch, "sign-flip x20")
+    shorten_search(monkeypatch)
+    monkeypatch.setattr(defences, "ADAPTIVE", ["within"])
+    monkeypatch.setattr(defences, "DEFENCES", {CONFORMAL: defences.DEFENCES[CONFORMAL]})
+    monkeypatch.setattr(brackets, "TERMINATION_RATE", 0.5)
+
+
+def check_breaks(result, folder):
+    """A plain run of each row's scenario fails in that row's way."""
+    rows = result["thresholds"]
+    runs = {name: api.run(folder / row["scenario_file"]).summary for name, row in rows.items()}
+    assert [run["seed"] for run in runs.values()] == [row["seed"] for row in rows.values()]
+    drop = result["scores"]["honest"] - runs["model"]["test_score"]["coalition"] / 1e6
+    assert drop == pytest.approx(result["scores"]["drops"][0]["value"])
+    assert runs["halt"]["verdicts"]["termination"]["verdict"] != "held"
+    assert (runs["reject"]["accepted"], runs["reject"]["rejected"]) == (0, 1)
+    assert runs["accept"]["verdicts"]["containment"]["verdict"] == "violated"
+    assert runs["fork"]["verdicts"]["agreement"]["verdict"] == "violated"
 
 
 def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_path):
@@ -70,6 +95,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     assert result["fork_run"]["culprits"] == thresholds["fork"]["hospitals"]
     assert "the ledger forks" in (tmp_path / result["picture"]).read_text()
     folder = tmp_path / result["directory"]
+    check_breaks(result, folder)
     page = (tmp_path / result["page"]).read_text()
     assert "With 1 malicious of 4 hospitals, the model goes bad and the ledger halts." in page
     assert page.index('data-chart="threshold"') < page.index("</header>")
@@ -90,6 +116,7 @@ def test_it_finds_theorys_thresholds_and_a_full_run_convicts_those_who_fork(tmp_
     assert again.returncode == 0, again.stderr
 
 
+@pytest.mark.usefixtures("few_runs")
 def test_hospitals_that_trust_differently_agree_with_theory_too():
     text = SMALL.replace("protocol: {name: majority}\n", "") + UNLIKE
     result = api.threshold(text, seeds=1)
@@ -103,6 +130,7 @@ def test_hospitals_that_trust_differently_agree_with_theory_too():
     assert re.search(r"\nWeakest point.*: with 1 malicious hospital.*\.\n\w", details)
 
 
+@pytest.mark.usefixtures("few_runs")
 def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
     joins = "notices: [{kind: join, hospital: hospital-5, from_round: 2}]"
     result = api.threshold(SMALL + joins, settings=["hospitals=5", "protocol.name=scp"], seeds=1)
@@ -114,12 +142,14 @@ def test_a_late_joiner_does_not_raise_the_thresholds_of_the_founders():
     assert "are the 4 members from block 1" in repr(result)
 
 
+@pytest.mark.usefixtures("few_runs")
 def test_a_scenario_in_which_patients_withdraw_gets_its_page_and_its_fork(tmp_path):
     result = api.threshold(SMALL + "withdraw: [{from_round: 2, patients: 5 %}]", seeds=1)
     assert result.fork_run.forked
     assert (result.path / "threshold.html").is_file()
 
 
+@pytest.mark.usefixtures("few_runs")
 def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     words = "--set", "training.scheme=sequential", "--set", "rounds=4", "--set", "protocol.name=scp"
     words += "--set", UNPROTECTED, "--verbose"
@@ -155,10 +185,11 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     drop = study["thresholds"][-1]["probes"][-1]["drop"]
     assert f"{drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f}; more" in done.stdout
     # This check begins after 20 candidates, so it is tried but cannot be advised.
-    assert "a vote that learns from earlier candidates" in stored["defence"]["tried"]
+    assert CONFORMAL in stored["defence"]["tried"]
     assert "validation.conformal" not in done.stdout
 
 
+@pytest.mark.usefixtures("few_runs")
 def test_a_scenario_without_a_test_set_has_no_row_for_the_model():
     done = tclearn("threshold", "small.yaml", "--set", "data.test_fraction=0 %")
     assert done.returncode == 3, done.stderr

@@ -1,12 +1,27 @@
 """The runs that `tclearn threshold` makes of a small scenario, in this process."""
 
+from dataclasses import replace
+
 from tclearn.loading.scenario import parse
-from tclearn.studies.threshold.designs import plan_control
+from tclearn.studies.running import run_study
+from tclearn.studies.threshold import effort, search
+from tclearn.studies.threshold.attacks import list_roles
+from tclearn.studies.threshold.designs import (
+    design_ledger_study,
+    plan_control,
+    plan_study,
+    read_timing,
+)
+from tclearn.studies.threshold.ledger_thresholds import read_ledger_thresholds
+from tclearn.studies.threshold.memberships import list_memberships
 from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
 from tclearn.studies.threshold.remembering import RememberingEngine
 from tclearn.studies.threshold.scoring import Scorer
+from tests.support.campaign import CAMPAIGN
+from tests.support.places import ROOT
 from tests.support.studies import Here
 
+CASES = ROOT / "tests" / "cases" / "thresholds"
 TURNS = """
 scenario: turns
 hospitals: 5
@@ -17,7 +32,45 @@ UNPROTECTED = "data.semantics=4"
 """A setting with a known hole for the search to find: the vote has no floor and no step limit."""
 
 
-def scorer_of(*settings, margin="3 %", engine=None, progress=None):
-    control = plan_control(parse(TURNS, "turns", overrides=settings), margin)
+def shorten_search(monkeypatch):
+    """Leave only the listed attacks and the teams, for tests of what happens around the search."""
+    brief = replace(effort._BRIEF, levels=0, broods=0)
+    for name in "_WIDE", "_IN_TURN", "_BRIEF":
+        monkeypatch.setattr(effort, name, brief)
+
+
+def limit_attacks(monkeypatch, *names):
+    """Let the search choose among a few poisons; the campaign keeps them all."""
+
+    def list_named(tensor_names):
+        return tuple(role for role in list_roles(tensor_names) if CAMPAIGN or role.name in names)
+
+    monkeypatch.setattr(search, "list_roles", list_named)
+
+
+def only_poison(monkeypatch):
+    """Leave out silence, which ruins any model if the attackers lead all rounds of a short run."""
+    monkeypatch.setattr(search, "list_withholdings", lambda *_: ())
+
+
+def scorer_of(*settings, **options):
+    return scorer_for(parse(TURNS, "turns", overrides=settings), **options)
+
+
+def scorer_for(scenario, *, margin="3 %", engine=None, progress=None):
+    control = plan_control(scenario, margin)
     meter = WorkMeter(progress or ToleranceProgress())
     return Scorer(control, RememberingEngine(engine or Here(), lambda: False, meter))
+
+
+def measure_ledger(scenario, folder, *failures):
+    """Some rows of the ledger, from as few runs as decide them."""
+    tree = design_ledger_study(scenario, list_memberships(scenario), read_timing(scenario))
+    designed = tree["sweep"]["failure"]
+    kept = [name for name in designed if {"cut": "halt"}.get(name, name) in failures]
+    tree["sweep"]["failure"] = {name: designed[name] for name in kept}
+    rates = {"reject", "accept"}
+    few = [{"where": {"failure": name}, "count": 2} for name in kept if name not in rates]
+    planned = plan_study({**tree, "replications_where": few})
+    facts = run_study(planned, folder / "ledger", engine=Here()).facts
+    return read_ledger_thresholds(planned, facts)

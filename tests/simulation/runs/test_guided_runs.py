@@ -223,4 +223,4 @@ def test_threshold_confirms_its_last_attack_with_encryption():
     done = tclearn(
         "threshold", "--verbose", "guided.yaml", *words, "--margin", "0", "--workers", "1"
     )
-    assert "under the last attack gave the same score" in " ".join(done.stdout.split())
+    assert "with encryption gave the same score" in " ".join(done.stdout.split())

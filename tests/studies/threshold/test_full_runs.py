@@ -2,10 +2,10 @@
 
 import pytest
 
-from tclearn.studies.threshold import search
+from tclearn.studies.threshold import effort, search
 from tclearn.studies.threshold.attacks import Attack, Role
 from tclearn.studies.threshold.scoring import mean_score
-from tests.support.thresholds import scorer_of
+from tests.support.thresholds import only_poison, scorer_of
 
 
 @pytest.mark.slow
@@ -13,8 +13,10 @@ def test_later_generations_turn_a_harmless_attack_into_a_harmful_one(monkeypatch
     harmless = Role("sign-flip", 0.01)
     monkeypatch.setattr(search, "list_roles", lambda _: (harmless,))
     monkeypatch.setattr(search, "COLLAPSE", 1)  # all generations run
+    monkeypatch.setattr(effort, "_WIDE", effort._BRIEF)
+    only_poison(monkeypatch)
     training = "training={scheme: fedavg, steps: 5}"
-    scorer = scorer_of(training, "hospitals=4", "rounds=1", "recall={}")
+    scorer = scorer_of(training, "hospitals=4", "rounds=1", "recall={}", "signature=Ed25519")
     assert scorer.control.task.fidelity == "full"
     choice = search.WorstAttackSearch(scorer, 1).choose(1)
     assert choice.is_complete

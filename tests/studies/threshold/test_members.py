@@ -4,7 +4,7 @@ import pytest
 
 from tclearn.loading.scenario import parse
 from tclearn.studies.estimation.theory import family_theory
-from tclearn.studies.threshold.designs import design_fork, design_ledger_study, plan_study
+from tclearn.studies.threshold.designs import design_ledger_study, design_short_runs, plan_study
 from tclearn.studies.threshold.failed_changes import describe_untried
 from tclearn.studies.threshold.ledger_thresholds import ACTIVE_ATTACK, find_quorum_change
 from tclearn.studies.threshold.memberships import list_memberships
@@ -94,7 +94,8 @@ def test_members_that_need_another_hospital_as_a_relay_are_linked_directly():
     founders, everybody = list_memberships(scenario)
     assert founders.name == "4 members from block 1, all linked"
     assert len(everybody.keys["network"]["graph"]) == 4
-    assert design_fork(scenario, founders).hospitals == ("a", "b", "c", "d")
+    (stand_in,) = design_short_runs(scenario, founders, [{"kind": "split"}], 1, "A fork.")
+    assert stand_in.hospitals == ("a", "b", "c", "d")
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,5 @@
 """The model's threshold: the worst hospitals and attacks, its uncertainty, and the advice."""
 
-import json
 import random
 from dataclasses import replace
 from pathlib import Path
@@ -16,7 +15,6 @@ from tclearn.reports.threshold.text import (
     describe_weakest,
     tolerance_table,
 )
-from tclearn.studies.execution.cell import replications
 from tclearn.studies.threshold.attack_runs import run_plans
 from tclearn.studies.threshold.attacks import Attack, Role, keep_fitting, list_roles, list_suspects
 from tclearn.studies.threshold.defences import list_defences, try_defences
@@ -34,7 +32,7 @@ from tclearn.studies.threshold.scoring import SEEDS_MAX, Scorer, compare_scores,
 from tclearn.studies.threshold.search import WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.studies import Here
-from tests.support.thresholds import TURNS, UNPROTECTED, scorer_of
+from tests.support.thresholds import TURNS, UNPROTECTED, limit_attacks, scorer_of, shorten_search
 
 
 class Recording(Here):
@@ -51,7 +49,8 @@ class Recording(Here):
 
 
 @pytest.mark.slow
-def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
+def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others(monkeypatch):
+    limit_attacks(monkeypatch, "sign-flip x20", "sign-flip", "label-flip")
     engine = Recording()
     model = find_model_threshold(scorer_of(UNPROTECTED, engine=engine), None)
     tolerance = model.tolerance
@@ -66,7 +65,8 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others():
 
 
 @pytest.mark.slow
-def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided():
+def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided(monkeypatch):
+    limit_attacks(monkeypatch, "sign-flip x20", "sign-flip")
     scorer = scorer_of(UNPROTECTED, "hospitals=2", "rounds=2", margin="93 %")
     model = find_model_threshold(scorer, None)
     (drop,) = model.scores.drops
@@ -173,7 +173,11 @@ def test_no_class_is_called_the_worst_if_it_loses_less_than_the_whole():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("metric", "constant"), [("accuracy", 0.97), ("balanced-accuracy", 0.5)])
-def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(metric, constant, tmp_path):
+def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(
+    metric, constant, tmp_path, monkeypatch
+):
+    limit_attacks(monkeypatch, "sign-flip x20", "label-flip")
+    shorten_search(monkeypatch)
     rng = random.Random(1)
     rows = [f"{rng.gauss(4 * (row < 30), 1):.3f},{int(row < 30)}" for row in range(1000)]
     file = tmp_path / "rare.csv"
@@ -271,7 +275,8 @@ def test_an_undecided_row_casts_doubt_on_the_weakest_point():
 
 
 @pytest.mark.slow
-def test_larger_sets_grow_from_the_most_harmful_hospital():
+def test_larger_sets_grow_from_the_most_harmful_hospital(monkeypatch):
+    limit_attacks(monkeypatch, "sign-flip x20", "label-flip")
     # Only hospital-1 ever trains, and it stands in the middle of the list.
     hospitals = "hospitals=[hospital-2, hospital-3, hospital-1, hospital-4, hospital-5]"
     search = WorstAttackSearch(scorer_of(hospitals, "rounds=1", margin="99 %"), 1)
@@ -306,14 +311,15 @@ def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerate
     faults = [role.faults[0] for role in keep_fitting(list_roles(()), task.scenario)]
     faults += [{"kind": "poison", "attack": name, "accepts": True} for name in ACCIDENTS]
     tasks = [
-        replace(task, fault=fault, faulty=1, placement=(hospital,))
+        replace(task, fault=fault, faulty=1, placement=(hospital,), largest_first=False)
         for fault in faults
         for hospital in task.scenario.hospitals
     ]
     seeds = range(500, 506)  # neither the search nor the estimate has seen these
     honest = scorer.honest(seeds)
-    batches = (replications(each, seeds.start, len(seeds)) for each in tasks)
-    drops = [compare_scores(honest, list(map(json.loads, each.lines))) for each in batches]
+    by_seed = [run_plans(tasks, index, is_screen=False) for index in seeds]
+    by_task = zip(*by_seed, strict=True)
+    drops = [compare_scores(honest, [run.read_row() for run in runs]) for runs in by_task]
     clear_drop = max(each.low for each in drops if each.low is not None)
     # The sharpest test is a margin just below the largest drop that the brute force shows clearly.
     margin = max(0, clear_drop - 0.005)

@@ -12,7 +12,7 @@ from tclearn.simulation.coalition.fl_only import unsupported_reason
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.execution.engine import open_engine
 from tclearn.studies.execution.replication import learning_row
-from tclearn.studies.threshold import effort, model_threshold
+from tclearn.studies.threshold import model_threshold
 from tclearn.studies.threshold.attack_runs import read_leaders
 from tclearn.studies.threshold.attacks import NO_ATTACK, Attack, Hiding, Role
 from tclearn.studies.threshold.declared_attacks import read_declared_plan
@@ -24,7 +24,7 @@ from tclearn.studies.threshold.result import ModelScores
 from tclearn.studies.threshold.search import Choice, WorstAttackSearch
 from tests.support.campaign import tries
 from tests.support.places import ROOT
-from tests.support.thresholds import TURNS, scorer_of
+from tests.support.thresholds import TURNS, limit_attacks, only_poison, scorer_of, shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -65,7 +65,10 @@ def poison_update(update, chance):
 def attack_old_rules(count, seed, *settings):
     old = "data.semantics=3", f"hospitals={3 * count + 1}", f"seed={seed}"
     scorer = scorer_of(AVERAGED, *old, *settings)
-    return measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(count), 4)
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        limit_attacks(monkeypatch, "sign-flip x20", "sign-flip", "scaling", "gaussian")
+        only_poison(monkeypatch)
+        return measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(count), 4)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -87,6 +90,7 @@ def test_hiding_leaders_frame_a_hospital_under_the_old_admission(seed):
 
 
 def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, monkeypatch):
+    limit_attacks(monkeypatch, "sign-flip x20", "sign-flip")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "rule.py").write_text(NARROW_HOLE)
     settings = AVERAGED, "rounds=2", "combination.rules=[rule.py]"
@@ -98,7 +102,8 @@ def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, m
 
 @pytest.fixture
 def brief_search(monkeypatch):
-    monkeypatch.setattr(effort, "_WIDE", replace(effort._BRIEF, levels=0, broods=0))
+    shorten_search(monkeypatch)
+    only_poison(monkeypatch)
 
 
 @pytest.mark.usefixtures("brief_search")

@@ -9,12 +9,8 @@ from tclearn.config.yaml_loader import as_yaml
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.loading.scenario import parse
 from tclearn.studies.faults.placement import sets_of
-from tclearn.studies.running import run_study
-from tclearn.studies.threshold.designs import design_ledger_study, plan_study
-from tclearn.studies.threshold.ledger_thresholds import read_ledger_thresholds
-from tclearn.studies.threshold.memberships import list_memberships
 from tclearn.studies.threshold.stranding import find_stranding_set
-from tests.support.studies import Here
+from tests.support.thresholds import measure_ledger
 
 
 def trusting(hospitals, quorum_sets):
@@ -54,11 +50,7 @@ def brute_force(sets):
 
 
 def measure_halt(scenario, folder):
-    tree = design_ledger_study(scenario, list_memberships(scenario))
-    tree["sweep"]["failure"] = {"halt": tree["sweep"]["failure"]["halt"]}
-    planned = plan_study({**tree, "replications": 2, "replications_where": []})
-    facts = run_study(planned, folder / "ledger", engine=Here()).facts
-    return read_ledger_thresholds(planned, facts)["halt"]
+    return measure_ledger(scenario, folder, "halt")["halt"]
 
 
 def test_a_hospital_that_needs_one_other_is_cut_off_by_its_silence(tmp_path):

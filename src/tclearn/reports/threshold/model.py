@@ -136,7 +136,10 @@ def _describe_limits(scores: ModelScores) -> Iterator[tuple[str, str]]:
         yield "search", f"{tried}, on other seeds; a worse attack may exist"
     if scores.confirmed is not None:
         outcome = "the same score" if scores.confirmed else "another score, so do not rely on these"
-        yield "sums", f"added in plaintext; an encrypted run under the last attack gave {outcome}"
+        yield (
+            "sums",
+            f"added in plaintext; a run with encryption gave {outcome}",
+        )
     if scores.not_tried:
         yield "not run", "; ".join(scores.not_tried)
 

@@ -18,6 +18,7 @@ from .text import (
     compare_with_third,
     describe_evidence,
     describe_fork,
+    describe_repeat,
     describe_weakest,
     list_caveats,
     tolerance_table,
@@ -77,6 +78,7 @@ def _summarise(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     yield from list_caveats(result)
     if (run := result.fork_run) is not None and not (run.forked and run.culprits):
         yield "fork", describe_fork(run, result.path)
+    yield from describe_repeat(result.thresholds, result.path)
     yield from (("next", line) for line in advise(result, is_brief=True).splitlines())
     page = explain_address_limit() or f"See {result.path / PAGE_FILE}, or use --verbose."
     limit = "Worse attacks may exist"

@@ -7,7 +7,7 @@ from typing import Final
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line
-from tclearn.studies.threshold.ledger_thresholds import OF_UNANIMOUS_VOTES
+from tclearn.studies.threshold.ledger_thresholds import ATTACKS, OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
     DefenceTrial,
@@ -99,6 +99,17 @@ def describe_evidence(
         yield "replay", f"tclearn explore SCENARIO {replay}"
     if (run := result.fork_run) is not None:
         yield "fork", describe_fork(run, folder)
+    yield from describe_repeat(result.thresholds, folder)
+
+
+def describe_repeat(thresholds: Mapping[str, Tolerance], folder: Path) -> Iterator[tuple[str, str]]:
+    """Yield the command that shows the weakest row failing, and the rows that have one too."""
+    files = {name: file for name in FAILURES if (file := thresholds[name].scenario_file)}
+    if not files:
+        return
+    weakest = min(files, key=lambda name: thresholds[name].breaks or 0)
+    command = command_line(["tclearn", "run", str(folder / files.pop(weakest))])
+    yield "see", f"{command} (also {', '.join(files)})" if files else command
 
 
 def list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
@@ -198,6 +209,8 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
         lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
     if not lines and result.weakest and (count := result.thresholds[result.weakest[0]].breaks):
+        if result.thresholds[result.weakest[0]].attack == ATTACKS["cut"]:
+            return "Add links to network.graph, so that routes lead around these relays."
         lines.append(f"Two-thirds quorums need {3 * count + 1} members to tolerate {count}.")
     return "\n".join(lines)
 

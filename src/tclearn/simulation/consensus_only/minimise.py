@@ -100,7 +100,7 @@ def _smaller_trials(trial: Trial) -> Iterator[Trial]:
 def _remove_hospitals(trial: Trial, gone: Collection[NodeId]) -> Trial | None:
     """The trial without some hospitals, if no fault needs them and its rule fits the rest."""
     rule = _infer_rule(trial)
-    rest = [each for each in trial.hospitals if each not in gone]
+    rest = [each for each in trial.quorum_sets if each not in gone]
     named = any(
         getattr(fault, key, None) in gone
         for fault in trial.faults

@@ -85,7 +85,7 @@ def _run(
         clock.stop()
 
     plan = plan_run(
-        trial.hospitals,
+        tuple(trial.quorum_sets),
         trial.instances,
         counted_sets(trial),
         trial.network,

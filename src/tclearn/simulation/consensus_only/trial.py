@@ -69,7 +69,7 @@ class Trial:
     """One seeded run of agreement alone."""
 
     quorum_sets: Mapping[NodeId, QuorumSet]
-    """The quorum set of each hospital."""
+    """The quorum set of each hospital, in the order that the shape of the network follows."""
     protocol: Protocol = "majority"
     network: NetworkSection = field(default_factory=NetworkSection)
     faults: tuple[Fault, ...] = ()

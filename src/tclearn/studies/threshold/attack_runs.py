@@ -16,7 +16,7 @@ from tclearn.ledger.state import ChainState
 
 from ..execution.cell import BatchResult, build_scenario, encode_row, replications, versions
 from ..execution.replication import found_coalition, full_outcome
-from ..execution.task import Task, replication_seed
+from ..execution.task import FULL_RUN_FAULTS, Task, replication_seed
 from ..measures import IDLE, METRIC, Row
 
 if TYPE_CHECKING:
@@ -54,8 +54,9 @@ def run_plans(tasks: Sequence[Task], index: int, is_screen: bool) -> list[Run]:
     only_learns = tasks[0].fidelity == "learning" and not find_untimely_setting(honest, founded)
     runs = []
     for task in tasks:
-        if only_learns:
-            run = _learn(_prepare(task, index), founded, index, is_screen)
+        scenario = _prepare(task, index)
+        if only_learns and FULL_RUN_FAULTS.isdisjoint(fault.kind for fault in scenario.faults):
+            run = _learn(scenario, founded, index, is_screen)
         else:
             run = Run(replications(task, index, 1), {})
         if not task.faulty:

@@ -49,6 +49,9 @@ Left out are those that aim at one class or trigger, and the accidents that are 
 these: a noisy scanner, flipped bits and features of the wrong scale.
 """
 
+WITHHOLDINGS: Final = ("silence", "miscount", "long-randomness")
+"""The kinds of fault that keep updates from the model, instead of poisoning it."""
+
 STRENGTH_KEYS: Final = {
     "sign-flip": "factor",
     "scaling": "factor",
@@ -67,6 +70,8 @@ _WEIGHT_COUNTS: Final = (1, 5)
 _TENSORS_AT_EACH_END: Final = 3
 """`one-layer` is tried on so many of a model's first tensors, and of its last."""
 
+FULL_RUN_COST: Final = 10
+"""About how many plain runs the messages and proofs of a full run add."""
 ADAPTIVE_COST: Final = 5
 """Adaptive attackers search in every round, so their run takes about so many plain ones."""
 
@@ -84,7 +89,7 @@ class Role:
     """What one attacker does."""
 
     name: str
-    """The name of the attack: a key of `POISONINGS`, or an attack or file of the scenario."""
+    """One of `POISONINGS` or `WITHHOLDINGS`, or an attack or file of the scenario."""
     strength: float | None = None
     """The value of the attack's key in `STRENGTH_KEYS`; None for the default."""
     first_round: int = 1
@@ -106,6 +111,8 @@ class Role:
     @property
     def faults(self) -> list[dict[str, Any]]:
         """The attacker's faults as in a scenario file, without its name."""
+        if self.name in WITHHOLDINGS:
+            return [{"kind": self.name}]
         poison = {"kind": "poison", **POISONINGS.get(self.name, {}), **self.settings}
         faults = [poison]
         if self.strength is not None:
@@ -153,8 +160,15 @@ class Attack:
         return any(each.adapts for each in self.roles)
 
     @property
+    def withholds(self) -> bool:
+        """Whether any attacker withholds its update or disturbs the sum, which takes a full run."""
+        return any(role.name in WITHHOLDINGS for role in self.roles)
+
+    @property
     def cost(self) -> int:
         """The rough time of a run under this plan, in plain runs."""
+        if self.withholds:
+            return FULL_RUN_COST
         if not self.adapts:
             return 1
         # They search again for each set of updates that their leader might show.
@@ -189,6 +203,7 @@ class Attack:
             fault=self.fault,
             faulty=len(self.hospitals),
             placement=self.hospitals,
+            largest_first=False,
             code={**control.code, **read_sources(files)},
         )
 

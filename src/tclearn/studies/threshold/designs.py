@@ -1,8 +1,9 @@
-"""The study files and the forking scenario that `tclearn threshold` derives from a scenario."""
+"""The study files and the scenarios that `tclearn threshold` derives from a scenario."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
@@ -12,7 +13,8 @@ from tclearn.fl.errors import FlError
 from tclearn.loading.scenario import parse, resolve_scenario, resolved_yaml
 from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.fl_only import unsupported_reason
-from tclearn.simulation.coalition.timeouts import find_untimely_setting
+from tclearn.simulation.coalition.timeouts import extend_timeouts, find_untimely_setting
+from tclearn.simulation.engine.network import find_relay_graph
 
 from ..definition import source
 from ..definition.family import Cell
@@ -24,6 +26,19 @@ from .memberships import Members
 MEMBERS_AXIS: Final = "members"
 """The axis of the ledger's study, unless all hospitals are members throughout."""
 
+LEDGER_FAULTS: Final[Mapping[str, Mapping[str, str]]] = {
+    "halt": {"kind": "silence"},
+    "reject": {"kind": "bias", "verdict": "reject"},
+    "accept": {"kind": "bias", "verdict": "accept"},
+    "fork": {"kind": "split"},
+    "cut": {"kind": "crash", "at": "0 s"},
+}
+"""The fault of each failure in the ledger's study. A `cut` is a halt by crashed relays."""
+
+_SPARE_TIMEOUTS: Final = 8
+_TIMEOUTS: Final = ("proposal_timeout", "vote_timeout", "round_timeout", "catch_up")
+_TIME_LIMIT_MIN_US: Final = 3_600_000_000
+_OF_GST: Final = ("gst", "before_gst")
 _NOT_INHERITED: Final = ("scenario", "description", "seed", "faults", "expect")
 _AFTER_ONE_ROUND: Final = ("notices", "withdraw", "screening")
 _OF_FULL_RUNS: Final = (
@@ -35,6 +50,30 @@ _OF_FULL_RUNS: Final = (
     "screening",
     "time_limit",
 )
+
+
+@dataclass(frozen=True, slots=True)
+class RunTiming:
+    """How long the hospitals of a full run wait, in the words of a scenario file."""
+
+    timeouts: Mapping[str, str] = field(default_factory=dict)
+    """By their keys under `protocol`."""
+    time_limit: str = "1 h"
+    suffices: bool = True
+    """Whether messages arrive within the timeouts once the network is stable."""
+
+
+def read_timing(honest: Scenario) -> RunTiming:
+    """The timeouts that a run fits to its training, its model and its network."""
+    coalition = bootstrap(honest)
+    fitted = extend_timeouts(honest, coalition)
+    limit_us = max(fitted.time_limit_us, _TIME_LIMIT_MIN_US)
+    tree = resolve_scenario(fitted.model_copy(update={"time_limit_us": limit_us}))
+    return RunTiming(
+        timeouts={key: tree["protocol"][key] for key in _TIMEOUTS},
+        time_limit=tree["time_limit"],
+        suffices=find_untimely_setting(honest, coalition) in (None, "network.gst", "time_limit"),
+    )
 
 
 def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
@@ -75,38 +114,61 @@ def change_scenario(scenario: Scenario, settings: Sequence[str]) -> Scenario | N
     return None if resolved_yaml(changed) == text else changed
 
 
-def design_ledger_study(scenario: Scenario, memberships: Sequence[Members]) -> dict[str, Any]:
+def design_ledger_study(
+    scenario: Scenario, memberships: Sequence[Members], timing: RunTiming | None = None
+) -> dict[str, Any]:
     """Halt, reject, accept and fork: one slot of agreement, by the most harmful members."""
+    timing = timing or RunTiming()
 
-    def attack(of: str, **fault: str) -> dict[str, Any]:
-        return {"faulty": {"fault": fault, "placement": "targeted"}, "question.of": of}
+    def keys_of(members: Members) -> dict[str, Any]:
+        # A copy, because YAML would write what they share as an alias, which study files refuse.
+        keys = deepcopy(dict(members.keys))
+        keys["protocol"].update(timing.timeouts)
+        # A slot before GST may have no candidate, so attackers of candidates wait for a later one.
+        return {**keys, "network": _stabilise(keys["network"])}
 
-    sweep: dict[str, Any] = {
-        "failure": {
-            "halt": {**attack("termination", kind="silence"), "question.spare_timeouts": 8},
-            "reject": attack("judgement", kind="bias", verdict="reject"),
-            "accept": {
-                **attack("judgement", kind="bias", verdict="accept"),
-                "verdicts.good": "0 %",
-            },
-            "fork": {"faulty.fault": {"kind": "split"}, "question.of": "agreement"},
-        }
-    }
+    sweep: dict[str, Any] = {}
     if [tuple(each.keys["hospitals"]) for each in memberships] != [scenario.hospitals]:
-        # Copies, because YAML would write what they share as an alias, which study files refuse.
-        sweep[MEMBERS_AXIS] = {each.name: deepcopy(dict(each.keys)) for each in memberships}
+        sweep[MEMBERS_AXIS] = {members.name: keys_of(members) for members in memberships}
+    sweep["failure"] = _design_failures(scenario, timing)  # last, as it changes their networks
+    halts = [name for name in ("halt", "cut") if name in sweep["failure"]]
     halt_runs = max(runs_for_termination(len(each.keys["hospitals"])) for each in memberships)
     return {
         "study": "ledger",
         "description": f"Faulty hospitals that halt, mislead or fork {scenario.name}.",
         "seed": scenario.seed,
-        "scenario": {**memberships[0].keys, "rounds": 1},
+        "scenario": {**keys_of(memberships[0]), "rounds": 1, "time_limit": timing.time_limit},
         "sweep": sweep,
         "faulty": {"count": "all"},
         "question": {"kind": "threshold"},
         "replications": 20,
-        "replications_where": [{"where": {"failure": "halt"}, "count": halt_runs}],
+        "replications_where": [{"where": {"failure": name}, "count": halt_runs} for name in halts],
     }
+
+
+def _design_failures(scenario: Scenario, timing: RunTiming) -> dict[str, dict[str, Any]]:
+    """The settings of each failure in the ledger's study."""
+
+    def attack(failure: str, of: str) -> dict[str, Any]:
+        faulty = {"fault": dict(LEDGER_FAULTS[failure]), "placement": "targeted"}
+        return {"faulty": faulty, "question.of": of}
+
+    def halt(failure: str) -> dict[str, Any]:
+        network = resolve_scenario(scenario)["network"]
+        unstable = {f"network.{key}": network[key] for key in _OF_GST if key in network}
+        # Timeouts that are too short must grow many times, and a run has until its limit for that.
+        deadline = {"question.spare_timeouts": _SPARE_TIMEOUTS} if timing.suffices else {}
+        return {**attack(failure, "termination"), **unstable, **deadline}
+
+    failures = {
+        "halt": halt("halt"),
+        "reject": attack("reject", "judgement"),
+        "accept": {**attack("accept", "judgement"), "verdicts.good": "0 %"},
+        "fork": {"faulty.fault": dict(LEDGER_FAULTS["fork"]), "question.of": "agreement"},
+    }
+    if find_relay_graph(scenario) is not None:
+        failures["cut"] = halt("cut")
+    return failures
 
 
 def design_model_study(
@@ -156,21 +218,43 @@ def _is_timely(scenario: Scenario) -> bool:
     return find_untimely_setting(scenario, coalition) is None
 
 
-def design_fork(scenario: Scenario, members: Members) -> Scenario:
-    """One round among some members, in which a smallest splitting set equivocates."""
-    split = {"rounds": 1, "faults": [{"kind": "split"}], "expect": {"agreement": "violated"}}
+def design_short_runs(
+    scenario: Scenario,
+    members: Members,
+    faults: Sequence[Mapping[str, Any]],
+    rounds: int,
+    description: str,
+) -> Iterator[Scenario]:
+    """Yield runs of some members under faults: with the scenario's learning, then with a stand-in.
+
+    The scenario's data may be for other hospitals, and its defences may keep a bad model from the
+    vote. On a network that stabilises late, all rounds run first, and then a few after GST.
+    """
+    learnings: dict[str, dict[str, Any]] = {}
     if tuple(members.keys["hospitals"]) == scenario.hospitals:
         tree = _strip_scenario(scenario)
-        first_round = {key: tree[key] for key in tree if key not in _AFTER_ONE_ROUND}
-        with suppress(ScenarioError):
-            return _parse({**first_round, **members.keys, **split}, scenario)
-    # The scenario's data and settings are for other hospitals or more rounds; any model can fork.
-    stand_in = {
-        "description": "The fork, with the default data in place of the scenario's.",
-        "model": {"kind": "logistic"},
-        "training": {"baselines": "none"},
-    }
-    return _parse({**stand_in, **members.keys, **split}, scenario)
+        learnings[""] = {key: tree[key] for key in tree if key not in _AFTER_ONE_ROUND}
+        if scenario.time_limit_us < _TIME_LIMIT_MIN_US:
+            del learnings[""]["time_limit"]  # running out of time must not pass for a halt
+    stand_in = {"model": {"kind": "logistic"}, "training": {"baselines": "none"}}
+    learnings[" The default data and training replace the scenario's."] = stand_in
+
+    periods: dict[str, Mapping[str, Any]] = {"": {"rounds": rounds}}
+    if scenario.network.gst_us is not None:
+        stable = {"rounds": rounds, "network": _stabilise(members.keys["network"])}
+        periods = {"": {"rounds": max(rounds, scenario.rounds)}, " It begins after GST.": stable}
+
+    for learning_remark, learning in learnings.items():
+        for period_remark, period in periods.items():
+            words = {"description": description + learning_remark + period_remark}
+            keys = {**words, **learning, **members.keys, **period, "faults": list(faults)}
+            with suppress(ScenarioError):  # a setting may need more rounds
+                yield _parse(keys, scenario)
+
+
+def _stabilise(network: Mapping[str, Any]) -> dict[str, Any]:
+    """The network as it is after its global stabilisation time (GST)."""
+    return {key: value for key, value in network.items() if key not in _OF_GST}
 
 
 def _strip_scenario(scenario: Scenario) -> dict[str, Any]:

@@ -8,21 +8,22 @@ from typing import Final
 from tclearn.analysis.exploration.halting import HaltSearch, find_halt
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.formatting.humanize import plural
+from tclearn.formatting.humanize import join_names, plural
 from tclearn.simulation.adversaries import expand_faults
-from tclearn.simulation.adversaries.fault_model import lying_hospitals
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 
 from ..definition.family import Family
 from ..definition.plan import StudyPlan
 from ..estimation.theory import family_theory
-from ..execution.cell import SPLIT, build_scenario
-from ..faults.placement import place, purpose_of, sets_of
+from ..execution.cell import build_scenario
+from ..execution.task import replication_seed
+from ..faults.placement import sets_of
 from ..results_schema import StudyFacts, ThresholdResult
 from ..running import StudyInterruptedError
 from .designs import MEMBERS_AXIS, change_scenario, design_ledger_study, plan_study
 from .memberships import list_memberships
 from .result import QuorumChange, Tolerance
-from .stranding import add_stranding
+from .stranding import add_stranding, list_undecided
 
 ACTIVE_ATTACK: Final = "persistent lies"
 """The attack of the row `halt` if it takes fewer hospitals than silence."""
@@ -30,12 +31,14 @@ ACTIVE_ATTACK: Final = "persistent lies"
 OF_UNANIMOUS_VOTES: Final = ("reject", "accept")
 """The failures whose thresholds assume that all honest hospitals give the same verdict."""
 
-_ATTACKS: Final = {
+ATTACKS: Final = {
     "halt": "silence",
     "reject": "always reject",
     "accept": "always accept",
     "fork": "equivocation",
+    "cut": "crashed relays",
 }
+"""The attack of each failure in the ledger's study."""
 
 _CHANGES: Final = (
     ("two-thirds quorums", ("protocol.rule=two-thirds",)),
@@ -62,7 +65,10 @@ def read_ledger_thresholds(
             tolerance = add_stranding(family.task, tolerance)
         if failure == "halt" and not facts.provisional:
             tolerance = _add_active_attackers(family, tolerance, stopped)
-        by_failure.setdefault(failure, []).append(tolerance)
+        if failure == "cut":  # it follows the halt of the same members
+            by_failure["halt"].append(_add_cut(family, by_failure["halt"].pop(), tolerance))
+        else:
+            by_failure.setdefault(failure, []).append(tolerance)
     return {name: _take_least(each) for name, each in by_failure.items()}
 
 
@@ -88,6 +94,21 @@ def find_quorum_change(scenario: Scenario, weakest: Tolerance) -> QuorumChange |
         if not is_no_remedy and not any(each.reason for each in halts):
             return QuorumChange(purpose=purpose, settings=settings, breaks=fewest)
     return None
+
+
+def _add_cut(family: Family, halt: Tolerance, cut: Tolerance) -> Tolerance:
+    """Lower the row `halt` if it takes fewer hospitals whose relays fail with them."""
+    least = _take_least([halt, cut])
+    if least.attack != ATTACKS["cut"]:
+        return least
+    crashed = tuple(map(NodeId, cut.hospitals))
+    undecided = list_undecided(family.task, crashed, cut.seed or family.task.seed)
+    do_others_decide = len(crashed) + len(undecided) < family.size
+    victims = join_names(undecided) if do_others_decide else "all others"
+    lowered = replace(
+        least, stops_all=halt.stops_all, stranded=undecided if do_others_decide else ()
+    )
+    return lowered.with_note(f"the crash of {join_names(crashed)} cuts off {victims}")
 
 
 def _add_active_attackers(
@@ -159,13 +180,21 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
     note = (threshold.provisional or threshold.note) if is_open else ""
     if failure == "accept" and _only_stalls(facts, family, threshold):
         note = "with them no model was decided, good or bad"
+    # Runs with an idle attack are not counted. With fewer attackers they had no candidate either.
+    is_untested = broken is None and not all(probe["replications"] for probe in threshold.probes)
+    if is_untested:
+        note = "not tested: no candidate was decided in time; try longer timeouts"
+    firsts = (probe.get("first") for probe in threshold.probes if probe["faulty"] == broken)
+    first = next(firsts, None)
+    seed = None if first is None else replication_seed(family.task.seed, first)
     return Tolerance(
-        tolerated=threshold.held,
+        tolerated=None if is_untested else threshold.held,
         breaks=broken,
         theory=None if threshold.theory_interval is None else threshold.theory_interval[1],
         agrees=threshold.agrees,
-        hospitals=_name_attackers(family, broken) if broken else (),
-        attack=_ATTACKS[failure] if broken else None,
+        hospitals=_name_attackers(family, broken, seed) if broken else (),
+        seed=seed,
+        attack=ATTACKS[failure] if broken else None,
         decided=threshold.decided,
         provisional=is_open,
         note=note,
@@ -174,14 +203,11 @@ def _read_threshold(family: Family, threshold: ThresholdResult, facts: StudyFact
     )
 
 
-def _name_attackers(family: Family, count: int) -> tuple[NodeId, ...]:
+def _name_attackers(family: Family, count: int, seed: int | None = None) -> tuple[NodeId, ...]:
     task = family.cell(count).task
-    fault = task.fault or {}
-    if fault.get("kind") == SPLIT:
-        chosen = lying_hospitals(expand_faults(build_scenario(task, task.seed)).faults)
-    else:
-        chosen = frozenset(place(count, task.scenario, task.placement, purpose_of(fault)))
-    return tuple(each for each in task.scenario.hospitals if each in chosen)
+    scenario = build_scenario(task, task.seed if seed is None else seed)
+    attackers = faulty_hospitals(expand_faults(scenario).faults)
+    return tuple(name for name in scenario.hospitals if name in attackers)
 
 
 def _only_stalls(facts: StudyFacts, family: Family, threshold: ThresholdResult) -> bool:

@@ -1,13 +1,14 @@
-"""Runs the three studies and the forking run of `tclearn threshold` in one folder.
+"""Runs the three studies and the failing runs of `tclearn threshold` in one folder.
 
 ledger.yaml  ledger/    halt, reject, accept and fork: the study file and its results
 model.yaml   model/     the score on T under the worst attacks that the search has found
 votes.yaml   votes/     the models that liars block or pass in real votes
+breaks/                 for each row that breaks, a scenario that shows it
 fork/                   the full run with a smallest splitting set
 """
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -16,6 +17,7 @@ from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.ledger.audit import audit_run
+from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.engine import Engine
 
@@ -29,14 +31,15 @@ from ..results import StudyResults
 from ..results_schema import StudyFacts
 from ..running import STUDIES_FOLDER, run_study, study_command
 from ..statistics import probes_max
+from .break_scenarios import design_model_break, run_ledger_break
 from .defences import try_defences
 from .designs import (
-    design_fork,
     design_honest,
     design_ledger_study,
     design_model_study,
     plan_control,
     plan_study,
+    read_timing,
 )
 from .failed_changes import describe_untried
 from .ledger_thresholds import find_quorum_change, read_ledger_thresholds
@@ -44,7 +47,7 @@ from .memberships import Members, count_revealing, list_memberships
 from .model_threshold import estimate_cost, find_model_threshold
 from .progress import ToleranceProgress, WorkMeter
 from .remembering import RememberingEngine, overhead_of
-from .result import FaultTolerance, ForkRun, RealVotes
+from .result import FaultTolerance, ForkRun, RealVotes, Tolerance
 from .scoring import SEEDS_MAX, Scorer
 from .votes import VoteStudy
 
@@ -109,6 +112,12 @@ class _Folder:
             repeat=study_command(str(self.directory.path / f"{name}.yaml"), (), None),
         )
 
+    def keep_break(self, failure: str, row: Tolerance, scenario: Scenario) -> Tolerance:
+        """Write the scenario that shows a failure, and return its row with the file's name."""
+        name = f"breaks/{failure}.yaml"
+        self.directory.write(name, resolved_yaml(scenario).encode())
+        return replace(row, scenario_file=name, seed=scenario.seed)
+
 
 def measure_tolerance(
     scenario: Scenario,
@@ -136,8 +145,9 @@ def measure_tolerance(
     directory = ResultDirectory(out) if out else ResultDirectory.next_free(place)
     directory.check_free()
     progress.working("the members of each round")
-    memberships = list_memberships(design_honest(scenario))
-    ledger_tree = design_ledger_study(scenario, memberships)
+    honest = design_honest(scenario)
+    memberships = list_memberships(honest)
+    ledger_tree = design_ledger_study(scenario, memberships, read_timing(honest))
     ledger = plan_study(ledger_tree)
     meter = WorkMeter(progress)
     meter.begin_step(_estimate_ledger_cost(ledger), sum(estimate_cost(control.task, 1)))
@@ -166,12 +176,33 @@ def measure_tolerance(
         progress.working("other quorums")
         change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
         result = replace(result, quorum_change=change)
-    fork = result.thresholds["fork"]
-    if not fork.breaks:
+    for failure in measured:
+        progress.working(f"'{failure}' in a full run")
+        result = _add_ledger_break(result, folder, memberships, failure)
+    return result
+
+
+def _add_ledger_break(
+    result: FaultTolerance, folder: _Folder, memberships: Sequence[Members], failure: str
+) -> FaultTolerance:
+    """Keep the scenario that shows a row's failure; that of a fork also runs, and is audited."""
+    row = result.thresholds[failure]
+    if row.breaks is None:
         return result
-    progress.working("a full run that forks")
-    members = next((each for each in memberships if each.name == fork.members), memberships[0])
-    return replace(result, fork_run=_run_fork(scenario, members, directory.path / "fork"))
+    members = next((each for each in memberships if each.name == row.members), memberships[0])
+    run = run_ledger_break(result.scenario, members, failure, row, folder.stopped)
+    if failure == "fork":
+        result = replace(result, fork_run=_run_fork(run.scenario, folder.directory.path / "fork"))
+    if run.has_failed and run.attacker_count > row.breaks:
+        row = row.with_note(
+            f"with {row.breaks} lying about quorum sets, SCP alone forks; blocks are certified by "
+            f"the declared sets, so the full run takes {run.attacker_count}"
+        )
+    if run.has_failed:
+        row = folder.keep_break(failure, row, run.scenario)
+    elif failure != "fork":  # whose run says so
+        row = row.with_note("only agreement alone has shown this; the full runs did not fail")
+    return replace(result, thresholds={**result.thresholds, failure: row})
 
 
 def _estimate_ledger_cost(ledger: StudyPlan) -> float:
@@ -195,7 +226,11 @@ def _add_model(
     # The engine remembers these runs; the study stores them, for its page and for repeating them.
     tree = design_model_study(result.scenario, model.attacks, margin, model.scores.seeds)
     folder.run_study(tree, plan_study(tree), scorer.engine, Progress())
-    thresholds = {**result.thresholds, "model": model.tolerance}
+    row = model.tolerance
+    if row.breaks is not None:
+        broken = design_model_break(scorer, model.attacks[-1], model.scores.seeds)
+        row = folder.keep_break("model", row, broken)
+    thresholds = {**result.thresholds, "model": row}
     result = replace(result, thresholds=thresholds, scores=model.scores)
     progress.measured(result)
     if "model" not in result.weakest:
@@ -223,10 +258,11 @@ def _parse_margin(margin: str | float) -> str:
     return f"{typed[1].replace(',', '.')} %"
 
 
-def _run_fork(scenario: Scenario, members: Members, path: Path) -> ForkRun:
+def _run_fork(scenario: Scenario, path: Path) -> ForkRun:
     from tclearn.simulation.runs.writing.running import run  # loads torch
 
-    run(design_fork(scenario, members), path)
+    expect = scenario.expect.model_copy(update={"agreement": "violated"})
+    run(scenario.model_copy(update={"expect": expect}), path)
     findings = audit_run(path).findings
     culprits = {name for finding in findings for name in finding.culprits}
     return ForkRun(

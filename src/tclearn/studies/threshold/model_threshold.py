@@ -19,7 +19,7 @@ from ..estimation.means import Rows, describe_set
 from ..execution.task import Task
 from ..measures import METRIC
 from .attack_runs import CONSTANT, score_full_run
-from .attacks import POISONINGS, Attack
+from .attacks import NO_ATTACK, POISONINGS, Attack
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
 from .effort import choose_effort, skips_encryption
 from .remembering import overhead_of
@@ -108,7 +108,7 @@ def find_model_threshold(
         test_set=_describe_test_set(honest),
         quarantined_honest=count_quarantines(honest),
         not_tried=_list_untried(scorer.control.task, tried),
-        confirmed=_confirm(scorer, choices[len(drops) - 1].attack) if in_plaintext else None,
+        confirmed=_confirm(scorer, attacks) if in_plaintext else None,
         metric=honest[0].get(METRIC),
         constant=_mean_constant(honest),
     )
@@ -139,8 +139,10 @@ def _check_margin(tolerance: Tolerance, scores: ModelScores) -> Tolerance:
     return replace(noted, margin_too_wide=True, decided=False, provisional=True)
 
 
-def _confirm(scorer: Scorer, attack: Attack) -> bool:
-    """Whether a full run of the first seed reaches the score of learning alone."""
+def _confirm(scorer: Scorer, attacks: Sequence[Attack]) -> bool:
+    """Whether a full run of the first seed reaches the measured score, under the last poison."""
+    # An attack that withholds was measured in full runs, so it would be compared with itself.
+    attack = next((attack for attack in reversed(attacks) if not attack.withholds), NO_ATTACK)
     scorer.meter.working("the worst attack in a full run")
     (rows,) = scorer.attacked([attack], range(1))
     expected: int = rows[0][SCORE]

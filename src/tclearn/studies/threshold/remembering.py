@@ -12,11 +12,9 @@ from ..execution.cell import BatchResult, build_scenario, replications
 from ..execution.task import Task
 from ..running import StudyInterruptedError
 from .attack_runs import Run, run_plans
-from .attacks import Attack
+from .attacks import FULL_RUN_COST, Attack
 from .progress import WorkMeter
 
-_FULL_RUN_COST: Final = 10
-"""About how many plain runs the messages and proofs of a full run add."""
 _COST_PER_CALL: Final = 12
 """The plain runs that share one founding of the coalition, whatever the number of workers."""
 
@@ -110,7 +108,7 @@ class RememberingEngine:
 
 def overhead_of(task: Task) -> int:
     """The rough time that a run of a task spends on other things than learning, in plain runs."""
-    return _FULL_RUN_COST if task.fidelity == "full" else 0
+    return FULL_RUN_COST if task.fidelity == "full" else 0
 
 
 def _identify(task: Task) -> Digest:

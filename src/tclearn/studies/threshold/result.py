@@ -60,6 +60,10 @@ class Tolerance:
     """For a halt, the fewest silent hospitals that stop all others; None if no number does."""
     assumes_unanimity: bool = False
     """Whether it holds only if all honest hospitals give the same verdict."""
+    scenario_file: str | None = None
+    """The scenario in which ``tclearn run`` shows the failure, relative to the result's folder."""
+    seed: int | None = None
+    """The seed of that scenario or, without one, of a trial that failed."""
 
     @property
     def is_measured(self) -> bool:
@@ -167,8 +171,8 @@ class ModelScores:
     not_tried: tuple[str, ...] = ()
     """The kinds of attack that the search leaves out."""
     confirmed: bool | None = None
-    """If the runs left out encryption, whether a full run under the last attack of `drops` has
-    given the same score."""
+    """If the runs left out encryption, whether a full run under the last poison of `drops`, or
+    without any, has given the same score."""
     metric: str | None = None
     """The name of the score, such as `accuracy`; None in results up to release 0.5.0."""
     constant: float | None = None

@@ -7,13 +7,14 @@
    random changes alone would rarely find such a hole.
 5. Changes: the best plans are changed, one choice at a time.
 
-A final on more seeds chooses the winner. Its harm on these seeds is overstated, because it won on
-them; `drops` measures it on others. Every draw depends on the scenario's seed alone.
+A final on more seeds chooses the winner, which the best plan of `withholding` may then beat. The
+winner's harm on these seeds is overstated, because it won on them; `drops` measures it on others.
+Every draw depends on the scenario's seed alone.
 """
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 from math import sqrt
 from random import Random
 from statistics import fmean, stdev
@@ -40,7 +41,8 @@ from .designs import design_stand_in, plan_control
 from .effort import Effort, choose_effort
 from .plan_space import PlanSpace
 from .population import Population, blame, low_score, quarantine, rank
-from .scoring import COLLAPSE, Scorer, list_drops, search_seeds
+from .scoring import COLLAPSE, Scorer, least_drop, list_drops, search_seeds
+from .withholding import SECOND_LOOK_SEEDS, choose_withholding, list_withholdings
 
 _OBVIOUS: Final = 0.05
 """A difference of scores that is worth more runs, or that makes them needless."""
@@ -87,11 +89,14 @@ class WorstAttackSearch:
         """
         effort = choose_effort(self._task, count)
         population = self._make_population(self._scorer, effort)
+        space = self._make_space(count)
+        withhold = cache(partial(self._try_withholding, population, space))
+        may_end_early = count not in self._best
         is_complete = True
         early_winners = []
-        for _ in self._evolve(population, self._make_space(count), effort):
+        for _ in self._evolve(population, space, effort):
             early_winners += population.list_best(low_score)[:1]
-            if count not in self._best and population.exceeds_margin(COLLAPSE):
+            if may_end_early and (population.exceeds_margin(COLLAPSE) or self._ruins(withhold())):
                 is_complete = False
                 break
         self._scorer.meter.working(f"the worst plans of {count} malicious")
@@ -105,8 +110,26 @@ class WorstAttackSearch:
         framers = population.list_best(quarantine)[: effort.kept]
         framing = rank(self._scorer, [attack, *framers], seeds, quarantine)
         self._best[count] = [attack, *harmful]
+        has_poison_sufficed = may_end_early and population.exceeds_margin(COLLAPSE)
+        if not has_poison_sufficed and (rival := withhold()) is not None:
+            duel_seeds = seeds if is_complete else self._seeds(SECOND_LOOK_SEEDS)
+            attack = rank(self._scorer, [attack, rival], duel_seeds, low_score)[0]
         self.tried |= population.tried
         return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
+
+    def _try_withholding(self, population: Population, space: PlanSpace) -> Attack | None:
+        """The worst plan without poison; None unless it breaks the margin."""
+        plans = list(list_withholdings(space, self._list_by_harm(space.count)))
+        population.tried.update(plans)
+        return choose_withholding(self._scorer, plans, self._seeds(SECOND_LOOK_SEEDS))
+
+    def _ruins(self, withholding: Attack | None) -> bool:
+        """Whether the model has collapsed in each run of such a plan."""
+        if withholding is None:
+            return False
+        seeds = self._seeds(SECOND_LOOK_SEEDS)
+        (rows,) = self._scorer.attacked([withholding], seeds)
+        return least_drop(self._scorer.honest(seeds), rows) > self._scorer.margin + COLLAPSE
 
     def _run_final(self, finalists: Sequence[Attack], seed_count: int) -> Attack:
         """The most harmful plan; seeds are added while another may be far more harmful."""

@@ -31,7 +31,7 @@ def add_stranding(task: Task, of_all: Tolerance) -> Tolerance:
         row = replace(row, theory=min(row.theory, count))
     if of_all.breaks is not None and of_all.breaks <= count:
         return row
-    stranded = _list_undecided(task, silent)
+    stranded = list_undecided(task, silent, task.seed)
     if not stranded:  # a user's protocol may decide without a quorum
         return replace(row, theory=count, agrees=False)
     lowered = replace(
@@ -69,9 +69,9 @@ def _find_blocking_set(quorum_set: QuorumSet, owner: NodeId) -> Sequence[NodeId]
     return None if len(entries) < needed else tuple(chain(*entries[:needed]))
 
 
-def _list_undecided(task: Task, silent: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
+def list_undecided(task: Task, silent: tuple[NodeId, ...], seed: int) -> tuple[NodeId, ...]:
     """Run one slot until its deadline, and return the honest hospitals that have not decided."""
-    scenario = build_scenario(replace(task, faulty=len(silent), placement=silent), task.seed)
+    scenario = build_scenario(replace(task, faulty=len(silent), placement=silent), seed)
     outcome = run_trial(replace(trial_at(task, scenario), waits_for_stranded=True))
     honest = (each for each in scenario.hospitals if each not in silent)
     return tuple(each for each in honest if not outcome.decisions[each])

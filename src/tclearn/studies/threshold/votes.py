@@ -17,6 +17,7 @@ from ..estimation.means import Rows
 from ..execution.cell import fill_fault
 from ..results import StudyResults
 from ..statistics import clustered_interval
+from .attacks import WITHHOLDINGS
 from .designs import design_model_study
 from .rejecters import rank_rejecters
 from .result import FaultTolerance, RealVotes, Tolerance, VoteShare
@@ -70,6 +71,7 @@ class VoteStudy:
             _Liars("worst attack", len(each.hospitals), each.faults)
             for each in drops
             if len(each.hospitals) in counts or each is drops[-1]
+            if each.attack not in WITHHOLDINGS  # they offer no poisoned model
         )
 
     def design(self) -> dict[str, Any]:

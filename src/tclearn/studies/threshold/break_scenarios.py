@@ -1,0 +1,196 @@
+"""For each row that breaks, a scenario in which `tclearn run` shows the failure.
+
+The ledger's rows come from agreement alone, so a scenario is kept only after a full run of it has
+failed in the same way. The user's own scenario is tried first, and then simpler ones.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Set
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Final
+
+from tclearn.config.document import without_none
+from tclearn.config.errors import SimulationError
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
+from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.ledger.format.block import RecordType
+from tclearn.simulation.adversaries.expansion import expand_faults, plan_split
+from tclearn.simulation.adversaries.fault_model import faulty_hospitals
+from tclearn.simulation.coalition.outcome import Outcome
+from tclearn.simulation.engine.findings import Invariant, Status
+
+from ..execution.cell import build_scenario, fill_fault
+from ..execution.replication import full_outcome
+from ..execution.task import replication_seed
+from ..running import StudyInterruptedError
+from .attacks import Attack, Role
+from .designs import LEDGER_FAULTS, design_short_runs
+from .ledger_thresholds import ACTIVE_ATTACK, ATTACKS
+from .memberships import Members
+from .result import FAILURES, Tolerance
+from .scoring import Scorer, list_drops, mean_score
+
+_FAULTS: Final[Mapping[str | None, Mapping[str, Any]]] = {
+    **{ATTACKS[failure]: fault for failure, fault in LEDGER_FAULTS.items()},
+    ATTACKS["accept"]: Role("sign-flip x20").faults[0],  # a full run needs a bad model too
+    ACTIVE_ATTACK: {"kind": "mutate", "field": "value", "probability": "100 %"},
+}
+"""The fault of each attacker in a full run, by the attack of a row."""
+_HALT_SEEDS_MAX: Final = 10
+"""The further seeds for a halt, which may need an unlucky order of messages."""
+
+
+@dataclass(frozen=True, slots=True)
+class BreakRun:
+    """A full run under the attack of a row."""
+
+    scenario: Scenario
+    has_failed: bool
+    """Whether it failed as the row says."""
+
+    @property
+    def attacker_count(self) -> int:
+        """The number of its faulty hospitals."""
+        return len(faulty_hospitals(expand_faults(self.scenario).faults))
+
+
+def run_ledger_break(
+    scenario: Scenario,
+    members: Members,
+    failure: str,
+    row: Tolerance,
+    stopped: Callable[[], bool] = lambda: False,
+) -> BreakRun:
+    """The first full run that fails as a row of the ledger says, or else the first one tried.
+
+    Raises:
+        StudyInterruptedError: `stopped` returned True.
+    """
+    honest = set(members.keys["hospitals"]).difference(row.hospitals)
+    attempts = list(_list_attempts(scenario, members, failure, row))
+    for attempt in attempts:
+        if stopped():
+            raise StudyInterruptedError("stopped in the last runs; only the studies are kept")
+        if _SHOWS[failure](full_outcome(attempt), honest):
+            return BreakRun(attempt, has_failed=True)
+    return BreakRun(attempts[0], has_failed=False)
+
+
+def design_model_break(scorer: Scorer, attack: Attack, seed_count: int) -> Scenario:
+    """The measured run in which an attack did the most harm."""
+    honest = scorer.honest(range(seed_count))
+    (attacked,) = scorer.attacked([attack], range(seed_count))
+    drops = list_drops(honest, attacked)
+    worst = drops.index(max(drops))
+
+    before, after = (percent_of_one(mean_score([rows[worst]])) for rows in (honest, attacked))
+    description = (
+        f"The model scores {after} on T, and {before} without these faults: "
+        f"the largest drop in {plural(seed_count, 'seed')}."
+    )
+    task = attack.apply_to(scorer.control.task)
+    scenario = build_scenario(task, replication_seed(task.seed, worst))
+    return scenario.model_copy(update={"description": description})
+
+
+def _list_attempts(
+    scenario: Scenario, members: Members, failure: str, row: Tolerance
+) -> Iterator[Scenario]:
+    """Yield the scenarios that may show a failure, the closest to the user's first."""
+    attackers = tuple(map(NodeId, row.hospitals))
+    faults = fill_fault(_FAULTS.get(row.attack, {}), attackers)
+    if failure == "fork":
+        attackers, faults = _plan_fork(members, attackers)
+    if row.attack == ACTIVE_ATTACK:
+        faults += _divide_votes(members, attackers)
+    rounds = 1
+    if failure == "accept" and attackers:  # the bad model comes when one of them leads
+        leaders = sorted(members.keys["hospitals"], key=natural_sort_key)
+        rounds += min(map(leaders.index, attackers))
+    effect = "a hospital is cut off" if row.stranded else FAILURES[failure]
+    description = f"With {plural(len(attackers), 'malicious hospital')}, {effect}."
+
+    runs = list(design_short_runs(scenario, members, faults, rounds, description))
+    if failure != "halt":
+        yield from runs
+        return
+    # The trial's seed draws the same random graph, and so the same relays.
+    further = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
+    for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further)):
+        yield runs[0].model_copy(update={"seed": seed})
+    yield from runs[1:]
+
+
+def _plan_fork(
+    members: Members, liars: tuple[NodeId, ...]
+) -> tuple[tuple[NodeId, ...], list[dict[str, Any]]]:
+    """The liars and faults of a fork. It takes more liars if these need false quorum sets."""
+    with suppress(SimulationError):  # the coalition is too large to tell
+        plan = plan_split(_read_sets(members), None, deletion=False)
+        if members.keys["protocol"]["name"] == "scp" and len(plan.liars) > len(liars):
+            faults = [without_none(fault.model_dump(mode="json")) for fault in plan.faults]
+            return plan.liars, faults
+    return liars, [dict(LEDGER_FAULTS["fork"])]
+
+
+def _divide_votes(members: Members, liars: tuple[NodeId, ...]) -> list[dict[str, Any]]:
+    """A partition that heals, in which only one minimal quorum with the liars sees the candidate.
+
+    The others vote for the empty block meanwhile, so neither value has a quorum without the liars.
+    """
+    sets = _read_sets(members)
+    _leader, *followers = sorted(sets, key=natural_sort_key)
+    apart: list[NodeId] = []
+    for name in followers:
+        if name not in liars and greatest_quorum(sets.keys() - {*apart, name}, sets):
+            apart.append(name)
+    groups = [[name for name in sets if name not in apart], apart]
+    return [{"kind": "partition", "groups": groups, "heal": "5 min"}] if apart else []
+
+
+def _read_sets(members: Members) -> QuorumSets:
+    protocol = ProtocolSection.model_validate(members.keys["protocol"])
+    return declared_quorum_sets(protocol, members.keys["hospitals"])
+
+
+def _shows_halt(outcome: Outcome, honest: Set[str]) -> bool:
+    return any(row.instance in honest and not row.ended for row in outcome.instances)
+
+
+def _shows_refusal(outcome: Outcome, honest: Set[str]) -> bool:
+    has_liars = len(honest) < len(outcome.instances)
+    was_wanted = {True} in _collect_verdicts(outcome, honest).values()
+    return not outcome.accepted_count and (was_wanted or not has_liars)
+
+
+def _shows_adoption(outcome: Outcome, honest: Set[str]) -> bool:
+    verdicts = _collect_verdicts(outcome, honest)
+    accepted = (row.height for row in outcome.rounds if row.type is RecordType.ACCEPTED)
+    return any(verdicts.get(height) == {False} for height in accepted)
+
+
+def _shows_fork(outcome: Outcome, _honest: Set[str]) -> bool:
+    return outcome.findings[Invariant.AGREEMENT].status is Status.VIOLATED
+
+
+def _collect_verdicts(outcome: Outcome, honest: Set[str]) -> dict[int, set[bool]]:
+    """The distinct verdicts of the honest hospitals, by slot."""
+    verdicts = defaultdict(set)
+    for verdict in outcome.verdicts:
+        if verdict.instance in honest:
+            verdicts[verdict.slot].add(verdict.accept)
+    return verdicts
+
+
+_SHOWS: Final[Mapping[str, Callable[[Outcome, Set[str]], bool]]] = {
+    "halt": _shows_halt,
+    "reject": _shows_refusal,
+    "accept": _shows_adoption,
+    "fork": _shows_fork,
+}
+"""Whether a full run with these honest hospitals has failed, for each row of the ledger."""

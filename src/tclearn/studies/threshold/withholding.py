@@ -1,0 +1,51 @@
+"""The attackers who poison nothing: they send no update, or disturb the sum of the others.
+
+These faults need full runs. Only a few teams therefore try them, on one seed, and a plan gets more
+seeds only while it breaks the margin.
+"""
+
+from collections.abc import Iterator, Sequence
+from statistics import fmean
+from typing import Final
+
+from tclearn.config.quorum_sets import declared_quorum_sets
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.keys.identity import NodeId
+
+from .attacks import WITHHOLDINGS, Attack, Role, keep_fitting
+from .plan_space import PlanSpace
+from .scoring import Scorer, list_drops, search_seeds
+
+SECOND_LOOK_SEEDS: Final = 3
+"""The seeds of a plan that has broken the margin on the first one."""
+
+
+def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[Attack]:
+    """Yield each fitting fault by the first leaders, and the silence of the most harmful."""
+    if leaders := _take_team(space, space.leaders):
+        for role in keep_fitting([Role(kind) for kind in WITHHOLDINGS], space.scenario):
+            yield Attack.alike(role, leaders)
+    if harmful := _take_team(space, by_harm):
+        yield Attack.alike(Role("silence"), harmful)
+
+
+def choose_withholding(scorer: Scorer, plans: Sequence[Attack], seeds: range) -> Attack | None:
+    """The plan with the largest drop, if that exceeds the margin on the first seed and on all."""
+    for tried_seeds in search_seeds(1), seeds:
+        honest = scorer.honest(tried_seeds)
+        runs = zip(plans, scorer.attacked(plans, tried_seeds), strict=True)
+        drops = {plan: fmean(list_drops(honest, rows)) for plan, rows in runs}
+        plans = [plan for plan, drop in drops.items() if drop > scorer.margin]
+    return max(plans, key=drops.__getitem__, default=None)
+
+
+def _take_team(space: PlanSpace, preferred: Sequence[NodeId]) -> list[NodeId] | None:
+    """The first hospitals that leave the others a quorum; a halt has a row of its own."""
+    sets = declared_quorum_sets(space.scenario.protocol, space.scenario.founders)
+    team: list[NodeId] = []
+    for hospital in dict.fromkeys((*preferred, *space.hospitals)):
+        if greatest_quorum(sets.keys() - {*team, hospital}, sets):
+            team.append(hospital)
+        if len(team) == space.count:
+            return team
+    return None

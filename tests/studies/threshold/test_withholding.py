@@ -1,0 +1,50 @@
+"""Attackers who send no update, or disturb the sum."""
+
+import pytest
+
+from tclearn.loading.scenario import load, parse, resolved_yaml
+from tclearn.studies.execution.replication import full_outcome
+from tclearn.studies.threshold import search
+from tclearn.studies.threshold.attacks import Role
+from tclearn.studies.threshold.break_scenarios import design_model_break
+from tclearn.studies.threshold.designs import design_model_study, plan_study
+from tclearn.studies.threshold.model_threshold import find_model_threshold
+from tests.support.thresholds import CASES, scorer_for, scorer_of, shorten_search
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("rounds", [1, 2])
+def test_one_silent_hospital_leaves_multi_krum_untrained_as_in_a_full_run(rounds):
+    scenario = load(str(CASES / "multi-krum.yaml"), [f"rounds={rounds}"])
+    scorer = scorer_for(scenario)
+    model = find_model_threshold(scorer, 1)
+    assert (model.tolerance.breaks, model.tolerance.attack) == (1, "silence")
+
+    written = resolved_yaml(design_model_break(scorer, model.attacks[0], 1))
+    outcome = full_outcome(parse(written, "model"))
+    assert outcome.accepted_count == 0
+    assert outcome.on_test.coalition / 1e6 == pytest.approx(model.scores.attacked["silence"][1])
+    study = plan_study(design_model_study(scenario, model.attacks, "3 %", 1))
+    assert study.families[0].task.fault == {"kind": "silence"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "count", "kinds"),
+    [
+        ([], 1, {"silence"}),
+        ([], 2, set()),  # two of four halt the ledger, which is another row
+        (
+            ["proof.norm_bound=3", "protection.aggregation=he-threshold"],
+            1,
+            {"silence", "miscount", "long-randomness"},
+        ),
+    ],
+)
+def test_the_faults_of_the_scenarios_own_sum_are_tried(settings, count, kinds, monkeypatch):
+    shorten_search(monkeypatch)
+    monkeypatch.setattr(search, "list_roles", lambda _: (Role("sign-flip", 0.01),))
+    small = "training={scheme: fedavg, steps: 2}", "hospitals=4", "rounds=1"
+    searching = search.WorstAttackSearch(scorer_of(*small, *settings, margin="99 %"), 1)
+    searching.choose(count)
+    assert {plan.name for plan in searching.tried if plan.withholds} == kinds
