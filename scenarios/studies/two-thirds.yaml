@@ -26,7 +26,7 @@ sweep:
       faulty: {fault: {kind: silence}, count: theory, placement: leaders}
       question.of: termination
       question.spare_timeouts: 8
-      network.gst: 1 s
+      network.gst: 7 s          # under a silent leader, the first message leaves at 5 s
       network.before_gst: {latency: {distribution: lognormal, mean: 500 ms, deviation: 500 ms}}
     silent at random:
       faulty: {fault: {kind: silence}, count: theory, placement: random}

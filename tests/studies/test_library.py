@@ -1,5 +1,6 @@
 """The studies that come with the program, made small: what their authors expect comes out."""
 
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import pytest
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import library, load, parse, resolved
+from tclearn.studies.execution.cell import replications
 from tclearn.studies.storage.identity import compute_identity
 from tests.support.campaign import CAMPAIGN
 from tests.support.studies import Here, run
@@ -73,6 +75,26 @@ def test_a_study_is_checked_as_a_whole_and_loads_back_to_an_equal_one(entry) -> 
             assert family.replications >= (299 if family.size <= 16 else 59)
     if CAMPAIGN:
         assert compute_identity(again) == compute_identity(plan(load(entry.name)))
+
+
+def test_every_slow_network_of_the_library_changes_its_runs() -> None:
+    families = [
+        family for entry in library() for family in plan_written_out(entry.name)[1].families
+    ]
+    # The first family of each kind is its smallest.
+    tasks = {}
+    for family in families:
+        task = family.cell(1).task
+        if task.scenario.network.before_gst is not None:
+            kind = task.scenario.name, task.scenario.protocol.name, str(task.fault)
+            tasks.setdefault(kind, task)
+    assert tasks
+    for kind, task in tasks.items():
+        network = task.scenario.network
+        before = network.before_gst.model_copy(update={"latency": network.latency})
+        calm = network.model_copy(update={"before_gst": before})
+        control = replace(task, scenario=task.scenario.model_copy(update={"network": calm}))
+        assert replications(task, 0, 1).lines != replications(control, 0, 1).lines, kind
 
 
 @pytest.mark.parametrize("name", REDUCED)

@@ -77,3 +77,15 @@ def test_groups_are_counted_as_groups(tmp_path, kind, claim, words):
         text = " ".join(plain(parts(results, tmp_path)).split())
         assert words in text
         assert "faulty hospital" not in text
+
+
+def test_a_small_group_that_halts_is_taken_before_a_large_one_that_does_not(tmp_path):
+    tags = "tags.zone={south: [arlon, bruges, mons, namur], north: [ghent, leuven]}"
+    (threshold,) = measure(tmp_path, NESTED, tags, "faulty.by=zone").thresholds
+    assert (threshold.broken, threshold.agrees, threshold.placement) == (1, True, "targeted")
+
+
+def test_groups_that_are_too_many_to_search_are_named_as_the_largest(tmp_path):
+    settings = "hospitals=34", "protocol=majority", "faulty.count=[0]"
+    results = measure(tmp_path, read_case("groups-called-hospitals"), *settings)
+    assert "the largest groups" in describe_finding(results)

@@ -163,7 +163,8 @@ class FaultySection(Section):
 
     by: Annotated[str, Field(pattern=NAME_PATTERN)] | None = None
     """A tag, such as `country`, whose hospitals are faulty together. `count` and `chance`
-    then refer to these groups, and `targeted` takes the largest first."""
+    then refer to these groups. `targeted` takes the most harmful ones, or the largest if there are
+    too many to search."""
 
     corruption: CorruptionSection | None = None
     """With a `split`: the hospitals are corrupted one after another during the run."""

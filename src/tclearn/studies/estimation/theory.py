@@ -106,7 +106,10 @@ def _heal_network(task: Task, of: str) -> Scenario:
         return scenario
     protocol = scenario.protocol
     is_late = scenario.network.gst_us >= min(protocol.proposal_timeout_us, protocol.vote_timeout_us)
-    always_decides = of == "termination" and protocol.name in ("scp", "pbft")
+    # A single vote needs equal verdicts, which all have if the only leader proposes nothing.
+    silences_leader = task.placement == "leaders" and task.fault == {"kind": "silence"}
+    votes_alike = protocol.name == "majority" and silences_leader and scenario.rounds == 1
+    always_decides = of == "termination" and (protocol.name in ("scp", "pbft") or votes_alike)
     if is_late and not always_decides:
         return scenario  # honest hospitals may miss the candidate, and then judge differently
     network = scenario.network.model_copy(update={"gst_us": None})
@@ -142,7 +145,8 @@ def _predict_task(task: Task, question: Question) -> _Rate | None:
             return None
 
         def of_groups(count: int) -> float | None:
-            faulty = frozenset(place_groups(count, scenario, by, task.placement))
+            purpose = purpose_of(task.fault or {})
+            faulty = frozenset(place_groups(count, scenario, by, task.placement, purpose))
             survives = _survives(rule, quorums_of(scenario), faulty)
             return None if survives is None else float(survives)
 

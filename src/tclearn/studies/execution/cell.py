@@ -123,7 +123,9 @@ def build_scenario(task: Task, seed: int) -> Scenario:
     elif task.largest_first and task.placement == "last":
         chosen = place_largest(task.faulty, scenario, task.groups)
     elif task.by is not None:
-        chosen = place_groups(task.faulty, scenario, task.by, task.placement, seed)
+        chosen = place_groups(
+            task.faulty, scenario, task.by, task.placement, purpose_of(task.fault), seed
+        )
     else:
         chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
     added_faults = fill_fault(

@@ -29,7 +29,9 @@ from tclearn.simulation.adversaries.splitting import minimum_splitting
 from tclearn.simulation.consensus_only.wire import CHAIN_ID
 from tclearn.simulation.engine.network import find_relay_graph
 
+from ..bounds.quorums import Power, quorums_of
 from ..errors import StudyError
+from .harmful_groups import Groups, find_harmful_groups
 from .random_faults import group_hospitals
 from .relay_cuts import order_by_cut
 
@@ -45,6 +47,13 @@ Purpose = Literal["stop", "cut", "lie", "convince"]
 
 They block the others, block them or cut their routes, fork them, or decide without them.
 """
+
+_POWERS: Final[Mapping[Purpose, Power]] = {
+    "stop": "halt",
+    "cut": "cut",
+    "lie": "split",
+    "convince": "outvote",
+}
 
 _STEPS_MAX: Final = 200_000
 """The most steps of the search for a smallest set."""
@@ -92,18 +101,27 @@ def place(
 
 
 def place_groups(
-    count: int, scenario: Scenario, by: str, how: Placement, seed: int = 0
+    count: int, scenario: Scenario, by: str, how: Placement, purpose: Purpose, seed: int = 0
 ) -> tuple[NodeId, ...]:
     """Choose faulty groups of a tag, as `place` chooses hospitals; return all their members."""
     groups = list(group_hospitals(scenario.hospitals, scenario.tags, by))
     if how == "targeted":
-        groups.sort(key=len, reverse=True)
+        wanted = target_groups(scenario, by, purpose) or ()
+        groups.sort(key=lambda group: (group not in wanted, -len(group)))
     elif how == "random":
         groups = [groups[index] for index in stream(seed, "placement").permutation(len(groups))]
     else:
         order = place(len(scenario.hospitals), scenario, how)
         groups.sort(key=lambda group: min(map(order.index, group)))
     return tuple(name for group in groups[:count] for name in group)
+
+
+def target_groups(scenario: Scenario, by: str, purpose: Purpose) -> Groups | None:
+    """Return the fewest groups of a tag that achieve a purpose; None if the search is too long."""
+    if purpose == "cut" and find_relay_graph(scenario) is None:
+        purpose = "stop"
+    groups = tuple(group_hospitals(scenario.hospitals, scenario.tags, by))
+    return find_harmful_groups(groups, quorums_of(scenario), _POWERS[purpose])
 
 
 def sets_of(among: Scenario | QuorumSets) -> QuorumSets:
