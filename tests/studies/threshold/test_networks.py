@@ -6,6 +6,7 @@ from tclearn.loading.scenario import load
 from tclearn.reports.threshold.text import tolerance_table
 from tclearn.simulation.consensus_only.text import from_text, to_text
 from tclearn.simulation.consensus_only.trial import build_trial
+from tclearn.studies.execution.replication import full_outcome
 from tclearn.studies.threshold.break_scenarios import run_ledger_break
 from tclearn.studies.threshold.memberships import list_memberships
 from tests.support.studies import Here, planned, run
@@ -86,3 +87,12 @@ def test_a_relay_that_cuts_off_one_hospital_is_found_although_more_crashes_may_n
     scenario = load(STAR, ["hospitals=[a, b, c, d, e, f, g]", f"network.graph={links}"])
     halt = measure_ledger(scenario, tmp_path, "halt")["halt"]
     assert (halt.breaks, halt.hospitals, halt.stranded) == (1, ("b",), ("a",))
+
+
+def test_one_liar_halts_a_single_vote_of_seven_for_good_after_a_partition(tmp_path):
+    scenario = load(STAR, ["network={}", "hospitals=7", "protocol.name=majority"])
+    halt = measure_ledger(scenario, tmp_path, "halt")["halt"]
+    assert halt.breaks == 1
+    shown = show(scenario, "halt", halt)
+    without_liar = shown.model_copy(update={"faults": shown.faults[-1:]})
+    assert all(row.ended for row in full_outcome(without_liar).instances)

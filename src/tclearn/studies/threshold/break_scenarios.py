@@ -15,6 +15,7 @@ from tclearn.config.errors import SimulationError
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.config.scenario import Scenario
 from tclearn.config.sections import ProtocolSection
+from tclearn.config.units import format_duration
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import percent_of_one, plural
@@ -22,7 +23,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries.expansion import expand_faults, plan_split
 from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
-from tclearn.simulation.engine.findings import Invariant, Status
+from tclearn.simulation.engine.findings import Ending, Invariant, Status
 
 from ..execution.cell import build_scenario, fill_fault
 from ..execution.replication import full_outcome
@@ -41,6 +42,8 @@ _FAULTS: Final[Mapping[str | None, Mapping[str, Any]]] = {
     ACTIVE_ATTACK: {"kind": "mutate", "field": "value", "probability": "100 %"},
 }
 """The fault of each attacker in a full run, by the attack of a row."""
+_HEAL_US: Final = 300_000_000
+"""The end of a partition that has to outlast the waits for a candidate and its verdicts."""
 _HALT_SEEDS_MAX: Final = 10
 """The further seeds for a halt, which may need an unlucky order of messages."""
 
@@ -106,9 +109,12 @@ def _list_attempts(
     faults = fill_fault(_FAULTS.get(row.attack, {}), attackers)
     if failure == "fork":
         attackers, faults = _plan_fork(members, attackers)
-    if row.attack == ACTIVE_ATTACK:
-        faults += _divide_votes(members, attackers)
     rounds = 1
+    if row.attack == ACTIVE_ATTACK:
+        # The liars count their own true votes and decide, so they must not pass the block on.
+        rounds = 2
+        faults += fill_fault({"kind": "silence", "from_round": 2}, attackers)
+        faults += _divide_votes(members, attackers)
     if failure == "accept" and attackers:  # the bad model comes when one of them leads
         leaders = sorted(members.keys["hospitals"], key=natural_sort_key)
         rounds += min(map(leaders.index, attackers))
@@ -150,7 +156,11 @@ def _divide_votes(members: Members, liars: tuple[NodeId, ...]) -> list[dict[str,
         if name not in liars and greatest_quorum(sets.keys() - {*apart, name}, sets):
             apart.append(name)
     groups = [[name for name in sets if name not in apart], apart]
-    return [{"kind": "partition", "groups": groups, "heal": "5 min"}] if apart else []
+    return (
+        [{"kind": "partition", "groups": groups, "heal": format_duration(_HEAL_US)}]
+        if apart
+        else []
+    )
 
 
 def _read_sets(members: Members) -> QuorumSets:
@@ -159,6 +169,8 @@ def _read_sets(members: Members) -> QuorumSets:
 
 
 def _shows_halt(outcome: Outcome, honest: Set[str]) -> bool:
+    if outcome.ending is Ending.TIME_LIMIT and outcome.time_us < 2 * _HEAL_US:
+        return False  # the scenario's limit is too short to tell
     return any(row.instance in honest and not row.ended for row in outcome.instances)
 
 

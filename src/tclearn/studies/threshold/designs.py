@@ -230,12 +230,10 @@ def design_short_runs(
     The scenario's data may be for other hospitals, and its defences may keep a bad model from the
     vote. On a network that stabilises late, all rounds run first, and then a few after GST.
     """
-    learnings: dict[str, dict[str, Any]] = {}
+    learnings: dict[str, Mapping[str, Any]] = {}
     if tuple(members.keys["hospitals"]) == scenario.hospitals:
         tree = _strip_scenario(scenario)
         learnings[""] = {key: tree[key] for key in tree if key not in _AFTER_ONE_ROUND}
-        if scenario.time_limit_us < _TIME_LIMIT_MIN_US:
-            del learnings[""]["time_limit"]  # running out of time must not pass for a halt
     stand_in = {"model": {"kind": "logistic"}, "training": {"baselines": "none"}}
     learnings[" The default data and training replace the scenario's."] = stand_in
 
