@@ -85,7 +85,13 @@ def test_a_small_group_that_halts_is_taken_before_a_large_one_that_does_not(tmp_
     assert (threshold.broken, threshold.agrees, threshold.placement) == (1, True, "targeted")
 
 
-def test_groups_that_are_too_many_to_search_are_named_as_the_largest(tmp_path):
+def test_many_groups_with_equal_votes_need_no_search(tmp_path):
     settings = "hospitals=34", "protocol=majority", "faulty.count=[0]"
     results = measure(tmp_path, read_case("groups-called-hospitals"), *settings)
+    assert results.thresholds[0].placement == "targeted"
+
+
+def test_groups_that_are_too_many_to_search_are_named_as_the_largest(tmp_path, monkeypatch):
+    monkeypatch.setattr("tclearn.studies.faults.harmful_groups._TRIED_MAX", 2)
+    results = measure(tmp_path, NESTED, "tags.zone={west: [bruges, mons]}", "faulty.by=zone")
     assert "the largest groups" in describe_finding(results)

@@ -64,7 +64,9 @@ def test_a_mean_gets_a_note(tmp_path):
 def test_threshold_tolerates_no_more_attackers_than_have_a_turn(tmp_path):
     file = tmp_path / "one.yaml"
     file.write_text(
-        "{scenario: one, hospitals: 3, rounds: 1, model: logistic, training: {steps: 1}}", "utf-8"
+        "{scenario: one, hospitals: 3, rounds: 1, model: logistic, training: {steps: 1},"
+        " protocol: majority}",
+        "utf-8",
     )
     options = ["--seeds", "1", "--margin", "99 %", "--workers", "1", "--json"]
     said = called("threshold", file, "--out", tmp_path / "out", *options)[1]

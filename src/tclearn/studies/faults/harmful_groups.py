@@ -1,11 +1,13 @@
 """Finds the fewest groups of hospitals that together halt, outvote or split a coalition."""
 
+from collections.abc import Iterable
 from functools import lru_cache
 from itertools import chain, combinations
 from typing import Final, TypeAlias
 
 from tclearn.crypto.keys.identity import NodeId
 
+from ..bounds.formula import AtLeast
 from ..bounds.quorums import Power, Quorums
 
 Groups: TypeAlias = tuple[tuple[NodeId, ...], ...]
@@ -21,7 +23,12 @@ def find_harmful_groups(groups: Groups, quorums: Quorums, power: Power) -> Group
     Among equally small sets, that with the largest groups is taken.
     """
     by_size = sorted(groups, key=len, reverse=True)
-    teams = chain.from_iterable(combinations(by_size, count) for count in range(len(groups) + 1))
+    counts = range(len(groups) + 1)
+    teams: Iterable[Groups] = chain.from_iterable(combinations(by_size, count) for count in counts)
+    common, everybody = quorums.common, frozenset(chain(*groups))
+    if power != "cut" and common is not None and common == AtLeast(common.threshold, everybody):
+        # All votes are equal, so no groups do more harm than the largest.
+        teams = (tuple(by_size[:count]) for count in counts)
     for tried, team in enumerate(teams):
         has_power = quorums.can(power, set(chain(*team)))
         if has_power is None or tried == _TRIED_MAX:
