@@ -23,7 +23,7 @@ from tclearn.ledger.format.block import RecordType
 from tclearn.simulation.adversaries.expansion import expand_faults, plan_split
 from tclearn.simulation.adversaries.fault_model import faulty_hospitals
 from tclearn.simulation.coalition.outcome import Outcome
-from tclearn.simulation.engine.findings import Ending, Invariant, Status
+from tclearn.simulation.engine.findings import Invariant, Status
 
 from ..execution.cell import build_scenario, fill_fault
 from ..execution.replication import full_outcome
@@ -125,6 +125,8 @@ def _list_attempts(
     if failure != "halt":
         yield from runs
         return
+    # A short time limit must not pass for a halt. The stand-in always has an hour.
+    runs = [run for run in runs if run.time_limit_us >= 2 * _HEAL_US]
     # The trial's seed draws the same random graph, and so the same relays.
     further = (replication_seed(scenario.seed, index) for index in range(_HALT_SEEDS_MAX))
     for seed in dict.fromkeys((scenario.seed, row.seed or scenario.seed, *further)):
@@ -169,8 +171,6 @@ def _read_sets(members: Members) -> QuorumSets:
 
 
 def _shows_halt(outcome: Outcome, honest: Set[str]) -> bool:
-    if outcome.ending is Ending.TIME_LIMIT and outcome.time_us < 2 * _HEAL_US:
-        return False  # the scenario's limit is too short to tell
     return any(row.instance in honest and not row.ended for row in outcome.instances)
 
 
