@@ -68,7 +68,8 @@ def test_a_rollback_with_arrivals_leaves_only_the_attackers_updates_unreproduced
 @pytest.mark.parametrize(
     "settings",
     [
-        ["privacy={level: record, epsilon: 3}"],
+        # After eight rounds, it depends on the noise whether an update has been halved.
+        ["privacy={level: record, epsilon: 3}", "rounds=12"],
         [WIDE, "training.pipeline=true", "notices=[{kind: rotate, hospital: 2, from_round: 3}]"],
     ],
     ids=["DP-SGD", "a slot that is no round"],
