@@ -11,13 +11,12 @@ from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import library, load, parse, resolved
 from tclearn.studies.execution.cell import replications
 from tclearn.studies.storage.identity import compute_identity
-from tests.support.campaign import CAMPAIGN
 from tests.support.studies import Here, run
 
 pytestmark = pytest.mark.slow
 
 REDUCED: dict[str, tuple[str, ...]] = {
-    "two-thirds": (f"sweep.hospitals={[4, 7] if CAMPAIGN else [4]}", "replications=12"),
+    "two-thirds": ("sweep.hospitals=[4, 7]", "replications=12"),
     "majority-is-not-two-thirds": (
         "sweep.hospitals=[5, 7]",
         "replications=12",
@@ -73,8 +72,7 @@ def test_a_study_is_checked_as_a_whole_and_loads_back_to_an_equal_one(entry) -> 
     for family in again.families:
         if family.question.breaks_once and family.question.of == "termination":
             assert family.replications >= (299 if family.size <= 16 else 59)
-    if CAMPAIGN:
-        assert compute_identity(again) == compute_identity(plan(load(entry.name)))
+    assert compute_identity(again) == compute_identity(plan(load(entry.name)))
 
 
 def test_every_slow_network_of_the_library_changes_its_runs() -> None:

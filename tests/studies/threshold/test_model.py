@@ -304,7 +304,7 @@ ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sorted({1, 7, *range(tries(0, 20))}))  # both schemes in CI
+@pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 20))}))  # both schemes in CI
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):
     scorer = scorer_of(*draw_settings(random.Random(seed)))
     task = scorer.control.task
