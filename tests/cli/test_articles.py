@@ -79,6 +79,7 @@ def test_a_study_says_who_reads_what(tmp_path) -> None:
     assert confidential["member_updates"] == 4, "the leader of the round reads the other updates"
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="runs nine experiments; see make campaign")
 def test_the_study_of_zkfl_pq_prints_the_paper_next_to_our_runs(tmp_path) -> None:
     appendix = "appendix={kind: zkfl-pq, hidden: [4], rounds: 2, norm_bounds: [5], attackers: [1]}"

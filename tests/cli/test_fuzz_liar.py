@@ -28,6 +28,7 @@ SCENARIOS: Mapping[str, Sequence[str]] = (
 )
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize(("name", "settings"), SCENARIOS.items(), ids=SCENARIOS)
 def test_what_one_hospital_writes_convicts_no_other(
     tmp_path: Path, name: str, settings: Sequence[str]

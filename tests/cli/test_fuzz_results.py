@@ -61,6 +61,7 @@ def answered(*words: str | Path) -> None:
         assert len(said) < 2000
 
 
+@pytest.mark.campaign
 @FUZZED
 @given(st.data())
 def test_a_run_that_says_anything_is_shown_or_refused(
@@ -80,6 +81,7 @@ def test_a_run_that_says_anything_is_shown_or_refused(
     answered("ledger", "log", copy)
 
 
+@pytest.mark.campaign
 @FUZZED
 @given(st.data())
 def test_a_study_that_says_anything_is_shown_or_refused(

@@ -67,6 +67,7 @@ def sound(scene: Scene) -> None:
     assert audit_run(scene.run).judgement is Judgement.VALID
 
 
+@pytest.mark.campaign
 @FUZZED
 @given(st.lists(st.lists(PIECES, max_size=8).map(b"".join), min_size=1, max_size=3))
 def test_segments_of_any_content_are_read_up_to_what_is_wrong(
@@ -108,6 +109,7 @@ def read_all(directory: Path) -> tuple[list[StoredRecord | TornTail], ReadError 
     return found, None
 
 
+@pytest.mark.campaign
 @FUZZED
 @given(st.data())
 def test_a_changed_segment_is_never_valid(scene: Scene, data: st.DataObject) -> None:
@@ -119,6 +121,7 @@ def test_a_changed_segment_is_never_valid(scene: Scene, data: st.DataObject) -> 
         assert (report.judgement is Judgement.VALID) is (changed == whole and level is Level.L3)
 
 
+@pytest.mark.campaign
 @FUZZED
 @given(st.data())
 def test_a_changed_checkpoint_is_sound_or_a_finding(scene: Scene, data: st.DataObject) -> None:
@@ -139,6 +142,7 @@ NAMES = st.sampled_from(["h1", "h2", "", "\ud800", "\x1b[31m"])
 SUMMARIES = st.fixed_dictionaries({"replicas": JSON | st.dictionaries(NAMES, ENDS, max_size=2)})
 
 
+@pytest.mark.campaign
 @FUZZED
 @given((JSON | SUMMARIES).map(lambda value: json.dumps(value).encode()) | st.binary(max_size=30))
 def test_a_summary_of_any_content_is_a_finding_or_nothing(scene: Scene, content: bytes) -> None:

@@ -93,6 +93,7 @@ def rewritten(source, folder, lie):
     return run
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("lie", LIES)
 def test_no_command_believes_a_rewritten_replica(untouched, tmp_path, lie):
     run = rewritten(untouched / "run", tmp_path, lie)
@@ -113,6 +114,7 @@ def test_no_command_believes_a_rewritten_replica(untouched, tmp_path, lie):
         assert len(log.stdout.splitlines()) == len(true_log.stdout.splitlines())
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("lie", LIES)
 def test_resuming_beside_a_rewritten_replica_loses_nothing(untouched, tmp_path, lie):
     run = rewritten(untouched / "cut", tmp_path, lie)

@@ -67,6 +67,7 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
 }
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
     tmp_path: Path, name: str

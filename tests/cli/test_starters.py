@@ -127,6 +127,7 @@ def write_paths(rng, images, masks, sites):
 IMAGE_WRITERS = (write_classes, write_pairs, write_nnunet, write_arrays, write_paths, write_paths)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(tries(2 * len(IMAGE_WRITERS), 20 * len(IMAGE_WRITERS))))
 def test_a_printed_starter_for_images_runs_one_round(seed):
@@ -137,6 +138,7 @@ def test_a_printed_starter_for_images_runs_one_round(seed):
     run_starter(*IMAGE_WRITERS[seed % len(IMAGE_WRITERS)](rng, images, masks, sites))
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(tries(2 * KINDS, 20 * KINDS)))
 def test_a_printed_starter_runs_one_round(seed):

@@ -52,6 +52,7 @@ def smallest(sets: Sets) -> int | None:
     return min(map(len, sets), default=None)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_the_search_in_python_finds_what_brute_force_finds(batch: int) -> None:
     for seed in seeds(batch):
@@ -72,6 +73,7 @@ def test_the_search_in_python_finds_what_brute_force_finds(batch: int) -> None:
         assert top_tier(fbas) == minimal_blocking_sets(fbas).nodes
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 @pytest.mark.parametrize("engine", list(Engine))
 def test_the_smallest_sets_are_as_small_as_brute_force_says(batch: int, engine: Engine) -> None:
@@ -84,6 +86,7 @@ def test_the_smallest_sets_are_as_small_as_brute_force_says(batch: int, engine: 
         check(minimum_splitting_set(fbas, engine=engine), true.minimal_splitting, seed)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_the_sat_solver_finds_what_brute_force_finds(batch: int) -> None:
     needs_solvers(Engine.SOLVER)
@@ -110,6 +113,7 @@ def test_cp_sat_finds_what_brute_force_finds() -> None:
         )
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_restriction_drops_the_others_from_every_quorum_set(batch: int) -> None:
     restrictions: tuple[Callable[[Fbas], Fbas], ...] = (satisfiable, core)
@@ -121,6 +125,7 @@ def test_restriction_drops_the_others_from_every_quorum_set(batch: int) -> None:
             assert once(list(minimal_splitting_sets(kept))) == truth(left).minimal_splitting, seed
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_intact_nodes_are_outside_some_dispensable_set_that_holds_the_faulty(batch: int) -> None:
     for seed in seeds(batch, BATCH_SIZE // 10):
@@ -140,6 +145,7 @@ def test_intact_nodes_are_outside_some_dispensable_set_that_holds_the_faulty(bat
             assert befouled(fbas, faulty) == nodes - well
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_intertwined_nodes_have_no_disjoint_quorums(batch: int) -> None:
     for seed in seeds(batch, BATCH_SIZE // 10):
@@ -154,6 +160,7 @@ def test_intertwined_nodes_have_no_disjoint_quorums(batch: int) -> None:
                 assert intertwined(fbas, first, second, faulty) is not apart, (seed, faulty)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", BATCHES)
 def test_groups_do_what_some_of_their_nodes_do(batch: int) -> None:
     for seed in seeds(batch, BATCH_SIZE // 5):

@@ -204,6 +204,7 @@ def test_an_absent_partner_is_no_excuse() -> None:
     assert blame(said, total_of(handed), known).claims == ((CHEAT, CHEAT, gone),)
 
 
+@pytest.mark.campaign
 def test_no_honest_member_is_named_whatever_two_liars_say() -> None:
     """Random lies about random masks; all seeds that are disputed are shown."""
     chance = np.random.default_rng(7)

@@ -86,6 +86,7 @@ def test_every_coordinate_counts(place: int) -> None:
         proven(THREE, values)
 
 
+@pytest.mark.campaign
 @settings(max_examples=tries(6, 60), deadline=None, derandomize="CI" in os.environ)
 @given(
     parts=st.lists(

@@ -135,6 +135,7 @@ def sums() -> Iterator[Case]:
     yield "payload cut", "decode_payload", (THREE, payload[:-8]), {}
 
 
+@pytest.mark.campaign
 def test_every_check_of_the_verifier_that_is_taken_out_is_missed(tmp_path: Path) -> None:
     cases = [(case, verdict(case)) for case in (*proofs(), *codes(), *sums())]
     assert cases[0][1] == "accepted"

@@ -181,6 +181,7 @@ def kolmogorov_smirnov(a: NDArray[np.float64], b: NDArray[np.float64]) -> float:
     return float(np.abs(low - high).max()) * math.sqrt(a.size * b.size / (a.size + b.size))
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("name", ["z_3", "z", "z_s", "t_a", "t_0", "t_b1", "t_b2", "h"])
 def test_simulated_and_honest_transcripts_look_alike(
     transcripts: tuple[list[Proof], list[Proof]], name: str
@@ -193,6 +194,7 @@ def test_simulated_and_honest_transcripts_look_alike(
     assert abs(float(np.std(honest) / np.std(simulated)) - 1) < 0.06
 
 
+@pytest.mark.campaign
 def test_responses_do_not_correlate_with_the_vector(
     transcripts: tuple[list[Proof], list[Proof]],
 ) -> None:
@@ -206,6 +208,7 @@ def test_responses_do_not_correlate_with_the_vector(
     assert abs(correlation) < 4 / math.sqrt(blocks.size)
 
 
+@pytest.mark.campaign
 def test_responses_at_the_bound_are_as_long_as_those_of_zero() -> None:
     """The norm of a response says nothing about the norm of the vector."""
     lengths = []
@@ -283,6 +286,7 @@ def test_squares_are_chosen_at_random() -> None:
     assert any(part < 0 for each in found for part in each)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("gamma", [3.0, 12, GAMMA_1, GAMMA_S])
 def test_rejection_removes_the_largest_shift(gamma: float) -> None:
     """Without it <z, v> has mean 1/gamma; with it zero, at an acceptance of 1/M."""
@@ -301,6 +305,7 @@ def test_rejection_removes_the_largest_shift(gamma: float) -> None:
     assert abs(rate * math.exp(log_repetitions(gamma)) - 1) < (0.35 if gamma < 5 else 0.1)
 
 
+@pytest.mark.campaign
 def test_attempts_are_about_as_many_as_were_computed(monkeypatch: pytest.MonkeyPatch) -> None:
     """M is 1.75 for z, 1.52 for z_3 and 1.32 for z_s."""
     found: dict[float, list[bool]] = {}

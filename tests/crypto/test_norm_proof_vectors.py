@@ -111,6 +111,7 @@ CHANGES: dict[str, Callable[[Params, bytes], bytes]] = {
 QUICK = ("z_s", "t_B2", "one byte less", "last bit")
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("change", CHANGES if CAMPAIGN else QUICK)
 @pytest.mark.parametrize("name", NAMES if CAMPAIGN else ["inequality"])
 def test_the_reference_verifier_refuses_what_is_refused(name: str, change: str) -> None:

@@ -111,6 +111,7 @@ KINDS: dict[str, Callable[[bytes, np.random.Generator], bytes]] = {
 }
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("name", TOYS)
 def test_no_mutation_of_the_bytes_is_accepted(
@@ -130,6 +131,7 @@ ARRAYS = ("t_a", "t_0", "t_b1", "h", "t_b2", "z_3", "z", "z_s")
 RESIDUES = ("t_a", "t_0", "t_b1", "h", "t_b2")
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("name", TOYS)
 def test_no_change_of_an_entry_is_accepted(claims: dict[str, Claim], name: str) -> None:
     claim = claims[name]
@@ -151,6 +153,7 @@ def test_no_change_of_an_entry_is_accepted(claims: dict[str, Claim], name: str) 
             check_proof(matrices, commitment, replace(proof, **{field: array}), CONTEXT)  # type: ignore[arg-type]
 
 
+@pytest.mark.campaign
 def test_tampering_is_seen_at_every_offset(claims: dict[str, Claim]) -> None:
     claim = claims["one block"]
     step = 97 if CAMPAIGN else 2003
@@ -263,6 +266,7 @@ def test_responses_survive_their_code(values: list[int]) -> None:
     assert decode_response(SMALL, data).tolist() == values
 
 
+@pytest.mark.campaign
 @settings(max_examples=tries(300, 2000), derandomize="CI" in os.environ)
 @given(data=st.binary(min_size=4, max_size=40))
 def test_what_is_read_is_what_would_be_written(data: bytes) -> None:
@@ -287,6 +291,7 @@ def test_a_response_that_is_too_long_for_its_norm_has_no_room() -> None:
     assert len(encode_response(code, longest)) > code.size_max
 
 
+@pytest.mark.campaign
 @settings(max_examples=tries(40, 500), deadline=None, derandomize="CI" in os.environ)
 @given(data=st.data())
 def test_random_bytes_behind_a_good_head_are_refused(data: st.DataObject) -> None:

@@ -67,6 +67,7 @@ def check_located(report: AuditReport, heights: tuple[int, ...], level: str) -> 
     assert not any(each.culprits for each in report.findings)
 
 
+@pytest.mark.campaign
 def test_every_bit_is_found_by_the_checksum(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...]
 ) -> None:
@@ -88,6 +89,7 @@ def test_every_bit_is_found_by_the_checksum(
             assert finding.offset == sum(map(len, records[:height]))
 
 
+@pytest.mark.campaign
 def test_every_bit_is_found_when_the_checksum_is_made_to_fit(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...]
 ) -> None:
@@ -104,6 +106,7 @@ def test_every_bit_is_found_when_the_checksum_is_made_to_fit(
             check_located(audit_run(scene.run), (height, height + 1), "above")
 
 
+@pytest.mark.campaign
 def test_no_length_but_the_whole_one_matches_an_anchor(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...]
 ) -> None:
@@ -119,6 +122,7 @@ def test_no_length_but_the_whole_one_matches_an_anchor(
         assert (finding.code, finding.node) == ("ROLLED_BACK", "h1"), size
 
 
+@pytest.mark.campaign
 def test_no_length_of_a_segment_before_the_last_but_the_whole_one_is_read(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...]
 ) -> None:

@@ -18,6 +18,7 @@ PARTS = tries(4, 4)
 """Each has worlds of its own."""
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("part", range(PARTS))
 def test_whatever_liars_write_convicts_nobody_honest_and_clears_nobody(
     tmp_path: Path, part: int

@@ -124,6 +124,7 @@ def outcomes(cases: Path, numbers: Sequence[int]) -> Iterator[tuple[int, str]]:
                 yield int(number), case
 
 
+@pytest.mark.campaign
 def test_every_check_that_is_taken_out_is_missed_by_some_case(cases: Path) -> None:
     everything, tested = mutants(), {each.against for each in CHECKS}
     numbers = [

@@ -123,6 +123,7 @@ def bounded(read: Callable[[bytes], object], data: bytes, error: type[Exception]
 # The encoding
 
 
+@pytest.mark.campaign
 @fuzzed(300)
 @given(
     st.lists(
@@ -162,6 +163,7 @@ def _core_decoded(payload: bytes) -> Any:
     return {"core": decode(value["core"]), "seal": value["seal"]}
 
 
+@pytest.mark.campaign
 @fuzzed(400)
 @given(st.data())
 def test_a_block_of_any_content_is_refused_or_is_the_encoding_of_what_it_says(
@@ -179,6 +181,7 @@ def test_a_block_of_any_content_is_refused_or_is_the_encoding_of_what_it_says(
         assert core_hash(block.core) == digest
 
 
+@pytest.mark.campaign
 @fuzzed(150)
 @given(st.data())
 def test_the_bytes_of_a_block_are_refused_or_are_its_encoding(data: st.DataObject) -> None:
@@ -189,6 +192,7 @@ def test_the_bytes_of_a_block_are_refused_or_are_its_encoding(data: st.DataObjec
         assert encode_block(found[0]) == changed
 
 
+@pytest.mark.campaign
 @fuzzed(250)
 @given(st.data())
 def test_evidence_of_any_content_is_refused_or_is_the_encoding_of_what_it_says(
@@ -200,6 +204,7 @@ def test_evidence_of_any_content_is_refused_or_is_the_encoding_of_what_it_says(
         assert encode_evidence(found) == changed
 
 
+@pytest.mark.campaign
 @fuzzed(150)
 @given(patched(NO_PROOF, st.sampled_from([b"\xa2", b"\x5b" + b"\xff" * 8]) | st.binary(max_size=6)))
 def test_a_proof_file_in_pieces_is_refused_or_is_its_encoding(data: bytes) -> None:
@@ -211,6 +216,7 @@ def test_a_proof_file_in_pieces_is_refused_or_is_its_encoding(data: bytes) -> No
 # Notes, anchors, policies
 
 
+@pytest.mark.campaign
 @fuzzed(200)
 @given(
     patched(
@@ -239,6 +245,7 @@ def test_a_note_with_pieces_of_notes_is_refused_or_has_its_one_form(data: bytes)
         assert format_note(found) == data
 
 
+@pytest.mark.campaign
 @fuzzed(200)
 @given(st.data())
 def test_an_anchor_of_any_content_is_refused_or_can_be_written_again(data: st.DataObject) -> None:
@@ -265,6 +272,7 @@ def test_json_that_is_made_to_hurt_is_refused(text: str) -> None:
         read_tensors(struct.pack("<Q", len(header)) + header)
 
 
+@pytest.mark.campaign
 @fuzzed(200)
 @given(
     st.lists(
@@ -298,6 +306,7 @@ def test_a_policy_of_any_lines_is_refused_or_can_be_written_again(data: bytes) -
 # Models
 
 
+@pytest.mark.campaign
 @fuzzed(250)
 @given(
     st.dictionaries(

@@ -212,6 +212,7 @@ def judged(
     return {culprit for each in evidence for culprit in convicts(attack.coalition, each)[1]}
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("part", range(PARTS))
 def test_no_honest_member_is_convicted_whatever_liars_do(part: int) -> None:
     """And a liar who spoils a sum by itself always is, if it shows its seeds and answers."""

@@ -337,6 +337,7 @@ def test_what_was_written_as_a_whole_cannot_be_cut(path: Path) -> None:
     assert never_twice(path, signatures, released=3)
 
 
+@pytest.mark.campaign
 def test_no_changed_byte_leads_to_a_second_signature(path: Path) -> None:
     signatures, _ = written(path, 2, signature_size=16)
     whole = path.read_bytes()
@@ -569,6 +570,7 @@ def acknowledged_until_killed(path: Path, count: int) -> list[tuple[int, str, by
     return released
 
 
+@pytest.mark.campaign
 def test_a_killed_node_loses_no_released_signature_and_signs_nothing_twice(path: Path) -> None:
     chance = random.Random(2017)
     released: dict[tuple[int, str], bytes] = {}

@@ -213,6 +213,7 @@ def test_a_failed_flush_closes_the_writer_and_loses_nothing_acknowledged(
 KILL_COUNT = tries(5, 50)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("attempt", range(KILL_COUNT))
 def test_a_killed_writer_loses_no_acknowledged_record(tmp_path: Path, attempt: int) -> None:
     """kill -9 at a moment of chance; what was printed as written must be there."""

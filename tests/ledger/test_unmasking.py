@@ -458,6 +458,7 @@ def test_an_author_cannot_show_another_vector_than_it_handed_in() -> None:
             opening.dispute.hear(false)
 
 
+@pytest.mark.campaign
 def test_no_honest_member_is_convicted_by_changed_evidence() -> None:
     """Whatever is put in the place of a part, it convicts the cheat or nobody."""
     coalition, evidence = cheated()

@@ -96,6 +96,7 @@ def chain_of(forge: Forge, steps: list[str]) -> list[Block]:
     return blocks
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("number", FORMATS)
 @settings(
     max_examples=tries(10, 100),

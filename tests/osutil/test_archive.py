@@ -113,6 +113,7 @@ def test_an_archive_that_is_cut_anywhere_says_so(unpack):
             unpack(whole[:size])
 
 
+@pytest.mark.campaign
 def test_changed_headers_with_right_checksums_cause_no_other_error(unpack):
     rng = random.Random(0)
     for _ in range(2000 if CAMPAIGN else 50):

@@ -87,6 +87,7 @@ def check_audit(folder, *, sees_poison):
     assert not audit["culprits"]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("names", scenarios())
 @pytest.mark.parametrize("poisoned", [True, False], ids=["poisoned", "honest"])
 def test_a_scenario_runs_is_valid_and_can_be_passed_on(tmp_path, names, poisoned):

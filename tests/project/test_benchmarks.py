@@ -65,6 +65,7 @@ def with_folders(word):
     return folders[first] / rest if first in folders else word
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.skipif(not CAMPAIGN, reason="make campaign")
 @windows_lacks("wait4, with which benchmarks measure a process")

@@ -23,6 +23,7 @@ def test_a_defence_and_its_test_stand_where_the_list_says(defence: Defence) -> N
     assert f"def {name.partition('[')[0]}(" in (ROOT / file).read_text("utf-8")
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_without_a_defence_its_test_fails() -> None:
     command = [sys.executable, "-m", "tests.mutants.defences", *map(str, TAKEN)]

@@ -29,6 +29,7 @@ def is_printed(quoted: str, output: str) -> bool:
     )
 
 
+@pytest.mark.campaign
 def test_the_commands_print_what_the_page_quotes(tmp_path) -> None:
     outputs, missing = {}, []
     for passage, command, prints in ROWS:

@@ -147,6 +147,7 @@ def written_today(tmp_path_factory):
         return folder, statuses, {*session.declared(), *probe.stored_names(), *session.names}
 
 
+@pytest.mark.campaign
 def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     then, differing = recorded(stored.name, "read"), {}
     for line, found in read_today(stored)[0].items():
@@ -261,6 +262,7 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
     assert {each for each in lines if not each.startswith("#")} - names == set()
 
 
+@pytest.mark.campaign
 def test_every_public_name_of_a_release_exists(stored, written_today):
     public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
     imports = [line.split()[1] for line in public if line.startswith("import ")]
@@ -297,6 +299,7 @@ def test_the_bytes_of_a_released_format_never_change(stored):
         assert (block.core.type, core_hash.hex()) == (each["type"], each["core_hash"])
 
 
+@pytest.mark.campaign
 def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
     for kind, read in ("scenarios", load), ("studies", source.load):
         files = sorted(stored.glob(f"library/{kind}/*.yaml"))
@@ -308,6 +311,7 @@ def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
                 assert plan(found).families
 
 
+@pytest.mark.campaign
 def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
     files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
     ends = {}

@@ -35,6 +35,7 @@ def own(folder, example, old="", new=""):
     return prepare_testbed(build_system(parse(text, "mine.yaml")))
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", ["pbft", "scp"])
 @pytest.mark.parametrize(("count", "faulty"), [(4, 1), (5, 2)])
 def test_a_sound_protocol_withstands_runs_that_differ_and_change_views(protocol, count, faulty):
@@ -114,6 +115,7 @@ def test_liars_forge_no_honest_signature():
         assert honest <= signed
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize(
     ("example", "old", "new"),
     [

@@ -187,6 +187,7 @@ def test_termination_includes_the_livelock_search(tmp_path):
     assert (done.returncode, one_object(done.stdout)["livelock"]["runs"]) == (3, 20)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_explore_finds_the_livelock_of_two_phase_hotstuff(folder, seed):
     words = ("--search", "livelock", "--set", f"seed={seed}", "--json")
@@ -213,6 +214,7 @@ question: {{kind: threshold, of: agreement, adversaries: [guided, split], budget
 """)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_study_finds_the_livelock_of_two_phase_hotstuff(folder, seed, tmp_path, monkeypatch):
     if not CAMPAIGN:  # the guided search before it finds nothing, and takes most of the time
@@ -235,6 +237,7 @@ def test_a_study_says_how_long_it_has_searched_for_a_livelock(folder, tmp_path, 
     assert "no livelock was found in 10 runs in which 1 of 4 hospitals" in results["notes"][0]
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="each search takes up to half a minute")
 @pytest.mark.parametrize(
     ("protocol", "count"),
@@ -249,6 +252,7 @@ def test_the_search_finds_other_livelocks(folder, protocol, count):
     assert search(prepare(folder / protocol, count), 5000).found_livelock
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("count", [4, 7] if CAMPAIGN else [4])
 @pytest.mark.parametrize(
     "protocol", ["pbft", "twophase.py:Repaired", "hotstuff.py", "tendermint.py"]

@@ -50,11 +50,13 @@ CAUGHT = [name for name in MUTANTS if name != "scp-commit-any-range"]
 """The search may miss that one; test_guided.py replays its schedule."""
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("name", CAUGHT if CAMPAIGN else QUICK)
 def test_explore_as_typed_catches_a_mutant(name):
     assert explore(MUTANTS[name]).violated
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="make campaign")
 @pytest.mark.parametrize("name", [*QUICK[:4], "scp-confirm-any-prepared"][:: stride(1, 4)])
 @pytest.mark.parametrize("command", [explore, study])
@@ -86,6 +88,7 @@ def test_runs_that_repeat_each_other_count_once_and_bound_no_rate(tmp_path):
     assert probe["at_most"] is None  # an attacker chooses its schedule
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_sound_protocol_withstands_the_portfolio(protocol: str, tmp_path: Path) -> None:
     results = attacked(protocol, ATTACKS, tmp_path)

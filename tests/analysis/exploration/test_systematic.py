@@ -86,6 +86,7 @@ def brute_force(run, steps, world, found, done=0):
             brute_force(run, steps, following, found, done + 1)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize(
     ("protocol", "count", "faulty", "views"),
     [
@@ -140,6 +141,7 @@ def test_two_liars_of_four_fork_and_the_schedule_repeats_it(protocol):
     assert execute(prepare_testbed(system(protocol, 4)), schedule).violation == violation
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize(
     ("name", "views"), [("pbft-few-commits", 2), long("pbft-oldest-certificate", 3)]
 )
@@ -149,6 +151,7 @@ def test_a_fault_of_the_view_change_is_found_with_enough_views(name, views):
         assert searched("pbft", 4, 1, views).found[1].property is Property.AGREEMENT
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", ["majority", long("pbft"), long("scp")])
 def test_three_views_with_one_liar_of_four_are_safe(protocol):
     assert searched(protocol, 4, 1, 3).progress.complete

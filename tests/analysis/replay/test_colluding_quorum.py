@@ -171,6 +171,7 @@ def heights_not_compared(report, what):
     return {int(height) for each in sentences for height in re.findall(r"\d+", each)}
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", range(tries(1, 6)))
 @pytest.mark.parametrize("millionth", [False, True])
 @pytest.mark.parametrize("name", CHEATS)

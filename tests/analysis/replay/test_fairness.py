@@ -145,6 +145,7 @@ def alterations(folder, seed):
                 yield f"{path.relative_to(folder)} {how}", rng
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("settings", [(WITHDRAWAL, SALTED), *[(WITHDRAWAL,), ()] * CAMPAIGN])
 def test_no_altered_file_of_an_honest_run_blames_a_hospital(tmp_path, settings):
     run = make_run(tmp_path, "rounds=2", *settings)
@@ -165,6 +166,7 @@ CULPRITS = {
 }
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize(("level", "settings"), CULPRITS.values(), ids=CULPRITS)
 def test_no_altered_file_makes_the_run_of_a_culprit_valid(tmp_path, monkeypatch, level, settings):
     run = make_run(tmp_path, "rounds=2", *settings)

@@ -181,6 +181,7 @@ def comparing_results(run):
         yield finds
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("kind", KINDS if CAMPAIGN else ["selection"])
 def test_every_edit_is_a_finding_or_is_marked_on_the_page(tmp_path, kind):
     run = make_run(tmp_path, *KINDS[kind])

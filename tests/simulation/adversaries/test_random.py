@@ -38,6 +38,7 @@ PARTITIONS: tuple[dict[str, Any], ...] = (
 )
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", range(BATCHES))
 def test_no_honest_hospital_is_convicted_in_a_random_trial(batch: int) -> None:
     for seed in range(batch, TRIALS, BATCHES):
@@ -48,6 +49,7 @@ def test_no_honest_hospital_is_convicted_in_a_random_trial(batch: int) -> None:
         trials.run(replace(trial, verdicts=Verdicts(accepting, 300_000), time_limit_us=20_000_000))
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", range(BATCHES))
 def test_no_honest_hospital_is_wronged_in_a_random_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, batch: int

@@ -46,6 +46,7 @@ def draw_scenario(seed):
     }
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", range(tries(30, 300)))
 def test_accounts_agree_with_ledgers_and_trace(tmp_path, seed):
     scenario = draw_scenario(seed)

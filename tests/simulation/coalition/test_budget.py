@@ -60,6 +60,7 @@ def life(chance):
     }
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", range(LIVES))
 def test_no_epsilon_exceeds_the_reported_one_in_a_random_life(seed, tmp_path, monkeypatch):
     """Updates are counted where they are signed, including those that a kill undoes."""

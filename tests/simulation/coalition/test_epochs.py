@@ -222,6 +222,7 @@ def test_a_convicted_hospital_gets_no_new_keys(
     assert [len(files_keys[f"hospital-{number}"]) for number in (1, 5)] == [2, 1]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("batch", range(2))
 def test_whatever_happens_fewer_than_a_third_open_no_update(tmp_path: Path, batch: int) -> None:
     """Hospitals lie, crash, leave, and are cut off, while keys are made and sums are opened."""

@@ -58,6 +58,7 @@ def by_chance(seed: int) -> Scenario:
     return parse(str(found).replace("True", "true"), "by-chance.yaml")
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_learning_alone_is_what_a_whole_run_learns(seed: int) -> None:
     check_equal(by_chance(seed))

@@ -192,6 +192,7 @@ def random_life(seed: int) -> dict[str, Any]:
     }
 
 
+@pytest.mark.campaign
 def test_whoever_comes_and_goes_no_two_hospitals_ever_part(tmp_path: Path) -> None:
     """Random changes under faults; what the protocol `majority` never promised is termination."""
     decided = 0

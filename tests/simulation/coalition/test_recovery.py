@@ -65,6 +65,7 @@ def first(undisturbed: Run, event: str, hospital: str | None = None) -> dict[str
     return undisturbed.lines(event, hospital)[0]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_crash_at_any_time_costs_nothing_but_time(
     tmp_path: Path, undisturbed: dict[str, Run], protocol: str

@@ -191,6 +191,7 @@ def test_without_any_check_the_poison_gets_through_and_the_checker_says_so(tmp_p
     assert report.judgement is Judgement.VALID  # an audit cannot see poison that was voted in
 
 
+@pytest.mark.campaign
 def test_every_changed_byte_beside_the_segments_is_found(tmp_path: Path) -> None:
     """Checkpoints and the guards against signing twice: in steps, from different offsets."""
     run(tmp_path)

@@ -196,6 +196,7 @@ def test_a_small_coalition_says_that_it_has_no_groups(tmp_path):
     assert (rows["suspects"], done.verdicts["learning"]) == ("none suspended", "violated")
 
 
+@pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="ten masked rounds of eight hospitals")
 def test_groups_find_a_poisoner_that_knows_the_direction_rule(tmp_path):
     done = run(

@@ -86,6 +86,7 @@ def test_workers_change_no_result(name, workers, monkeypatch):
     check_same(small(**CASES[name]), workers, monkeypatch)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("name", LIBRARY if CAMPAIGN else ["patients-withdraw"])
 def test_workers_change_no_result_of_the_library(name, workers, monkeypatch):
     check_same(load(name), workers, monkeypatch)

@@ -59,6 +59,7 @@ def hostile(count: int, protocol: Protocol, seed: int) -> Trial:
     return Trial(sets, protocol, network, faults(*said), seed, time_limit_us=8_000_000)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @pytest.mark.parametrize("count", SIZES)
 def test_below_the_bound_no_seed_forks(count: int, protocol: Protocol) -> None:
@@ -146,6 +147,7 @@ def test_a_liar_forks_scp_by_lying_about_its_slices_and_no_other_protocol() -> N
         assert forked == (protocol == "scp"), protocol
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("kind", ["equivocate", "mutate", "slices", "bias"])
 @pytest.mark.parametrize("protocol", VOTING)
 def test_one_liar_of_four_never_breaks_safety(protocol: Protocol, kind: str) -> None:

@@ -53,6 +53,7 @@ def led_by_liars(count: int, protocol: Protocol, seed: int) -> Trial:
     )
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("protocol", ["scp", "pbft", "authority"])
 @pytest.mark.parametrize("count", SIZES)
 def test_every_correct_hospital_decides_whatever_leaders_do(count: int, protocol: Protocol) -> None:
@@ -62,6 +63,7 @@ def test_every_correct_hospital_decides_whatever_leaders_do(count: int, protocol
         assert violated(outcome) == [], seed
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("count", SIZES)
 def test_a_majority_decides_if_leaders_have_one_face_and_the_honest_judge_alike(count: int) -> None:
     """It votes once, so that it promises no more (ADR 0003)."""
@@ -76,6 +78,7 @@ def test_a_majority_decides_if_leaders_have_one_face_and_the_honest_judge_alike(
         assert violated(outcome) == [], seed
 
 
+@pytest.mark.campaign
 def test_a_hospital_that_a_leader_deceived_is_shown_the_last_slot() -> None:
     """Nobody goes on after it, so that nobody's next messages show that it is behind."""
     deceived = faults({"kind": "equivocate", "hospital": names(4)[0]})

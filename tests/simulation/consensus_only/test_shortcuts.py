@@ -81,6 +81,7 @@ def some_trial(chance):
     )
 
 
+@pytest.mark.campaign
 def test_a_random_trial_ends_as_it_does_without_shortcuts():
     for seed in range(tries(100, 500)):
         trial = replace(some_trial(random.Random(seed)), seed=seed)

@@ -165,6 +165,7 @@ QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
 SHORTER = {"ten-years": ["rounds=12"], "selection": ["rounds=3"]}
 
 
+@pytest.mark.campaign
 @pytest.mark.filterwarnings("ignore:--set rounds=12 drops")
 @pytest.mark.parametrize("name", [each.name for each in library()] if CAMPAIGN else QUICK)
 def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, name: str) -> None:

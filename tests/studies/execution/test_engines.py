@@ -83,6 +83,7 @@ def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, by
     return found
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("workers", [1, 2, 8] if CAMPAIGN else [2])
 def test_the_number_of_workers_changes_no_byte(
     workers: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]
@@ -93,6 +94,7 @@ def test_the_number_of_workers_changes_no_byte(
             assert files(tmp_path / name) == expected[name]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", range(tries(2, 5)))
 def test_the_order_in_which_batches_end_changes_no_byte(
     seed: int, tmp_path: Path, expected: dict[str, dict[str, bytes]]

@@ -48,6 +48,7 @@ class Recording(Here):
         return super().submit(function, *arguments)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "sign-flip", "label-flip")
@@ -64,6 +65,7 @@ def test_the_first_leader_is_found_on_some_seeds_and_measured_on_others(monkeypa
     assert len(set(engine.runs)) == len(engine.runs)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_drop_at_the_margin_spends_the_budget_and_stays_undecided(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "sign-flip")
@@ -171,6 +173,7 @@ def test_no_class_is_called_the_worst_if_it_loses_less_than_the_whole():
     assert drop.worst_class is None
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.parametrize(("metric", "constant"), [("accuracy", 0.97), ("balanced-accuracy", 0.5)])
 def test_nothing_counts_as_tolerated_if_a_constant_is_within_the_margin(
@@ -274,6 +277,7 @@ def test_an_undecided_row_casts_doubt_on_the_weakest_point():
     assert "?" not in tolerance_table(thresholds, 5).rows[0][1]
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_larger_sets_grow_from_the_most_harmful_hospital(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "label-flip")
@@ -303,6 +307,7 @@ def draw_settings(rng):
 ACCIDENTS = ("scanner", "bit-flip", "wrong-preprocessing")
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", sorted({7, *range(tries(2, 20))}))  # both schemes in CI
 def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerated(seed):

@@ -133,6 +133,7 @@ def study_threshold(coalition, fault, of, folder):
     return threshold["interval"][1]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", sorted({*range(tries(3, 25)), *ONCE_WRONG}))
 def test_all_ways_to_ask_give_one_threshold_and_a_run_shows_it(seed, tmp_path):
     coalition = draw_coalition(seed)

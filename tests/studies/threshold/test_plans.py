@@ -71,11 +71,13 @@ def attack_old_rules(count, seed, *settings):
         return measure_drop(scorer, WorstAttackSearch(scorer, 2).choose(count), 4)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_two_roles_ruin_the_selection_that_did_not_clip(seed):
     assert attack_old_rules(2, seed, "selection={}", "rounds=2").value > 0.3
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_hiding_leader_ruins_the_robust_rules_that_took_any_number_of_updates(seed):
     drop = attack_old_rules(1, seed, "combination={}", "rounds=2")
@@ -83,12 +85,14 @@ def test_a_hiding_leader_ruins_the_robust_rules_that_took_any_number_of_updates(
     assert "hide" in [each["kind"] for each in drop.faults]
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", SEEDS)
 def test_hiding_leaders_frame_a_hospital_under_the_old_admission(seed):
     drop = attack_old_rules(2, seed, "admission={}", "rounds=2", "protocol.quarantine_after=2")
     assert drop.quarantined_honest >= 2
 
 
+@pytest.mark.campaign
 def test_a_narrow_hole_in_a_users_rule_is_found_alike_by_any_workers(tmp_path, monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20", "sign-flip")
     monkeypatch.chdir(tmp_path)

@@ -1,0 +1,66 @@
+"""`make campaign` runs the tests with the marker `campaign`, so each test that scales needs it."""
+
+import ast
+
+import pytest
+
+from tests.support.places import ROOT
+
+SIZES = frozenset({"CAMPAIGN", "fuzzed", "limit_attacks", "stride", "tries"})
+"""The names in `tests/support` that do more in a campaign."""
+MARKER = "pytest.mark.campaign"
+
+
+def find_used_names(statement):
+    """Arguments count too, because they name fixtures."""
+    nodes = list(ast.walk(statement))
+    variables = {node.id for node in nodes if isinstance(node, ast.Name)}
+    return variables | {node.arg for node in nodes if isinstance(node, ast.arg)}
+
+
+def find_defined_names(statement):
+    match statement:
+        case ast.FunctionDef(name=name) | ast.ClassDef(name=name):
+            return {name}
+        case ast.Assign(targets=[target]) | ast.AnnAssign(target=target):
+            return find_used_names(target)
+    return set()
+
+
+def find_unmarked_tests(source):
+    """The tests of a module that lack the marker, but depend on a size, however indirectly."""
+    statements = ast.parse(source).body
+    uses = {name: find_used_names(node) for node in statements for name in find_defined_names(node)}
+    scaling = set(SIZES)
+    while dependents := {name for name in uses.keys() - scaling if uses[name] & scaling}:
+        scaling |= dependents
+    return [
+        node.name
+        for node in statements
+        if isinstance(node, ast.FunctionDef)
+        and node.name.startswith("test_")
+        and node.name in scaling
+        and MARKER not in map(ast.unparse, node.decorator_list)
+    ]
+
+
+def test_a_size_is_followed_through_constants_and_fixtures():
+    lines = [
+        "def test_long(runs): ...",
+        "def test_short(): ...",
+        f"@{MARKER}",
+        "def test_marked(runs): ...",
+        "def runs(): return range(COUNT)",
+        "COUNT = tries(1, 9)",
+    ]
+    assert find_unmarked_tests("\n".join(lines)) == ["test_long"]
+
+
+@pytest.mark.slow
+def test_every_test_that_scales_has_the_marker():
+    unmarked = []
+    for path in ROOT.glob("tests/**/test_*.py"):
+        source = path.read_text("utf-8")
+        if any(size in source for size in SIZES):
+            unmarked += [f"{path.name}::{name}" for name in find_unmarked_tests(source)]
+    assert unmarked == []
