@@ -71,6 +71,8 @@ class Semantics:
     """Whether selection clips the updates, and keeps those that do no harm on G."""
     demands_honest_majority: bool = True
     """Whether every rule that compares updates needs so many that most of them are honest."""
+    shortens_partial_sums: bool = True
+    """Whether a guided step follows the hospitals less far if some of their updates are missing."""
 
     # Validation
     counts_patients_in_tolerance: bool = True
@@ -81,6 +83,8 @@ class Semantics:
     """Whether a first candidate must not be worse on G than both the first model and a constant."""
     limits_steps: bool = True
     """Whether the check `step` exists: votes refuse too long a step, and authors shorten theirs."""
+    forgives_near_misses: bool = True
+    """Whether a candidate that only just misses an accuracy is no reason for a quarantine."""
 
     # Runs
     times_models_by_size: bool = True
@@ -93,10 +97,16 @@ class Semantics:
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
 
-CURRENT_SEMANTICS: Final = Semantics(number=5)
+CURRENT_SEMANTICS: Final = Semantics(number=6)
 """The rules of new runs."""
-_RELEASE_0_5: Final = replace(
+_RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
+    number=5,
+    shortens_partial_sums=False,
+    forgives_near_misses=False,
+)
+_RELEASE_0_5: Final = replace(
+    _RELEASE_0_6,
     number=4,
     pools_rare_categories=False,
     keeps_token_ids=False,
@@ -145,6 +155,13 @@ FIRST_SEMANTICS: Final = replace(
 
 SEMANTICS: Final[Mapping[int, Semantics]] = {
     each.number: each
-    for each in (FIRST_SEMANTICS, _RELEASE_0_3, _RELEASE_0_4, _RELEASE_0_5, CURRENT_SEMANTICS)
+    for each in (
+        FIRST_SEMANTICS,
+        _RELEASE_0_3,
+        _RELEASE_0_4,
+        _RELEASE_0_5,
+        _RELEASE_0_6,
+        CURRENT_SEMANTICS,
+    )
 }
 """The rules of all releases and of new runs, by number."""

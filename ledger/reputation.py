@@ -1,7 +1,7 @@
 """The standing of members on a chain: rejected models, quarantines and convictions."""
 
 from collections.abc import Callable, Iterable, Mapping, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from tclearn.crypto.digest import Digest
@@ -12,6 +12,7 @@ from .format.block import Block, Core, RecordType
 from .format.body import candidate_digest
 from .format.candidate import ModelCandidate, UpdateEntry
 from .format.notice import Action, EvidenceNotice, MembershipNotice
+from .format.verdict_scores import measure_shortfall
 from .format.versions.format import Format
 
 REFUSED: Final = "refused/"
@@ -35,6 +36,8 @@ class Rejection:
     """The height of its block."""
     refused_by: frozenset[NodeId]
     """The nodes whose rejecting verdicts are in this replica."""
+    shortfalls_ppm: Mapping[NodeId, int] = field(default_factory=dict)
+    """For each of them that found a score too low, how far it was below the threshold."""
 
 
 RejectionsByNode = Mapping[NodeId, tuple[Rejection, ...]]
@@ -70,7 +73,7 @@ def rejections_after(
         case ModelCandidate(updates=(UpdateEntry(author=author),)) if (
             author == core.proposer or not by.rejection_clears_count
         ):
-            rejection = Rejection(core.height, _refusers(block, candidate_digest(core.body)))
+            rejection = _rejection_of(block, candidate_digest(core.body))
             return {**counted, author: (*counted.get(author, ()), rejection)[-needed:]}
         case MembershipNotice(action=Action.QUARANTINE, node=node) if (
             by.rejection_clears_count and may_quarantine(node)
@@ -112,11 +115,14 @@ def _left_out_of(block: Block, node: NodeId) -> Rejection:
     return Rejection(block.core.height, frozenset(refusers))
 
 
-def _refusers(block: Block, candidate: Digest) -> frozenset[NodeId]:
-    verdicts = block.seal.verdicts
-    return frozenset(
-        each.node for each in verdicts if not each.accept and each.candidate == candidate
-    )
+def _rejection_of(block: Block, candidate: Digest) -> Rejection:
+    shortfalls = {
+        verdict.node: measure_shortfall(verdict.scores)
+        for verdict in block.seal.verdicts
+        if not verdict.accept and verdict.candidate == candidate
+    }
+    too_low = {node: shortfall for node, shortfall in shortfalls.items() if shortfall}
+    return Rejection(block.core.height, frozenset(shortfalls), too_low)
 
 
 def excluded_after(excluded: frozenset[NodeId], core: Core) -> frozenset[NodeId]:

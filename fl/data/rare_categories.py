@@ -51,5 +51,5 @@ def describe_disclosure(counts: Mapping[str, int]) -> Iterator[str]:
     for name, count in counts.items():
         yield (
             f"column {name!r}: the export names {_RARE} ({count} in all); before "
-            "you pass it on, repeat the run with data.semantics: 5, which pools them"
+            "you pass it on, repeat the run with data.semantics: 5 or later, which pools them"
         )

@@ -11,6 +11,13 @@ THRESHOLDS: Final[Mapping[str, str]] = {"global": GLOBAL_MIN, "local": LOCAL_MIN
 """The name of the threshold of each score."""
 
 
+def measure_shortfall(scores: Iterable[tuple[str, int]]) -> int:
+    """How far a verdict's score is below its threshold, in millionths; 0 if none is."""
+    stated = dict(scores)
+    gaps = (stated.get(least, 0) - stated.get(name, 0) for name, least in THRESHOLDS.items())
+    return max(0, *gaps)
+
+
 def format_score(score_ppm: int) -> str:
     """A percentage with all digits, because a score may miss its threshold by a millionth."""
     return f"{score_ppm / 10_000:g} %"

@@ -88,13 +88,13 @@ def first():
     return FirstRound()
 
 
-@pytest.mark.parametrize("count", [5, 7])
-def test_the_model_follows_the_formula_of_the_manual(count):
-    first = FirstRound("proof.norm_bound=30")
+@pytest.mark.parametrize(("semantics", "count", "weight"), [(6, 5, 1 / 3), (6, 7, 1), (5, 5, 1)])
+def test_the_model_follows_the_formula_of_the_manual(semantics, count, weight):
+    first = FirstRound("proof.norm_bound=30", f"data.semantics={semantics}")
     plan, base, updates = first.plan, first.flat(first.base), first.updates[:count]
     assert [float(each.delta.norm()) for each in updates] == pytest.approx([30] * count, rel=1e-3)
     guide = arithmetic.train_guide(plan.model, base, plan.guide.root_set, plan.training)
-    direction = guide.norm() * torch.stack([each.delta for each in updates]).mean(0) / 30
+    direction = weight * guide.norm() * torch.stack([each.delta for each in updates]).mean(0) / 30
     trials = {t: unflatten(plan.model, base + t * direction) for t in (0.5, 1, 2, 4)}
     factor = min(trials, key=lambda t: loss(plan.model, trials[t], plan.global_set))
     built = build_model(plan, first.state, first.base, updates)

@@ -242,8 +242,9 @@ def _build_guided(
     """Step along a mean of directions, as far as the round's guide says."""
     base = flatten(from_bytes(guide.spec, base_file))
     this_round = guide.in_round(base, state.round_count + 1)
-    share = guide.rule.share(author_count, len(state.contributors))
-    model, step = this_round.take_step(mean, share, None if stated is None else stated.guide)
+    weight, share = guide.weigh(author_count, len(state.contributors))
+    stated_step = None if stated is None else stated.guide
+    model, step = this_round.take_step(weight * mean, share, stated_step)
     return BuiltModel(to_bytes(unflatten(guide.spec, model)), guided_step=step)
 
 

@@ -99,8 +99,8 @@ class ObservedRound:
         guide = self.plan.guide
         if guide is None:
             return aggregate
-        share = guide.rule.share(len(self.deltas), self.contributor_count)
-        model, _ = guide.in_round(self.base, self.round_number).take_step(aggregate, share)
+        weight, share = guide.weigh(len(self.deltas), self.contributor_count)
+        model, _ = guide.in_round(self.base, self.round_number).take_step(weight * aggregate, share)
         return subtract_base(self.plan.model, model, self.base)
 
     @cached_property

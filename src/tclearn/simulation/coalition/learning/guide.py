@@ -2,6 +2,7 @@
 
 1. Train the current model w on the root set. That update is the guide g.
 2. For each factor t of the rule, measure the loss on G of w + t |g| d, for the mean direction d.
+   If updates are missing, d is shortened first.
 3. Take the factor of the lowest loss, and add the rule's share of g.
 
 Source: docs/spec/guide.md.
@@ -22,6 +23,7 @@ from tclearn.fl.training.spec import TrainingSpec
 from tclearn.fl.update import delta_to_bytes, l2_norm, subtract_base
 from tclearn.fl.validation.step_length import measure_step
 from tclearn.ledger.format.guide import STEP_SHARE_MIN, GuidedStep, GuideRule
+from tclearn.ledger.format.selection import count_tolerated
 
 _LENGTH_MAX: Final = 2**52
 """In millionths; a longer guide is recorded with this length."""
@@ -43,6 +45,8 @@ class Guide:
     """The weight of the penalty on the squared norm in a loss."""
     unit: float
     """The length of an honest update."""
+    shortens_partial_sums: bool
+    """Whether a mean of directions counts less if updates are missing."""
     _last: dict[tuple[bytes, int], "GuidedRound"] = field(
         default_factory=dict, init=False, repr=False
     )
@@ -57,6 +61,16 @@ class Guide:
             self._last.clear()
             self._last[key] = GuidedRound(self, base, update)
         return self._last[key]
+
+    def weigh(self, author_count: int, contributor_count: int) -> tuple[float, float]:
+        """The weight of a mean of directions in a step, and the share of the guide."""
+        share = self.rule.share(author_count, contributor_count)
+        if not self.shortens_partial_sums:
+            return 1.0, share
+        # Each attacker can cancel one honest update, so only the rest count. A leader that leaves
+        # out honest updates thus shortens the attackers' part of the step instead of enlarging it.
+        cancelled = 2 * count_tolerated(contributor_count)
+        return max(0, author_count - cancelled) / (contributor_count - cancelled), share
 
     def is_close(self, base: torch.Tensor, computed: torch.Tensor, stated: torch.Tensor) -> bool:
         """Whether a stated model is the computed one, but for another machine's rounding."""
@@ -87,7 +101,7 @@ class GuidedRound:
         """Return the next model, and the ledger's record of its step.
 
         Args:
-            mean: The mean of the proven updates.
+            mean: The mean of the proven updates, times its weight.
             share: The share of the guide that is added.
             stated: The leader's record. Each value is adopted if rounding explains its difference.
         """

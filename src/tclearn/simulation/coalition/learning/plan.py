@@ -36,6 +36,9 @@ from .norms import Norm
 from .plain_updates import LastUpdates
 from .plugins import Check as OwnCheck
 
+_NEAR_MISSES_PPM = {"accuracy": 50_000, "balanced-accuracy": 50_000}
+"""How far honest candidates often miss a threshold, by score. Other scores move so little that
+candidates from flipped labels would be within such a margin too."""
 _MODELS_KEPT = 2
 """The current model and a candidate."""
 
@@ -131,6 +134,13 @@ class TrainingPlan:
         if self.selection is not None and self.selection.clips:
             return False
         return self.combination is None or self.combination.rules == ("mean",)
+
+    @property
+    def near_miss_ppm(self) -> int:
+        """How far a score may miss its threshold without being a reason for a quarantine."""
+        if not self.semantics.forgives_near_misses:
+            return 0
+        return _NEAR_MISSES_PPM.get(self.thresholds.score, 0)
 
     def round_rules(
         self,

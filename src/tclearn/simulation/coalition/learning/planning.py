@@ -202,6 +202,7 @@ def _make_guide(
         global_set=cohort.global_set,
         decay=_penalty_weight(scenario),
         unit=scenario.proof.norm_bound,
+        shortens_partial_sums=scenario.data.behaviour.shortens_partial_sums,
     )
 
 

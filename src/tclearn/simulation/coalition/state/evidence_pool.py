@@ -32,6 +32,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.notice import NO_SUBJECT, Action, EvidenceNotice, MembershipNotice
 from tclearn.ledger.membership import Membership
+from tclearn.ledger.reputation import Rejection
 from tclearn.ledger.state import ChainState
 
 from ..wire.messages import Draft, Motion, StatementMessage, UpdateMessage
@@ -54,8 +55,14 @@ class EvidencePool:
         genesis: Block,
         tell: Callable[[Evidence], None],
         nonce_of: NonceOf = no_nonce,
+        *,
+        near_miss_ppm: int = 0,
     ) -> None:
-        """Start empty; `tell` is called with all evidence that the hospital finds."""
+        """Start empty; `tell` is called with all evidence that the hospital finds.
+
+        A candidate within `near_miss_ppm` of its threshold is no reason for a quarantine.
+        """
+        self._near_miss_ppm = near_miss_ppm
         self._node = node
         self._genesis = genesis
         self._tell = tell
@@ -161,9 +168,15 @@ class EvidencePool:
         words = ("of its candidates were rejected", "of its updates were refused")
         for counted, what in zip(state.against(author), words, strict=True):
             enough = len(counted) >= state.genesis.quarantine_after > 0
-            if enough and all(self._node in each.refused_by for each in counted):
+            if enough and all(map(self._has_clearly_refused, counted)):
                 return f"{len(counted)} {what}, the last at height {counted[-1].height}"
         return ""
+
+    def _has_clearly_refused(self, rejection: Rejection) -> bool:
+        """Whether this hospital refused a candidate or an update, and not for a near miss."""
+        shortfall_ppm = rejection.shortfalls_ppm.get(self._node)
+        is_near_miss = shortfall_ppm is not None and shortfall_ppm <= self._near_miss_ppm
+        return self._node in rejection.refused_by and not is_near_miss
 
 
 def _updates_in(

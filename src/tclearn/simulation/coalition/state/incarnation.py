@@ -75,6 +75,7 @@ class Incarnation:
             shared.genesis,
             partial(shared.observer.accused, config.instance),
             shared.restarts.nonce_of,
+            near_miss_ppm=shared.plan.near_miss_ppm,
         )
         self.kept_keys: EpochKeyStore | None = None
         """The keys that it shares with other members, if the scenario needs any."""
