@@ -5,6 +5,7 @@ The cluster is a real scheduler with worker processes, over TCP.
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -183,18 +184,24 @@ def test_two_processes_never_write_one_study(tmp_path: Path) -> None:
     ("given", "sentence"),
     [
         (("local", 0, None), f"--workers: expected 1 to {WORKERS_MAX}, found 0"),
-        (("local", None, "tcp://x:1"), "--scheduler: requires --engine dask"),
-        (("dask", 2, "tcp://x:1"), "--workers: a scheduler has workers of its own"),
-        (("dask", None, "tcp://127.0.0.1:1"), "the scheduler tcp://127.0.0.1:1 does not answer"),
-        (("dask", None, "nonsense"), "the scheduler nonsense does not answer"),
+        (("local", None, "tcp://{}"), "--scheduler: requires --engine dask"),
+        (("dask", 2, "tcp://{}"), "--workers: a scheduler has workers of its own"),
+        (("dask", None, "tcp://{}"), "the scheduler tcp://{} does not answer"),
+        (("dask", None, "nonsense://{}"), "the scheduler nonsense://{} does not answer"),
     ],
 )
 def test_an_engine_that_cannot_be_had_is_a_sentence(
-    given: tuple[str, int | None, str | None], sentence: str
+    given: tuple[str, int | None, str | None], sentence: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    with pytest.raises(StudyError) as raised, open_engine(*given, "protocol"):
-        pass
-    assert str(raised.value).startswith(sentence)
+    monkeypatch.setattr("tclearn.osutil.engines.cluster.CONNECT_S", 0.2)
+    name, workers, scheduler = given
+    with socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))  # it holds the port and never listens
+        address = f"127.0.0.1:{deaf.getsockname()[1]}"
+        scheduler = scheduler and scheduler.format(address)
+        with pytest.raises(StudyError) as raised, open_engine(name, workers, scheduler, "protocol"):
+            pass
+    assert str(raised.value).startswith(sentence.format(address))
     assert "\n" not in str(raised.value)
 
 
