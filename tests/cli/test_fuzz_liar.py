@@ -5,7 +5,6 @@ campaign takes scenarios of the library. One alone: ``TCLEARN_CAMPAIGN=16 pytest
 """
 
 import shutil
-from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
@@ -20,34 +19,27 @@ from tests.support.program import one_object, tclearn
 
 pytestmark = pytest.mark.slow
 
-SMALL = ("rounds=2", "hospitals=4", "faults=[]")
-SCENARIOS: Mapping[str, Sequence[str]] = (
-    {each.name: () for each in library()[:: stride(1, 4)] if each.name != "ten-years"}
-    if CAMPAIGN
-    else {"quickstart": SMALL}
+SCENARIOS = (
+    [entry.name for entry in library()[:: stride(1, 4)]] if CAMPAIGN else ["twin-below-bound"]
 )
 
 
 @pytest.mark.campaign
-@pytest.mark.parametrize(("name", "settings"), SCENARIOS.items(), ids=SCENARIOS)
-def test_what_one_hospital_writes_convicts_no_other(
-    tmp_path: Path, name: str, settings: Sequence[str]
-) -> None:
-    words = [word for each in (*settings, "signature=Ed25519") for word in ("--set", each)]
-    done = tclearn("run", name, *words, "--quiet", "--out", "run", cwd=tmp_path)
-    assert done.returncode in (0, 3), done.stderr
-    scenario = load_run(tmp_path / "run").scenario
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_what_one_hospital_writes_convicts_no_other(library_run, tmp_path: Path, name: str) -> None:
+    reference = library_run(name).path
+    scenario = load_run(reference).scenario
     lying = lying_hospitals(expand_faults(scenario).faults)
     honest = sorted(
         (each for each in scenario.hospitals if each not in lying), key=natural_sort_key
     )
     revalidated = one_object(
-        tclearn("audit", "run", "--level", "L4", "--json", cwd=tmp_path).stdout
+        tclearn("audit", reference, "--level", "L4", "--json", cwd=tmp_path).stdout
     )
     assert {each["node"] for each in revalidated["culprits"]} <= {*lying}
     for number, way in enumerate(WAYS):
         run = tmp_path / f"{number}"
-        shutil.copytree(tmp_path / "run", run)
+        shutil.copytree(reference, run)
         *others, liar = (each for each in honest if (run / "ledger" / each).is_dir())
         way(Rewritten(run, liar, others))
         audited = tclearn("audit", run, "--json", cwd=tmp_path)

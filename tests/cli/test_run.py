@@ -14,6 +14,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.loading.scenario import library, load
 from tclearn.simulation.adversaries import expand_faults
 from tests.support.campaign import CAMPAIGN
+from tests.support.library_runs import SHORT_FORMS, LibraryRun, run_once
 from tests.support.program import (
     PROGRAM,
     TIME_LIMIT_S,
@@ -25,12 +26,9 @@ from tests.support.program import (
 )
 from tests.support.systems import needs_path
 
-LONG = {"dose-planning", "scanners", "ten-years", "zkfl-pq", "zkfl-pq-he"}
-"""Scenarios of a quarter of a minute of processor time or more: the campaign runs them."""
-
-NAMES = [entry.name for entry in library() if (entry.name in LONG) == CAMPAIGN]
 SCENARIOS = [
-    name if name == "quickstart" else pytest.param(name, marks=pytest.mark.slow) for name in NAMES
+    pytest.param(entry.name, marks=() if entry.name == "quickstart" else pytest.mark.slow)
+    for entry in library()
 ]
 """`make test` runs and audits the quickstart, and `make test-slow` the others."""
 
@@ -67,24 +65,33 @@ FAULTY_TABLES: dict[str, tuple[Table, str]] = {
 }
 
 
-@pytest.mark.campaign
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
-    tmp_path: Path, name: str
-) -> None:
-    done = tclearn("run", name, "--out", "r", "--json", cwd=tmp_path)
+def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, name: str) -> None:
+    check_as_expected(name, library_run(name))
+
+
+@pytest.mark.slow
+@pytest.mark.campaign
+@pytest.mark.skipif(not CAMPAIGN, reason="only the campaign runs these scenarios whole")
+@pytest.mark.parametrize("name", SHORT_FORMS)
+def test_a_long_scenario_comes_out_as_expected_at_its_full_length(tmp_path, name: str) -> None:
+    check_as_expected(name, run_once(name, tmp_path))
+
+
+def check_as_expected(name: str, done: LibraryRun) -> None:
+    folder = done.path.parent
     assert "Traceback" not in done.stderr
     assert "\x1b" not in done.stdout + done.stderr
     result = one_object(done.stdout)
-    assert (done.returncode, result["as_expected"], result["status"]) == (0, True, "finished")
-    anchors = {"anchor": "r.anchor.json"} if (tmp_path / "r.anchor.json").exists() else {}
-    assert result == summary(tmp_path / "r") | {"run_dir": "r"} | anchors
+    assert (done.status, result["as_expected"], result["status"]) == (0, True, "finished")
+    anchors = {"anchor": "r.anchor.json"} if (folder / "r.anchor.json").exists() else {}
+    assert result == summary(done.path) | {"run_dir": "r"} | anchors
     assert {"verdicts", "accepted", "rejected", "trace_digest", "chain_head"} <= result.keys()
     assert result["run_dir"] == "r"
     for verdict in result["verdicts"].values():
         assert verdict["expected"] in (verdict["verdict"], "any")
 
-    audited = tclearn("audit", "r", "--json", cwd=tmp_path)
+    audited = tclearn("audit", "r", "--json", cwd=folder)
     report = one_object(audited.stdout)
     assert audited.stderr == ""
     status, judgement = AUDITS.get(name, (audited.returncode, report["verdict"]))
@@ -103,7 +110,7 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(
 def test_the_library_that_is_listed_is_the_library_that_is_run(tmp_path: Path) -> None:
     listed = one_object(tclearn("list", "--json", cwd=tmp_path).stdout)
     assert [each["name"] for each in listed["scenarios"]] == [entry.name for entry in library()]
-    assert set(AUDITS) <= {entry.name for entry in library()} - LONG
+    assert set(AUDITS) <= {entry.name for entry in library()}
 
 
 def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Path) -> None:

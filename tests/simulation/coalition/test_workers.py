@@ -4,7 +4,7 @@ import json
 import os
 import signal
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, nullcontext
 from dataclasses import replace
 
 import pytest
@@ -18,8 +18,12 @@ from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.coalition.workers import NO_WORKERS, Interrupted, Workers
 from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Ending
+from tclearn.simulation.runs.writing import worker_choice
+from tclearn.simulation.runs.writing.running import run
 from tests.support.campaign import CAMPAIGN
+from tests.support.library_runs import SHORT_FORMS
 from tests.support.own_code import EXAMPLES, allowed
+from tests.support.program import summary
 
 pytestmark = pytest.mark.slow
 
@@ -29,20 +33,20 @@ SMALL = {
     "hospitals": 4,
     "signature": "Ed25519",
     "model": {"kind": "mlp", "hidden": [8]},
-    "training": {"scheme": "fedavg"},
+    "training": {"scheme": "fedavg", "epochs": 2},
 }
 PROOFS = {"proof": {"norm_bound": 1}}
 CRASH = {"kind": "crash", "hospital": "hospital-2", "at": "1 ms", "recover": "1 s"}
 CASES = {
     "sequential-ahead": {"training": {"pipeline": True}, **PROOFS},
     "sampled-adam": {"training": {"scheme": "fedavg", "fraction": "50 %", "optimizer": "adam"}},
-    "masked": {"protection": {"aggregation": "masking"}, **PROOFS},
+    "masked": {"rounds": 2, "protection": {"aggregation": "masking"}, **PROOFS},
     "encrypted": {"rounds": 1, "protection": {"aggregation": "he-threshold"}, **PROOFS},
     "dp-sgd": {"privacy": {"level": "record", "epsilon": 3}},
     "colluder": {"faults": [{"kind": "poison", "hospital": "last", "attack": "a-little"}]},
-    "crash-in-training": {"faults": [CRASH], **PROOFS},
+    "crash-in-training": {"rounds": 2, "faults": [CRASH], **PROOFS},
 }
-LIBRARY = sorted(each.stem for each in SCENARIOS.glob("*.yaml") if each.stem != "ten-years")
+LIBRARY = sorted(each.stem for each in SCENARIOS.glob("*.yaml"))
 
 
 class Counting(LocalEngine):
@@ -88,8 +92,20 @@ def test_workers_change_no_result(name, workers, monkeypatch):
 
 @pytest.mark.campaign
 @pytest.mark.parametrize("name", LIBRARY if CAMPAIGN else ["patients-withdraw"])
-def test_workers_change_no_result_of_the_library(name, workers, monkeypatch):
-    check_same(load(name), workers, monkeypatch)
+def test_workers_change_no_result_of_the_library(name, workers, library_run, tmp_path, monkeypatch):
+    reference = library_run(name).path
+    before = workers.engine.call_count
+    monkeypatch.setattr("tclearn.simulation.coalition.baselines._CACHE", {})
+    monkeypatch.setattr(worker_choice, "open_workers", lambda *_: nullcontext(workers))
+    with_workers = run(load(name, SHORT_FORMS.get(name, ())), tmp_path / "r").path
+    assert workers.engine.call_count > before
+    assert stored_results(with_workers) == stored_results(reference)
+
+
+def stored_results(path):
+    facts = summary(path)
+    tables = {table.name: table.read_bytes() for table in (path / "metrics").iterdir()}
+    return facts["chain_head"], facts["trace_digest"], facts["test_score"], tables
 
 
 def test_workers_change_no_bit_of_a_policy(workers, monkeypatch):
@@ -100,7 +116,9 @@ def test_workers_change_no_bit_of_a_policy(workers, monkeypatch):
 
 def test_a_users_model_and_the_state_of_its_loop_travel(workers, monkeypatch):
     with allowed():
-        check_same(load(EXAMPLES / "moon.yaml", ["rounds=3"]), workers, monkeypatch)
+        check_same(
+            load(EXAMPLES / "moon.yaml", ["rounds=3", "training.epochs=1"]), workers, monkeypatch
+        )
 
 
 SCALED_TASK = """

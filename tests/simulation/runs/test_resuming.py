@@ -19,6 +19,7 @@ from tclearn.simulation.runs.summary import read_summary
 from tclearn.simulation.runs.writing.running import resume, run
 from tests.support.campaign import CAMPAIGN
 from tests.support.interruption import After, run_with_copy, stopped_after
+from tests.support.library_runs import SHORT_FORMS
 
 pytestmark = pytest.mark.slow
 
@@ -162,15 +163,21 @@ def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_p
 
 
 QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
-SHORTER = {"ten-years": ["rounds=12"], "selection": ["rounds=3"]}
+CHEAPER = ("signature=Ed25519", "training.baselines=none")
+SHORTER = SHORT_FORMS | {
+    "consent-withdrawn": ("rounds=4", "notices.0.from_round=1", "notices.1.from_round=3"),
+    "masked-cheat": ("rounds=3", "faults.0.from_round=2", *CHEAPER),
+    "masked-round": ("rounds=2", *CHEAPER),
+    "selection": ("rounds=3", *CHEAPER),
+}
+"""Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
 
 
 @pytest.mark.campaign
-@pytest.mark.filterwarnings("ignore:--set rounds=12 drops")
 @pytest.mark.parametrize("name", [each.name for each in library()] if CAMPAIGN else QUICK)
 def test_a_scenario_of_the_library_is_resumed_to_the_same_end(tmp_path: Path, name: str) -> None:
     try:
-        scenario = load(name, ["ledger.barrier_every=2", *SHORTER.get(name, ())])
+        scenario = load(name, [*SHORTER.get(name, CHEAPER), "ledger.barrier_every=2"])
     except ScenarioError as error:
         if "cannot resume from a barrier" not in str(error):
             raise
