@@ -153,14 +153,14 @@ def _relabelled(forge: Forge, **changes: Any) -> bytes:
     ("changes", "found"),
     [
         ({"version": 3}, "format 3, written by an unreleased version of tclearn"),
-        ({"version": 10}, "format 10: get a newer tclearn"),
+        ({"version": 11}, "format 11: get a newer tclearn"),
         (
-            {"version": 10, "writer": "0.6.0"},
-            "format 10: get tclearn 0.6.0 or a later one",
+            {"version": 11, "writer": "0.6.0"},
+            "format 11: get tclearn 0.6.0 or a later one",
         ),
         (
-            {"version": 10, "body": ["another", "form"]},
-            "format 10: get a newer tclearn",
+            {"version": 11, "body": ["another", "form"]},
+            "format 11: get a newer tclearn",
         ),
         ({"version": True}, "version True"),
         (

@@ -11,6 +11,7 @@ its predecessor in the new terms.
     v7   tclearn 0.4.0, commit 6faf8ad3
     v8   tclearn 0.5.0, commit ed90b2c8
     v9   tclearn 0.6.0, commit b7dd51da
+    v10  not released yet
 
 Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, versions.
 """
@@ -27,12 +28,13 @@ from .v6 import FORMAT_6
 from .v7 import FORMAT_7
 from .v8 import FORMAT_8
 from .v9 import FORMAT_9
+from .v10 import FORMAT_10
 
-CURRENT = FORMAT_9
+CURRENT = FORMAT_10
 """The format that is written."""
 FORMATS: Mapping[int, Format] = {
     each.number: each
-    for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9)
+    for each in (FORMAT_1, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10)
 }
 """The formats that are read, by number."""
 

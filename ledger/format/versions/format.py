@@ -53,3 +53,7 @@ class Format:
     """Whether the summary of a run counts as rejected only the blocks that end a round."""
     counts_rejected_ends: bool = False
     """Whether the summary of a run counts a rejected end of the ledger as a rejected round."""
+    leads_whole_round: bool = True
+    """Whether one hospital leads all slots of a masked round."""
+    rekeys_after_losses: bool = True
+    """Whether masked rounds that are lost before their collection can make new keys due."""

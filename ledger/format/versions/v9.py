@@ -1,5 +1,11 @@
-"""Format 9, which is written now."""
+"""Format 9, which tclearn 0.6.0 wrote at commit b7dd51da.
 
-from .format import Format
+leaders           change with every slot, also within a masked round
+epochs            outlast lost rounds, unless a collection ended without its model
+"""
 
-FORMAT_9 = Format(9)
+from dataclasses import replace
+
+from .v10 import FORMAT_10
+
+FORMAT_9 = replace(FORMAT_10, number=9, leads_whole_round=False, rekeys_after_losses=False)
