@@ -2,19 +2,22 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import combinations, product
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tclearn.crypto.digest import sha256
+from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.keys.envelope import sign_value
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit import audit_run
 from tclearn.ledger.storage.segments import SUM_STATE_FILE
 from tclearn.simulation.coalition.aggregation.decryption import choose_responders
+from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.hospital.hospital import Hospital
-from tclearn.simulation.coalition.wire.joint_key import SumKeys
+from tclearn.simulation.coalition.wire.joint_key import SumKeys, count_attempts
 from tclearn.simulation.coalition.wire.sum_messages import (
     REQUEST_LABEL,
     PartialMessage,
@@ -24,6 +27,7 @@ from tclearn.simulation.coalition.wire.sum_messages import (
 )
 from tclearn.simulation.engine.host import Host
 from tests.support.engine import crash, faults, run
+from tests.support.seven_in_turn import seven
 
 HOSPITALS = tuple(NodeId(f"hospital-{number}") for number in range(1, 5))
 JOINT = """
@@ -96,8 +100,46 @@ def test_holders_are_asked_in_turn_and_who_spoils_sums_last() -> None:
     assert not asked(4, HOSPITALS)
 
 
+@pytest.mark.parametrize("count", [4, 5, 6, 7])
+def test_a_leader_of_up_to_seven_finds_honest_holders_and_waits_for_none_twice(count: int) -> None:
+    holders = tuple(NodeId(f"h{number}") for number in range(count))
+    faulty_count = (count - 1) // 3
+    openers = range(count // 2 + 1, count - faulty_count + 1)
+    teams = list(combinations(holders[1:], faulty_count))
+    cases = product(openers, teams, [(), *teams], range(count), range(faulty_count + 1))
+    for needed, faulty, last, slot, silent_count in cases:
+        keys = SumKeys(holders[0], holders, needed, needed, None, None, b"")
+        tried: list[tuple[NodeId, ...]] = []
+        silent: set[NodeId] = set()
+        while not tried or set(faulty) & set(tried[-1]):
+            responders = choose_responders(keys, holders, slot, tried, last, silent)
+            assert responders, (needed, faulty, last, slot)
+            assert silent.isdisjoint(responders)
+            silent |= set(faulty[:silent_count]) & set(responders)
+            tried.append(responders)
+
+
+@pytest.mark.slow
+def test_false_shares_of_two_of_seven_cost_no_round(tmp_path: Path) -> None:
+    liars = faults("{kind: miscount, hospital: [5, 7]}")
+    patient = {"proposal_timeout": "5 s"}
+    found = run(tmp_path, JOINT, hospitals=7, protocol=patient, faults=liars, rounds=1)
+    assert found.types == ["accepted", "end"]
+    assert len(found.lines("refuse")) >= 3
+    assert found.outcome.suspected.keys() <= {"hospital-5", "hospital-7"}
+
+
+def test_weak_flooding_allows_fewer_attempts_before_it_refuses_a_run() -> None:
+    rule = bootstrap(seven("training.scheme=fedavg", "proof.norm_bound=1")).plan.norm.rule
+    counts: list[int] = []
+    with pytest.raises(HomomorphicError):
+        counts.extend(count_attempts(rule, 2**power, 7, 5) for power in range(99))
+    assert counts[0] == 15
+    assert 3 <= counts[-1] < 6
+
+
 def test_a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot(tmp_path: Path) -> None:
-    """Whatever a leader signs. It never sees what opens a single update."""
+    """Whatever a leader signs."""
     members: dict[str, Hospital] = {}
     given: dict[tuple[int, str], set[int]] = {}
 

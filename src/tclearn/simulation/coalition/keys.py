@@ -19,14 +19,13 @@ from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
 from tclearn.crypto.errors import HomomorphicError
-from tclearn.crypto.homomorphic.threshold import check_flooding
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import Algorithm, PrivateKey, private_key
 from tclearn.ledger.format.genesis import WITNESS_ALGORITHM
 
 from .learning.norms import Norm
 from .learning.sum_sizes import count_encrypted_min
-from .wire.joint_key import ATTEMPTS_MAX, SumKeys, compute_flooding_bits, make_sum_keys, packing_of
+from .wire.joint_key import SumKeys, count_attempts, make_sum_keys, packing_of
 
 SECRET_SIZE: Final = 32
 """The bytes of a random secret."""
@@ -82,14 +81,14 @@ def derive_sum_keys(
     packing = packing_of(norm.rule)
     if section.aggregation == "he-single-key":
         holders = (NodeId(section.holder or nodes[0]),)
-        return make_sum_keys(secret, run, nodes, holders, 1, quorum, packing)
+        return make_sum_keys(secret, run, nodes, holders, 1, quorum, packing, attempts_max=1)
+    needed = section.openers or quorum
     try:
-        check_flooding(compute_flooding_bits(norm.rule, scenario.rounds * ATTEMPTS_MAX))
+        attempts_max = count_attempts(norm.rule, scenario.rounds, len(nodes), needed)
     except HomomorphicError as error:
         raise MisfitError(("protection", "aggregation"), str(error)) from None
-    needed = section.openers or quorum
     return _DealtOnDemand(
-        partial(make_sum_keys, secret, run, nodes, nodes, needed, quorum, packing)
+        partial(make_sum_keys, secret, run, nodes, nodes, needed, quorum, packing, attempts_max)
     )
 
 

@@ -2,7 +2,7 @@
 
 Every holder verifies the signatures of the encrypted updates, adds them itself, and returns its
 decryption share. If the result does not open the sum of the commitments, the leader asks other
-holders, up to three times. Shares are flooded with noise, so a false one cannot be identified. A
+holders, up to 15 times. Shares are flooded with noise, so a false one cannot be identified. A
 holder is suspected if it took part in every failed decryption and in no successful one.
 
 Source: docs/spec/secure-aggregation.md.
@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
+from itertools import chain, combinations
 
 from tclearn.crypto.digest import Digest, digest, sha256
 from tclearn.crypto.errors import HomomorphicError
@@ -24,7 +25,7 @@ from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file,
 from tclearn.ledger.selection import has_enough_authors
 from tclearn.ledger.state import ChainState
 
-from ..wire.joint_key import ATTEMPTS_MAX, Residues, SumKeys, packing_of, read_encrypted
+from ..wire.joint_key import Residues, SumKeys, packing_of, read_encrypted
 from ..wire.sum_messages import SumRequest, SumTerm, sum_name
 from .base import Contribution
 
@@ -80,7 +81,7 @@ def compute_decryption_share(
         Violation: ``BAD_PAYLOAD``: it is not asked to.
     """
     responders = request.responders
-    if keys.share is None or keys.node not in responders or request.attempt >= ATTEMPTS_MAX:
+    if keys.share is None or keys.node not in responders or request.attempt >= keys.attempts_max:
         raise Violation("BAD_PAYLOAD", f"a question to {', '.join(responders)}", keys.node)
     share_numbers = [keys.holders.index(each) + 1 for each in responders if each in keys.holders]
     # The same for the same question: whoever asks again after a crash learns nothing new.
@@ -103,25 +104,29 @@ def choose_responders(
     slot: int,
     tried: Sequence[tuple[NodeId, ...]],
     last: Collection[NodeId],
+    silent: Collection[NodeId] = (),
 ) -> tuple[NodeId, ...]:
-    """Choose the holders that decrypt a sum; none if no set is left, or three have failed.
+    """Choose the holders that decrypt a sum; none if no set is left, or too many have failed.
 
     The leader includes itself, and takes the `present` others in turn, first those that were
-    `tried` least often, and those in `last` only if it must. A single holder decrypts all sums,
+    `tried` least often, and of these the ones in `last` only if it must. Each set with a `silent`
+    holder costs a wait, so these sets come after all others. A single holder decrypts all sums,
     present or not.
     """
     if len(keys.holders) == 1:
         return () if tried else keys.holders
     others = [each for each in keys.holders if each in present and each != keys.node]
-    if len(others) + 1 < keys.needed or len(tried) >= ATTEMPTS_MAX:
+    if len(others) + 1 < keys.needed or len(tried) >= keys.attempts_max:
         return ()
     first = slot % max(1, len(others))
     in_turn = others[first:] + others[:first]
     times_tried = Counter(holder for responders in tried for holder in responders)
     # The sort is stable, so the turn decides among equals.
     in_turn.sort(key=lambda holder: (times_tried[holder], holder in last))
-    chosen = tuple(sorted([keys.node, *in_turn[: keys.needed - 1]]))
-    return () if chosen in tried else chosen
+    answering = [holder for holder in in_turn if holder not in silent]
+    groups = chain(combinations(answering, keys.needed - 1), combinations(in_turn, keys.needed - 1))
+    sets = (tuple(sorted([keys.node, *group])) for group in groups)
+    return next((responders for responders in sets if responders not in tried), ())
 
 
 @dataclass(slots=True)
@@ -134,6 +139,11 @@ class _Attempt:
     """The result, right or wrong; empty while a share is missing."""
     opens: bool = False
     """Whether that opens the commitments."""
+
+    @property
+    def missing(self) -> tuple[NodeId, ...]:
+        """The holders whose share has not arrived."""
+        return tuple(holder for holder in self.responders if holder not in self.partials)
 
 
 class SumOpening:
@@ -169,8 +179,7 @@ class SumOpening:
     @property
     def missing(self) -> tuple[NodeId, ...]:
         """The holders whose share of the last attempt is missing."""
-        last = self._attempts[-1]
-        return tuple(each for each in last.responders if each not in last.partials)
+        return self._attempts[-1].missing
 
     @property
     def spoilers(self) -> tuple[NodeId, ...]:
@@ -191,10 +200,11 @@ class SumOpening:
     def ask_others(self, last: Collection[NodeId]) -> bool:
         """Choose the next holders, avoiding those in `last`; False if no set is left."""
         present = {part.entry.author for part in self.parts}
-        chosen = choose_responders(self._keys, present, self.slot, self.tried, last)
-        if chosen:
-            self._attempts.append(_Attempt(chosen))
-        return bool(chosen)
+        silent = {holder for attempt in self._attempts for holder in attempt.missing}
+        responders = choose_responders(self._keys, present, self.slot, self.tried, last, silent)
+        if responders:
+            self._attempts.append(_Attempt(responders))
+        return bool(responders)
 
     def take(self, attempt: int, author: NodeId, partial: bytes) -> bytes | None:
         """Add a decryption share; return the total file once an attempt is complete.

@@ -204,6 +204,9 @@ class EncryptedAggregation(Aggregation):
             return ()
         self._sum = None
         self._suspect(opening)
+        if part.attempt:  # next time, begin with the holders that have succeeded
+            self._unreliable.update(self._keys.holders)
+            self._unreliable.difference_update(request.responders)
         slot = self._slot
         built = build_model(slot.plan, slot.state, slot.model, Total(total, len(opening.parts)))
         model = make_candidate(slot.plan, built.file)

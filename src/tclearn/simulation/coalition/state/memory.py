@@ -57,7 +57,7 @@ class Memory:
     unmasking: UnmaskingProgress | None = None
     """The recovery of the last masked sum."""
     unreliable_holders: set[NodeId] = field(default_factory=set)
-    """Key-share holders that were silent or suspected; they are asked last."""
+    """Key-share holders that were silent, suspected or replaced; they are asked last."""
 
     @property
     def silent(self) -> frozenset[NodeId]:

@@ -29,8 +29,11 @@ from tclearn.ledger.format.norm import NormRule, derive_proof_params
 Residues: TypeAlias = NDArray[np.int64]
 """Ciphertexts, int64[count, 2, 2, 8192], or a decryption share, int64[count, 2, 8192]."""
 
-ATTEMPTS_MAX: Final = 3
-"""The limit on the sets of holders that are asked to decrypt one sum."""
+ATTEMPTS_MAX: Final = 15
+"""The limit on the sets of holders that are asked to decrypt one sum: a leader of seven hospitals
+has so many ways to leave out two."""
+_ATTEMPTS_MIN: Final = 3
+"""A run is refused if its flooding does not allow so many attempts in each round."""
 
 _MEMBER_LABEL = "tclearn/sum-key/v1"
 
@@ -52,6 +55,8 @@ class SumKeys:
     """Its own key share; None if it is no holder."""
     seed: bytes = field(repr=False)
     """The secret seed of its noise flooding."""
+    attempts_max: int = ATTEMPTS_MAX
+    """The most sets of holders that may be asked to decrypt one sum."""
 
 
 def make_sum_keys(
@@ -62,6 +67,7 @@ def make_sum_keys(
     needed: int,
     quorum: int,
     packing: bfv.Packing,
+    attempts_max: int,
 ) -> Mapping[NodeId, SumKeys]:
     """Make the threshold key of a coalition.
 
@@ -76,9 +82,17 @@ def make_sum_keys(
     dealt = _shares(keys, needed, [seeds[each] for each in holders])
     paired = threshold.pair_members(dealt, digest("tclearn/sum-pairs/v1", [secret, run]))
     shares = dict(zip(holders, paired, strict=True))
-    who = tuple(holders)
     return {
-        node: SumKeys(node, who, needed, quorum, public_key, shares.get(node), seeds[node])
+        node: SumKeys(
+            node=node,
+            holders=tuple(holders),
+            needed=needed,
+            quorum=quorum,
+            public_key=public_key,
+            share=shares.get(node),
+            seed=seeds[node],
+            attempts_max=attempts_max,
+        )
         for node in members
     }
 
@@ -96,10 +110,22 @@ def count_ciphertexts(rule: NormRule) -> int:
     return packing_of(rule).ciphertext_count(payload_count(derive_proof_params(rule)))
 
 
-def compute_flooding_bits(rule: NormRule, openings: int) -> float:
-    """The statistical security with which this many decryptions hide their noise, in bits."""
-    count = payload_count(derive_proof_params(rule))
-    return threshold.flooding_bits(packing_of(rule), count, rule.members, openings)
+def count_attempts(rule: NormRule, round_count: int, holder_count: int, needed: int) -> int:
+    """The most sets of holders that decrypt one sum: all of a leader's, as far as flooding allows.
+
+    Raises:
+        HomomorphicError: The flooding is too weak for so many rounds.
+    """
+    value_count = payload_count(derive_proof_params(rule))
+    bits = {
+        count: threshold.flooding_bits(
+            packing_of(rule), value_count, rule.members, round_count * count
+        )
+        for count in range(_ATTEMPTS_MIN, ATTEMPTS_MAX + 1)
+    }
+    threshold.check_flooding(bits[_ATTEMPTS_MIN])
+    affordable = max(count for count in bits if bits[count] >= threshold.FLOODING_BITS_MIN)
+    return min(affordable, math.comb(holder_count - 1, needed - 1))
 
 
 def _shares(
