@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
 
 from tclearn.consensus.protocols.authority import authority_quorum_sets
-from tclearn.consensus.quorums.sets import QuorumSet, majority_of, two_thirds_of
+from tclearn.consensus.quorums.sets import QuorumSet, majority_of, sort_quorum_set, two_thirds_of
 from tclearn.crypto.keys.identity import NodeId
 
 from .checks import DEFAULT
@@ -34,9 +34,9 @@ def build_quorum_sets(
 ) -> dict[NodeId, QuorumSet]:
     """The quorum set of each hospital: its own, or the one under ``default``.
 
-    A hospital with neither is omitted.
+    A hospital with neither is omitted. The entries are sorted, as they are on a ledger.
     """
-    declared = {owner: _quorum_set(each) for owner, each in sections.items()}
+    declared = {owner: sort_quorum_set(_quorum_set(section)) for owner, section in sections.items()}
     chosen = {each: each if each in declared else DEFAULT for each in hospitals}
     return {each: declared[name] for each, name in chosen.items() if name in declared}
 
