@@ -176,3 +176,13 @@ def test_an_accepted_model_replaces_the_floor_even_if_it_is_lower():
 @pytest.mark.parametrize("attack", ["scaling", "within, goal: harm"])
 def test_a_full_run_decides_as_the_learning_alone(attack):
     check_equal(seven("training.pipeline=true", poison(f"hospital: [1, 3], attack: {attack}")))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scheme", "attack"), [("sequential", "within, goal: harm"), ("fedavg", "a-little")]
+)
+def test_colluders_see_a_withdrawal_whichever_hospital_opens_the_slot_first(scheme, attack):
+    withdrawal = "withdraw=[{patients: 5 %, from_round: 3}]"
+    colluders = poison(f"hospital: [2, 3], attack: {attack}, accepts: true")
+    check_equal(seven("seed=10203", "rounds=3", f"training.scheme={scheme}", withdrawal, colluders))

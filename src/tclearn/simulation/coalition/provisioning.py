@@ -60,15 +60,18 @@ def _select_data(scenario: Scenario, coalition: Coalition, instance: str) -> Own
     node = NodeId(hospital_of(instance))
     number = scenario.hospitals.index(node)
     cohort = coalition.cohort
-    ignores_consent = any(
-        isinstance(each, IgnoreConsent) and each.hospital == node for each in scenario.faults
-    )
     return OwnData(
         instance=instance,
         share=cohort.shares[number],
         expert_set=cohort.expert_sets[number] if cohort.expert_sets else None,
         records=None if coalition.data is None else coalition.data.hospitals[node],
-        respects_consent=not ignores_consent,
+        respects_consent=_respects_consent(scenario, node),
+    )
+
+
+def _respects_consent(scenario: Scenario, node: NodeId) -> bool:
+    return not any(
+        isinstance(fault, IgnoreConsent) and fault.hospital == node for fault in scenario.faults
     )
 
 
@@ -83,7 +86,9 @@ def make_batch_training(
     for instance in scenario.instances:
         node = NodeId(hospital_of(instance))
         share = coalition.cohort.shares[scenario.hospitals.index(node)]
-        jobs[instance] = TrainingJob(share.train, coalition.poisonings.get(node, ()))
+        jobs[instance] = TrainingJob(
+            share.train, coalition.poisonings.get(node, ()), _respects_consent(scenario, node)
+        )
     poisonings = (each for job in jobs.values() for each in job.poisonings)
     needs_all = not scenario.training.is_sampled or any(each.attack.colludes for each in poisonings)
     together = scenario.training.scheme == "fedavg" and needs_all
