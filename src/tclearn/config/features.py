@@ -61,6 +61,7 @@ def _defence(key: str, *needs: Need) -> Feature:
 _HIDDEN_NEEDS: Final[tuple[Need, ...]] = ("fedavg", "proofs", "all contribute")
 _HIDDEN_RULES_OUT: Final[tuple[Need, ...]] = ("plaintext updates", "visible data")
 _CHANGING_RECORDS: Final[tuple[Need, ...]] = ("fixed records", "foreseeable rounds")
+_MASKING_RULES: Final = ("two-thirds", "quorum-sets")
 _SCALING_RULES: Final = ("majority", "two-thirds", "quorum-sets")
 
 FEATURES: Final[Mapping[str, Feature]] = {
@@ -230,9 +231,9 @@ FEATURES: Final[Mapping[str, Feature]] = {
         "`ledger.barrier_every`", "ledger.barrier_every", rules_out=("no barriers",)
     ),
     "other quorums": Feature(
-        "an authority or a rule other than `two-thirds`",
+        "an authority or a rule other than `two-thirds` and `quorum-sets`",
         "protocol",
-        lambda section: section.name == "authority" or section.rule != "two-thirds",
+        lambda section: section.name == "authority" or section.rule not in _MASKING_RULES,
         rules_out=("two-thirds",),
     ),
     "fixed quorum": Feature(

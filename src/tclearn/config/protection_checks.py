@@ -2,10 +2,12 @@
 
 from collections.abc import Iterator, Sequence
 
+from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.format.protection import MEMBERS_MAX, MEMBERS_MIN
 
 from .checks import Problem
-from .sections import ProofSection, ProtectionSection
+from .quorum_sets import build_quorum_sets
+from .sections import ProofSection, ProtectionSection, ProtocolSection
 
 
 def problems_in_protection(
@@ -21,6 +23,20 @@ def problems_in_protection(
     if mode != "clear" and not MEMBERS_MIN <= count <= MEMBERS_MAX:
         problem = f"needs {MEMBERS_MIN} to {MEMBERS_MAX} hospitals, found {count}"
         yield ("protection", "aggregation"), f"'{mode}' {problem}"
+
+
+def problems_in_masked_slices(
+    protection: ProtectionSection | None, protocol: ProtocolSection, founders: Sequence[NodeId]
+) -> Iterator[Problem]:
+    """Check that each slice has more than two thirds of the founders, if they mask updates."""
+    if protection is None or protection.aggregation != "masking":
+        return
+    from tclearn.ledger.membership import find_small_slice  # loads the whole ledger format
+
+    if mismatch := find_small_slice(build_quorum_sets(protocol.quorum_sets, founders)):
+        expected, found = mismatch
+        advice = "raise its thresholds, because a fork would expose updates"
+        yield ("protocol", "quorum_sets"), f"expected {expected}, found {found}; {advice}"
 
 
 def problems_in_proof(proof: ProofSection | None) -> Iterator[Problem]:

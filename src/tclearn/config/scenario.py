@@ -50,7 +50,7 @@ from .models import Model, ModelName
 from .network import NetworkSection
 from .network_checks import problems_in_network
 from .notices import NOTICES_MAX, Notice, founders_of, problems_in_notices
-from .protection_checks import problems_in_proof, problems_in_protection
+from .protection_checks import problems_in_masked_slices, problems_in_proof, problems_in_protection
 from .recalls import RecallSection, problems_in_recall, problems_in_thefts
 from .record_checks import RecordContext, problems_in_records
 from .reviews import ReviewSection, problems_in_review
@@ -356,6 +356,7 @@ class Scenario(Section):
             *(problems_in_screening(self.data, self.model) if self.screening else ()),
             *problems_in_selection(self.selection, self.training, len(self.hospitals)),
             *problems_in_protection(self.protection, self.hospitals, len(self.founders)),
+            *problems_in_masked_slices(self.protection, self.protocol, self.founders),
             *problems_in_proof(self.proof),
             *problems_in_network(self.network, self.hospitals),
             *problems_in_faults(self._fault_context()),

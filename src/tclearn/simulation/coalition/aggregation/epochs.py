@@ -6,7 +6,7 @@ Source: docs/spec/secure-aggregation.md, epochs.
 from collections.abc import Sequence
 from typing import Final
 
-from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.errors import ChannelError, SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.epochs import count_epoch_slots
@@ -105,23 +105,27 @@ class EpochExchange:
         if len(pairs) < pair_count(len(members)):
             if patient:
                 return ()
-            members = _find_agreeing_members(self._slot.node, pairs)
+            members = find_agreeing_members(self._slot.node, pairs, state.members.quorum_sets)
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()  # the members of an epoch must contain a quorum
         number = 1 if state.epoch is None else state.epoch.candidate.number + 1
         return self._slot.propose(self._exchange.candidate(number, members))
 
 
-def _find_agreeing_members(
-    node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]
+def find_agreeing_members(
+    node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]], quorum_sets: QuorumSets
 ) -> frozenset[NodeId]:
-    """The largest set of members with pairwise agreeing cards that contains a given one."""
+    """The largest set of members with pairwise agreeing cards that contains a node and a quorum.
+
+    It is empty if there is none. With nested quorum sets, a larger set may lack a quorum.
+    """
     import networkx as nx  # heavy, and only asked for where somebody is silent or lies
 
     graph = nx.Graph(pairs)
     graph.add_node(node)
-    clique, _ = nx.max_weight_clique(graph.subgraph([node, *graph[node]]), weight=None)
-    return frozenset(clique)
+    groups = map(frozenset, nx.find_cliques(graph, [node]))
+    with_quorum = (group for group in groups if greatest_quorum(group, quorum_sets))
+    return max(with_quorum, key=lambda group: (len(group), sorted(group)), default=frozenset())
 
 
 def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
