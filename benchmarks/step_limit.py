@@ -93,7 +93,7 @@ def compare(task: str, fault: str, source: Path | None, seed_count: int) -> Iter
     yield f"{mean(before):.1f}"
     yield f"{mean(after):.1f}"
     yield f"{stdev(changes) / math.sqrt(seed_count):.1f}"
-    yield " / ".join(str(sum(map(_quarantines_faulty, outcomes))) for outcomes in both)
+    yield " / ".join(str(sum(map(quarantines_faulty, outcomes))) for outcomes in both)
     yield " / ".join(str(sum(bool(each.quarantined_honest) for each in runs)) for runs in both)
 
 
@@ -102,7 +102,8 @@ def _score(outcome: Outcome) -> float:
     return outcome.on_test.coalition / 10_000
 
 
-def _quarantines_faulty(outcome: Outcome) -> bool:
+def quarantines_faulty(outcome: Outcome) -> bool:
+    """Whether a run has quarantined a faulty hospital."""
     # These runs have no other change of membership.
     count = sum(row.type.value == "membership" for row in outcome.rounds)
     return count > len(outcome.quarantined_honest)
