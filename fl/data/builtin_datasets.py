@@ -5,10 +5,12 @@ WDBC: Street, Wolberg and Mangasarian, "Nuclear feature extraction for breast tu
 1988; its `processed.*.data` are read as they are, and are no part of this program.
 """
 
+from functools import cache
 from pathlib import Path
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .dataset import Dataset
 from .spec import TableSpec
@@ -43,8 +45,14 @@ OASIS: Final = TableSpec(
 
 def breast_cancer() -> Dataset:
     """Return WDBC, 569 rows of 30 features, with 1 = malignant (`fl/examples/README.md`)."""
-    with _WDBC.open(encoding="utf-8") as table:
-        names = tuple(table.readline().rstrip("\n").split(",")[:-1])
-        rows = np.loadtxt(table, delimiter=",")
+    names, rows = _read_wdbc()
     labels = rows[:, -1].astype(np.int64)
     return Dataset("breast-cancer", rows[:, :-1].copy(), labels, names, ("benign", "malignant"))
+
+
+@cache
+def _read_wdbc() -> tuple[tuple[str, ...], NDArray[np.float64]]:
+    """The names of the features, and the rows; every replication of a study asks for them."""
+    with _WDBC.open(encoding="utf-8") as table:
+        names = tuple(table.readline().rstrip("\n").split(",")[:-1])
+        return names, np.loadtxt(table, delimiter=",")

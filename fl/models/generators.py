@@ -15,13 +15,22 @@ def seeded(key: int) -> Iterator[None]:
     numpy_state, python_state = np.random.get_state(), random.getstate()
     try:
         with torch.random.fork_rng(devices=[]):
-            torch.manual_seed(key % 2**63)
+            seed_torch(key % 2**63)
             np.random.seed(key % 2**32)
             random.seed(key)
             yield
     finally:
         np.random.set_state(numpy_state)
         random.setstate(python_state)
+
+
+def seed_torch(seed: int) -> None:
+    """Seed the global generators of torch, for the CPU and any GPUs."""
+    if torch.accelerator.device_count():
+        torch.manual_seed(seed)
+    else:
+        # For each absent device, `torch.manual_seed` formats the call stack, which is slow.
+        torch.default_generator.manual_seed(seed)
 
 
 def read_generators() -> bytes:

@@ -27,6 +27,7 @@ from .batch_norm import (
     tracking_layers,
     tracks_statistics,
 )
+from .generators import seed_torch
 from .logits import LogitsSequential, read_logits
 from .plain_calls import (
     GradientMode,
@@ -375,7 +376,7 @@ def _build(
 ) -> nn.Module:
     """Build a module; lazy layers get their sizes from a first call."""
     with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
+        seed_torch(seed)
         module = guard(make, "during construction")
         if not isinstance(module, nn.Module):
             raise SpecError(f"{name}: expected a torch.nn.Module, found {type(module).__name__}")

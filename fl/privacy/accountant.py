@@ -28,7 +28,6 @@ GROUP_ROWS_MAX: Final = 100
 """The most rows of a patient for which `group_epsilon` computes a bound."""
 
 
-@cache
 def compute_epsilon(noise: float, sampling: float, steps: int, delta: float) -> float:
     """Return the epsilon spent by `steps` noised sums, rounded up.
 
@@ -41,9 +40,7 @@ def compute_epsilon(noise: float, sampling: float, steps: int, delta: float) -> 
     Raises:
         SpecError: dp-accounting is not installed.
     """
-    accountant = _make_accountant()
-    accountant.compose(_make_event(noise, sampling, steps))
-    return math.ceil(float(accountant.get_epsilon(delta)) * _DIGITS) / _DIGITS
+    return math.ceil(_account(_make_event(noise, sampling, steps), delta) * _DIGITS) / _DIGITS
 
 
 @cache
@@ -78,7 +75,7 @@ def calibrate_noise(epsilon: float, sampling: float, steps: int, delta: float) -
         SpecError: dp-accounting is not installed.
     """
     calibrated = _import_library().calibrate_dp_mechanism(
-        _make_accountant,
+        _CachingAccountant,
         lambda noise: _make_event(noise, sampling, steps),
         epsilon,
         delta,
@@ -95,8 +92,25 @@ def _make_event(noise: float, sampling: float, steps: int) -> dp_accounting.DpEv
     return library.SelfComposedDpEvent(event, steps)
 
 
-def _make_accountant() -> Any:
-    return _import_library().pld.PLDAccountant(value_discretization_interval=_INTERVAL)
+@cache
+def _account(event: dp_accounting.DpEvent, delta: float) -> float:
+    """The epsilon of an event, before rounding."""
+    accountant = _import_library().pld.PLDAccountant(value_discretization_interval=_INTERVAL)
+    return float(accountant.compose(event).get_epsilon(delta))
+
+
+class _CachingAccountant:
+    """An accountant of one event for the library's search, which tries several noises twice."""
+
+    def __init__(self) -> None:
+        self.ledger = _import_library().NoOpDpEvent()
+
+    def compose(self, event: dp_accounting.DpEvent) -> _CachingAccountant:
+        self.ledger = event
+        return self
+
+    def get_epsilon(self, delta: float) -> float:
+        return _account(self.ledger, delta)
 
 
 def _import_library() -> Any:
