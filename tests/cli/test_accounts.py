@@ -142,6 +142,7 @@ WIDE = "network.latency={distribution: constant, value: 200 ms}"
             [
                 WIDE,
                 "protocol.vote_timeout=1 ms",
+                "time_limit=1 min",
                 "faults=[{kind: delay, hospital: [3, 4], extra: 2 s}]",
             ],
             [],
@@ -207,7 +208,7 @@ def test_the_advice_on_a_cause_saves_rounds(tmp_path, cause, settings, by_hand):
             Cause.NO_UPDATE,
             [
                 "rounds=8",
-                "privacy.epsilon=8",
+                "privacy.epsilon=3",
                 "protocol.quarantine_after=1",
                 "faults=[{kind: poison, attack: nan, hospital: 1}]",
             ],

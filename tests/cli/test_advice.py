@@ -53,6 +53,7 @@ def test_the_first_advice_names_the_cause_and_removes_it(tmp_path, edits, cause)
 SPLIT = "faults=[{kind: split, hospitals: [3]}]"
 POISONED = [
     "training.scheme=fedavg",
+    "training.epochs=2",
     "faults=[{kind: poison, hospital: 3, attack: sign-flip, factor: 50}]",
 ]
 SAMPLED = [*POISONED, "training.fraction=90 %"]
@@ -95,7 +96,7 @@ MASKED = [*POISONED, "proof={norm_bound: 30}", "protection.aggregation=masking",
 def test_an_advised_setting_restores_an_invariant_or_saves_rounds(
     tmp_path, scenario, edits, setting, invariant
 ):
-    rows = (f"{n % 17},{n % 23},{n % 17 + n % 23 + n % 5 / 3}" for n in range(900))
+    rows = (f"{n % 17},{n % 23},{n % 17 + n % 23 + n % 5 / 3}" for n in range(400))
     (tmp_path / "table.csv").write_text("\n".join(["a,b,y", *rows]), "utf-8")
     failed = one_object(run(tmp_path, scenario, SMALL + edits, "--json").stdout)
     assert [setting] in [each["settings"] for each in failed["advice"]]

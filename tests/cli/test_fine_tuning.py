@@ -158,6 +158,7 @@ def test_class_weights_take_effect_at_sites_with_one_class(weights, semantics, e
     frame = pd.DataFrame({"site": sites, "constant": 1.0, "ill": sites == "referral"})
     settings = {
         "rounds": 6,
+        "signature": "Ed25519",
         "model": {"kind": "logistic"},
         "training": {"scheme": "fedavg", "steps": 1, "learning_rate": 2, "baselines": "none"},
         "training.class_weights": weights,

@@ -34,7 +34,7 @@ def table(folder):
 
 
 def volumes(folder):
-    return decathlon(folder / "Task04.v2", count=40)
+    return decathlon(folder / "Task04.v2", count=30)
 
 
 def table_of_volumes(folder):

@@ -12,7 +12,8 @@ from tests.support.systems import needs_path, needs_signals
 
 pytestmark = pytest.mark.slow
 
-LONG = ("run", "quickstart", "--set", "rounds=2000", "--out", "r")
+_SETTINGS = ("rounds=2000", "proof=none", "training.epochs=1", "validation.checks=[global]")
+LONG = ("run", "quickstart", *(f"--set={setting}" for setting in _SETTINGS), "--out", "r")
 """Prints a line for each rejected round; the first is round 5."""
 FILE_SIZE_MAX = 300_000
 """Bytes: enough for some blocks of a replica, not for all."""

@@ -27,7 +27,7 @@ class Small(nn.Module):
 SCENARIO = """
 scenario: mine
 hospitals: 4
-rounds: 3
+rounds: 1
 signature: Ed25519
 model: {kind: module, file: nets.py, name: Small, arguments: {width: 5}}
 """

@@ -16,7 +16,7 @@ from tests.support.outcomes import by_cause, earlier_endpoint, patients
 from tests.support.program import called
 
 SITES = ("Köln", "Hôpital Évry", "north", "7", "St. Mary's", "no")
-ONE_ROUND = ("rounds=1", "signature=Ed25519", "training.baselines=none")
+ONE_ROUND = ("rounds=1", "signature=Ed25519", "training.baselines=none", "training.epochs=1")
 
 
 @pytest.fixture(autouse=True)
@@ -94,7 +94,7 @@ def write_pairs(rng, images, masks, sites):
 
 
 def write_nnunet(rng, images, masks, sites):
-    images, masks = scans(len(images), (8, 8, rng.integers(7, 10)))
+    images, masks = scans(min(len(images), 40), (8, 8, rng.integers(7, 10)))
     masks[:, 0] = 3
     masks[::2, 3, 3, 3] = 2
     for channel in range(2):

@@ -363,7 +363,7 @@ def test_help_shows_examples(tmp_path: Path) -> None:
     assert "two-thirds" in names
     schema = one_object(tclearn("schema", "--study", cwd=tmp_path).stdout)
     assert schema["properties"]["scenario"]["properties"]["protocol"]
-    shown = tclearn("show", "two-thirds", "--resolved", cwd=tmp_path)
+    shown = tclearn("show", "majority-is-not-two-thirds", "--resolved", cwd=tmp_path)
     (tmp_path / "copy.yaml").write_text(shown.stdout)
     again = tclearn("show", "copy.yaml", "--resolved", cwd=tmp_path)
     assert again.stdout == shown.stdout

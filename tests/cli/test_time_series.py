@@ -48,6 +48,8 @@ def test_the_starter_trains_a_model_that_takes_the_series_as_they_were_saved(ser
         "--set",
         "rounds=2",
         "--set",
+        "training.baselines=none",
+        "--set",
         "training.epochs=8",
         "--set",
         "training.learning_rate=0.01",

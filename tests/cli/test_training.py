@@ -102,6 +102,7 @@ def test_fedadam_falls_back_to_the_mean_after_a_rejected_round(tmp_path, checked
     training = FEDAVG | {
         "optimizer": "adamw",
         "steps": 5,
+        "baselines": "none",
         "server": {"learning_rate": 0.1, "beta1": 0.1},
     }
     _, out = run(tmp_path, model=LOGISTIC, training=training, faults=faults, **checked)

@@ -16,24 +16,24 @@ SCENARIO = {
     "hospitals": 4,
     "signature": "Ed25519",
     "model": {"kind": "logistic"},
-    "training": {"scheme": "fedavg", "loop": "loop.py"},
+    "training": {"scheme": "fedavg", "loop": "loop.py", "epochs": 1},
     "proof": {"norm_bound": 1},
 }
 LOOP = """
 import multiprocessing, os, signal, threading
 from pathlib import Path
-import torch
 
 def train(model, round):
     if multiprocessing.parent_process() is not None:
         Path(f"worker-{{os.getpid()}}").touch()
         {in_a_worker}
-    optimizer = torch.optim.SGD(model.parameters(), round.learning_rate)
     for inputs, targets in round.batches():
-        optimizer.zero_grad()
+        model.zero_grad()
         round.loss(model(inputs), targets).backward()
-        optimizer.step()
+        for parameter in model.parameters():
+            parameter.data -= round.learning_rate * parameter.grad
 """
+"""It does without `torch.optim`, which would load torch's compiler in every process."""
 DIE = "os.kill(os.getpid(), signal.SIGKILL)"
 
 
@@ -42,8 +42,8 @@ def write(folder, in_a_worker="print('a line of the loop')"):
     (folder / "loop.py").write_text(LOOP.format(in_a_worker=in_a_worker))
 
 
-def run(folder, out, *options):
-    return in_a_process("run", "small.yaml", "--allow-code", "--out", out, *options, cwd=folder)
+def run(folder, out, *options, call=tclearn):
+    return call("run", "small.yaml", "--allow-code", "--out", out, *options, cwd=folder)
 
 
 def take_worker_ids(folder):
@@ -58,20 +58,32 @@ def results(path):
     return facts["chain_head"], facts["test_score"], (path / "trace.jsonl").read_bytes()
 
 
+@pytest.fixture(scope="module")
+def alone(tmp_path_factory):
+    """The run of a single process."""
+    folder = tmp_path_factory.mktemp("alone")
+    write(folder)
+    assert run(folder, "one", "--workers", "1").returncode == 0
+    assert not take_worker_ids(folder)
+    return folder / "one"
+
+
 @pytest.mark.slow
-def test_one_worker_two_workers_and_a_cluster_give_the_same_chain_and_trace(tmp_path):
+@pytest.mark.parametrize("options", ["--workers 2", "--workers 1 --engine dask"])
+def test_workers_and_a_cluster_give_the_chain_and_trace_of_one_process(alone, tmp_path, options):
     write(tmp_path)
-    assert run(tmp_path, "one", "--workers", "1").returncode == 0
-    assert not take_worker_ids(tmp_path)
-    for out, options in (("two", ()), ("cluster", ("--engine", "dask"))):
-        done = run(tmp_path, out, "--workers", "2", "--json", *options)
-        assert done.returncode == 0, done.stderr
-        assert one_object(done.stdout)["as_expected"]
-        assert "a line of the loop" in done.stderr
-        assert take_worker_ids(tmp_path)
-        assert results(tmp_path / out) == results(tmp_path / "one")
-    words = "audit", "one", "--level", "L5", "--allow-code", "--workers", "2"
-    assert in_a_process(*words, cwd=tmp_path).returncode == 0
+    done = run(tmp_path, "x", "--json", *options.split(), call=in_a_process)
+    assert done.returncode == 0, done.stderr
+    assert one_object(done.stdout)["as_expected"]
+    assert "a line of the loop" in done.stderr
+    assert take_worker_ids(tmp_path)
+    assert results(tmp_path / "x") == results(alone)
+
+
+@pytest.mark.slow
+def test_an_audit_repeats_the_trainings_in_workers(alone, tmp_path):
+    words = "audit", alone, "--level", "L5", "--allow-code", "--workers", "2"
+    assert tclearn(*words, cwd=tmp_path).returncode == 0
     assert take_worker_ids(tmp_path)
 
 
@@ -81,7 +93,7 @@ def test_a_worker_that_dies_is_replaced(tmp_path):
     done = run(tmp_path, "two", "--workers", "2")
     assert done.returncode == 0, done.stderr
     assert (tmp_path / "died").exists()
-    tclearn("run", "small.yaml", "--allow-code", "--out", "one", cwd=tmp_path)
+    run(tmp_path, "one")
     assert results(tmp_path / "two") == results(tmp_path / "one")
 
 
@@ -100,7 +112,7 @@ def test_workers_that_die_again_and_again_are_a_sentence(tmp_path, monkeypatch):
 def test_ctrl_c_ends_a_run_and_its_workers_in_the_middle_of_a_training(tmp_path):
     first = "round.hospital == 'hospital-1'"
     write(tmp_path, f"{first} and os.kill(os.getppid(), signal.SIGINT); threading.Event().wait()")
-    done = run(tmp_path, "x", "--workers", "2")
+    done = run(tmp_path, "x", "--workers", "2", call=in_a_process)
     assert done.returncode == 128 + signal.SIGINT
     assert "Traceback" not in done.stderr
     assert summary(tmp_path / "x")["status"] == "interrupted"
@@ -113,7 +125,7 @@ def test_an_error_in_a_worker_names_the_users_line(tmp_path):
     write(tmp_path, "1 / 0")
     done = tclearn("run", "small.yaml", "--allow-code", "--workers=2", cwd=tmp_path)
     assert done.returncode == 2
-    assert "loop.py:9: ZeroDivisionError" in done.stderr
+    assert "loop.py:8: ZeroDivisionError" in done.stderr
 
 
 @pytest.mark.parametrize(

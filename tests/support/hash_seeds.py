@@ -43,7 +43,7 @@ CRASHES = (
     "{kind: crash, hospital: hospital-3, at: 3 s, recover: 4 s}]"
 )
 SHORT = {
-    "quickstart": ("--set", "rounds=5"),
+    "quickstart": ("--set", "rounds=5", "--set", "training.epochs=1"),
     "fedavg": ("--set", "rounds=2"),
     "majority-twin": (),
     "crash-recover": ("--set", "rounds=4", *LOSSY, "--set", CRASHES),

@@ -14,7 +14,7 @@ hospitals: 4
 signature: Ed25519
 data: {source: ageing, arrivals: {rounds_per_year: 2, first: 40 %}}
 model: {kind: logistic}
-training: {scheme: fedavg, epochs: 1, learning_rate: 0.05}
+training: {scheme: fedavg, epochs: 1, learning_rate: 0.05, baselines: none}
 withdraw: [{patients: 20 %, from_round: 5}]
 """
 LIST = "hospitals/hospital-1/records.json"

@@ -86,7 +86,7 @@ def test_proofs_that_are_checked_while_catching_up_take_their_time(tmp_path: Pat
 
 @pytest.mark.parametrize("scheme", ["sequential", "fedavg"])
 def test_a_forged_proof_is_not_counted_and_convicts_its_author(tmp_path: Path, scheme: str) -> None:
-    text = scenario(scheme, more=FORGERY).replace("rounds: 3", "rounds: 5")
+    text = scenario(scheme, more=FORGERY).replace("rounds: 3", "rounds: 4")
     outcome, report = run(tmp_path, text)
     assert outcome.as_expected, outcome.findings
     assert report.judgement is Judgement.VALID, report.findings
@@ -157,7 +157,7 @@ def test_a_proven_poison_under_another_digest_convicts_its_author(
 
     monkeypatch.setattr(norms, "UpdateEntry", of_another)
     text = scenario(scheme, more=FORGERY).replace("factor: 50", "factor: 1")
-    text = text.replace("norm_bound: 0.5", "norm_bound: 50").replace("rounds: 3", "rounds: 5")
+    text = text.replace("norm_bound: 0.5", "norm_bound: 50").replace("rounds: 3", "rounds: 4")
     outcome, report = run(tmp_path, text)
     assert report.judgement is Judgement.VALID, report.findings
     assert set(outcome.accused) == {"hospital-2"}

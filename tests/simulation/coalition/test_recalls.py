@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from tclearn import load_run
 from tclearn.config.errors import ScenarioError
 from tclearn.ledger.format.notice import RollBackNotice
 from tclearn.ledger.format.recall import RecallEvidence, RecallGround, Trigger
@@ -39,10 +40,10 @@ def drill(done):
     return measure_drill(RunDirectory(done.folder), done.coalition, done.outcome)
 
 
-def test_a_backdoor_is_recalled_stays_out_and_every_verdict_can_be_repeated(tmp_path):
-    folder = str(tmp_path / "run")
-    assert "trigger success" in tclearn("run", "backdoor", "--out", folder).stdout
-    facts = json.loads((tmp_path / "run" / "run.json").read_text())
+def test_a_backdoor_is_recalled_stays_out_and_every_verdict_can_be_repeated(library_run):
+    folder = library_run("backdoor").path
+    assert "trigger success" in str(load_run(folder))
+    facts = json.loads((folder / "run.json").read_text())
     (recall,) = facts["drill"]["recalls"]
     before, after = recall["trigger_success"]
     assert before > 300_000 > 150_000 > max(after, facts["trigger_success"])

@@ -217,7 +217,7 @@ def test_a_damaged_list_of_records_is_refused_or_reads_the_same_records(honest, 
 
 
 def test_the_privacy_budget_is_booked_by_patient_and_block(tmp_path):
-    path = run(scenario("privacy={epsilon: 8}"), tmp_path / "run").path
+    path = run(scenario("privacy={epsilon: 3}"), tmp_path / "run").path
     book = BudgetBook(path / "ledger" / "hospital-1" / BUDGET_FILE)
     spent = set(book.spent().values())
     book.close()

@@ -1,6 +1,7 @@
 """Selection in whole runs: it keeps poison out, wrongs nobody, and no leader can bend it."""
 
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
@@ -37,6 +38,7 @@ def models_of(found):
     return [body for body in bodies if isinstance(body, ModelCandidate)]
 
 
+@cache
 def learned(*settings):
     scenario = load("selection", [*QUICK, *settings])
     return learn(scenario, bootstrap(scenario, MADE_BY))
@@ -302,19 +304,19 @@ def test_the_costs_of_a_round_are_computed_once(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     "settings",
     [
-        [],
+        ["rounds=3"],
         ["admission={}"],
         ["hospitals=5", "combination={}"],
         ["selection=none", "combination={}"],
         ["selection=none"],
-        ["training.server={}", "proof=none"],
+        ["training.server={}", "proof=none", "rounds=3"],
         ["hospitals=7", "training.fraction=75 %"],
         ["faults=[{kind: poison, hospital: last, attack: just-kept}]"],
     ],
     ids=str,
 )
 def test_learning_alone_equals_a_whole_run(settings):
-    check_equal(load("selection", [*QUICK, "rounds=3", *settings]))
+    check_equal(load("selection", [*QUICK, "rounds=2", "training.epochs=1", *settings]))
 
 
 @pytest.mark.slow

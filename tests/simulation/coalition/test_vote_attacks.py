@@ -16,7 +16,12 @@ from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven
 
 pytestmark = pytest.mark.slow
 
-SHORT_UNET = "model=unet", "rounds=2", "training.epochs=1", "data.global_fraction=5 %"
+SHORT_UNET = (
+    "model={kind: unet, channels: [2, 4]}",
+    "rounds=2",
+    "training.epochs=1",
+    "data.global_fraction=5 %",
+)
 ERASING = """
     def poison_update(update, chance, public):
         return -public.weights

@@ -9,7 +9,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import cache
-from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -30,7 +29,7 @@ from tclearn.consensus.statements import Proposal, Statement
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.ledger.format.body import candidate_digest
 from tclearn.ledger.format.candidate import ModelCandidate
-from tclearn.loading.scenario import parse, resolved_yaml
+from tclearn.loading.scenario import parse
 from tclearn.simulation.coalition.bootstrap import Coalition, bootstrap
 from tclearn.simulation.coalition.costs import CostProfile
 from tclearn.simulation.coalition.hospital.validation import validate_draft
@@ -42,7 +41,7 @@ from tclearn.simulation.consensus_only.properties import Property
 from tclearn.simulation.consensus_only.run import run_events
 from tclearn.simulation.consensus_only.trial import Trial, Verdicts, build_trial
 from tclearn.simulation.consensus_only.values import SlotValues, accepts, reason_of
-from tclearn.simulation.engine.directory import RunDirectory
+from tclearn.simulation.engine.directory import MemoryRun
 from tclearn.simulation.engine.findings import Invariant
 from tests.support.engine import MADE_BY
 
@@ -128,7 +127,7 @@ def scenario_of(seed: int, **keys: Any) -> Scenario:
             "quarantine_after": ROUNDS + 1,
         },
         "model": {"kind": "logistic"},
-        "training": {"epochs": 1},
+        "training": {"epochs": 1, "baselines": "none"},
         "signature": "Ed25519",
         "network": {
             "latency": {"distribution": "constant", "value": f"{chance.randint(5, 60)} ms"}
@@ -150,7 +149,7 @@ def founded(count: int, protocol: str) -> Coalition:
     return replace(bootstrap(scenario, MADE_BY), costs=NoCosts(*[0 for _ in fields(CostProfile)]))
 
 
-def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
+def by_coalition(scenario: Scenario, trial: Trial) -> Course:
     """Run it with models and ledgers; hospitals judge as the trial's table says."""
     course = Course()
 
@@ -163,12 +162,10 @@ def by_coalition(scenario: Scenario, trial: Trial, folder: Path) -> Course:
         )
         return trial.waits.validate_us, Pending(lambda: answer)
 
-    directory = RunDirectory(folder)
-    directory.create(resolved_yaml(scenario), {"status": "running", "replicas": None})
     coalition = founded(len(scenario.hospitals), scenario.protocol.name)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("tclearn.simulation.coalition.hospital.hospital.validate_draft", judged)
-        outcome = simulate(scenario, coalition, directory, lambda _: None, lambda: None, course)
+        outcome = simulate(scenario, coalition, MemoryRun(), lambda _: None, lambda: None, course)
     course.verdicts = {each: outcome.findings[Invariant(each)].status.value for each in COMPARED}
     return course
 
@@ -216,9 +213,9 @@ def by_agreement(trial: Trial, known: Course) -> Course:
     return course
 
 
-def both(scenario: Scenario, folder: Path, good_ppm: int = 1_000_000) -> tuple[Course, Course]:
+def both(scenario: Scenario, good_ppm: int = 1_000_000) -> tuple[Course, Course]:
     trial = replace(build_trial(scenario), verdicts=Verdicts(good_ppm, 0))
-    first = by_coalition(scenario, trial, folder)
+    first = by_coalition(scenario, trial)
     return first, by_agreement(trial, first)
 
 
@@ -227,11 +224,11 @@ def stops(scenario: Scenario) -> bool:
 
 
 @pytest.mark.parametrize("part", range(10))
-def test_200_scenarios_take_one_course_whatever_is_agreed_about(part: int, tmp_path: Path) -> None:
+def test_200_scenarios_take_one_course_whatever_is_agreed_about(part: int) -> None:
     for seed in range(20 * part, 20 * part + 20):
         good_ppm = (1_000_000, 700_000, 0)[seed % 3]
         scenario = scenario_of(seed)
-        first, second = both(scenario, tmp_path / str(seed), good_ppm)
+        first, second = both(scenario, good_ppm)
         if second.verdicts["termination"] == "held" and stops(scenario):
             # A coalition has one slot more, its end, for which there may be too few by then.
             first.verdicts["termination"] = "held"
@@ -258,10 +255,8 @@ def test_200_scenarios_take_one_course_whatever_is_agreed_about(part: int, tmp_p
     ],
     ids=["two-silent", "never-healed"],
 )
-def test_what_cannot_end_is_called_the_same(
-    protocol: str, faults: list[dict[str, Any]], tmp_path: Path
-) -> None:
+def test_what_cannot_end_is_called_the_same(protocol: str, faults: list[dict[str, Any]]) -> None:
     keys = {"hospitals": 4, "protocol": {"name": protocol}, "faults": faults}
-    first, second = both(scenario_of(0, **keys), tmp_path / "run")
+    first, second = both(scenario_of(0, **keys))
     assert first.verdicts == second.verdicts
     assert first.verdicts["termination"] == "violated"

@@ -72,7 +72,11 @@ def test_a_g_that_hardly_has_a_class_is_named(tmp_path):
 
 @pytest.mark.parametrize("scheme", ["sequential", "fedavg"])
 def test_the_advice_on_the_floor_lets_the_first_candidate_pass(with_rate, scheme):
-    settings = f"training.scheme={scheme}", with_rate("-0.1 if round.number < 3 else 0.1")
+    settings = (
+        "rounds=4",
+        f"training.scheme={scheme}",
+        with_rate("-0.1 if round.number < 3 else 0.1"),
+    )
     found = re.search(r"rejected 2 honest .*epsilon_global to (\d+ %)", warnings_of(*settings))
     assert learned(*settings, f"validation.epsilon_global={found[1]}").rounds[0].type == "accepted"
 

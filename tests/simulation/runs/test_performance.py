@@ -111,9 +111,8 @@ def test_the_cut_off_of_g_scores_t_and_is_on_the_card():
     assert stated["positive"] == performance.positive
 
 
-def test_the_quickstart_has_an_interval_at_100_percent():
-    assert called("run", "quickstart", "--set", "training.baselines=none", "--out", "run")[0] == 0
-    scores = tclearn.load_run("run").test_scores.set_index("metric")
+def test_the_quickstart_has_an_interval_at_100_percent(library_run):
+    scores = tclearn.load_run(library_run("quickstart").path).test_scores.set_index("metric")
     assert scores.coalition_score["specificity"] == 1_000_000
     assert scores.low_score["specificity"] < 975_000
     assert scores.low_score["sensitivity"] < 900_000

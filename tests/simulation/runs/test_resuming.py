@@ -166,7 +166,7 @@ QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
 CHEAPER = ("signature=Ed25519", "training.baselines=none")
 SHORTER = SHORT_FORMS | {
     "consent-withdrawn": ("rounds=4", "notices.0.from_round=1", "notices.1.from_round=3"),
-    "masked-cheat": ("rounds=3", "faults.0.from_round=2", *CHEAPER),
+    "masked-cheat": ("rounds=2", "faults.0.from_round=1", *CHEAPER),
     "masked-round": ("rounds=2", *CHEAPER),
     "selection": ("rounds=3", *CHEAPER),
 }

@@ -79,7 +79,7 @@ def test_a_model_that_predicts_one_class_gets_its_auroc_and_a_remedy(file):
     ("setting", "zeroed"),
     [
         ("proof.norm_bound=4", True),
-        ("privacy={level: hospital, epsilon: 50, clip: 0.3}", True),
+        ("privacy={level: hospital, epsilon: 3, clip: 0.3}", True),
         ("proof=none", False),
     ],
 )
