@@ -24,7 +24,6 @@ pytestmark = pytest.mark.slow
 
 FUZZED = settings(
     parent=fuzzed(10),
-    deadline=None,  # a page takes a second, and ten on a machine that does other work
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 PIECES = st.sampled_from(

@@ -34,8 +34,11 @@ from tests.support.limits import limited
 
 pytestmark = pytest.mark.slow
 
-audit_run = limited()(tclearn.ledger.audit.audit_run)
-FUZZED = settings(parent=fuzzed(200), suppress_health_check=[HealthCheck.function_scoped_fixture])
+audit_run = limited(cpu_seconds_max=5)(tclearn.ledger.audit.audit_run)
+FUZZED = settings(
+    parent=fuzzed(200),
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+)
 PIECES = st.sampled_from(
     [
         MAGIC,

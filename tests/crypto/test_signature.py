@@ -29,6 +29,7 @@ from tclearn.crypto.keys.signature import (
     verify,
 )
 from tests.support.places import ROOT, SHARED, needs
+from tests.support.program import TIME_LIMIT_S
 
 VECTORS = SHARED / "vectors" / "wycheproof"
 SEED = bytes(range(32))
@@ -105,7 +106,7 @@ def program(code: str, **environment: str) -> subprocess.CompletedProcess[str]:
         capture_output=True,
         text=True,
         check=False,
-        timeout=60,
+        timeout=TIME_LIMIT_S,
     )
 
 

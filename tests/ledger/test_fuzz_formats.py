@@ -1,7 +1,7 @@
 """Fuzzing of the readers: whatever the bytes, our own error or a value that reads back as itself.
 
 The sources are structured: what is read is nearly right, because random bytes fail at the first
-rule. Peak memory is bounded by the size of the input, and each example has a deadline. Random
+rule. Processor time is limited, and peak memory is bounded by the size of the input. Random
 examples are the same on every run where the environment variable CI is set; a campaign asks
 for many more.
 """
@@ -62,6 +62,7 @@ from tests.corpus.malformed import every_type
 from tests.corpus.proofs import NO_PROOF, chain_with, coalition, false_proof, unchanged
 from tests.support.forge import Forge, model_bytes, start
 from tests.support.fuzzing import JSON, edited, fuzzed, patched, places
+from tests.support.limits import limited
 
 pytestmark = pytest.mark.slow
 
@@ -106,6 +107,7 @@ EVIDENCE = [
 ]
 
 
+@limited(cpu_seconds_max=5)
 def bounded(read: Callable[[bytes], object], data: bytes, error: type[Exception]) -> object:
     """What is read, or None where our own error says that it cannot be; memory is measured."""
     tracemalloc.start()

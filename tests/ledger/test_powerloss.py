@@ -165,7 +165,7 @@ def test_what_is_dropped_after_the_last_acknowledged_record_is_not_missed(
     deadline=None,
     max_examples=150,
     derandomize="CI" in os.environ,
-    suppress_health_check=[HealthCheck.function_scoped_fixture],
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 @example(MAGIC)
 @example(MAGIC + bytes(8))

@@ -420,7 +420,9 @@ scp_statements: st.SearchStrategy[ScpStatement] = st.one_of(
 
 
 @settings(
-    deadline=None, max_examples=120, suppress_health_check=[HealthCheck.filter_too_much]
+    deadline=None,
+    max_examples=120,
+    suppress_health_check=[HealthCheck.filter_too_much, HealthCheck.too_slow],
 )  # most drawn statements make no sense
 @given(st.lists(scp_statements, max_size=12), st.data())
 def test_whatever_a_node_is_asked_to_say_of_scp_nothing_it_said_contradicts_itself(

@@ -34,4 +34,6 @@ def test_a_worker_that_pauses_for_memory_is_reported(monkeypatch):
     with distributed.LocalCluster(memory_limit="1 MB", protocol="tcp://", **options) as small:
         client = cluster.connect_client(distributed, small)
         with closing(cluster.DaskEngine(client, None, "small")):
-            assert "has paused, because it is near its memory limit" in said.get(timeout=60)
+            assert "has paused, because it is near its memory limit" in said.get(
+                timeout=TIME_LIMIT_S
+            )

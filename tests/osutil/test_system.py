@@ -16,6 +16,7 @@ from tclearn.ledger.storage.durability import read_up_to, replace_file
 from tclearn.osutil.portable_names import fold_name, make_portable
 from tclearn.system import flush, flush_data  # the real ones, which conftest.py replaces later
 from tests.support.places import ROOT
+from tests.support.program import TIME_LIMIT_S
 
 SOURCES = [
     Path(folder, name)
@@ -158,4 +159,4 @@ def test_names_that_differ_by_case_and_composition_are_the_same():
 def test_the_timer_ends_an_endless_loop():
     start = "import sys, tclearn.system as s; s.CpuTimer(lambda *_: sys.exit(7)).set(0.05)"
     code = f"{start}\nwhile True: pass"
-    assert subprocess.run([sys.executable, "-c", code], timeout=60).returncode == 7
+    assert subprocess.run([sys.executable, "-c", code], timeout=TIME_LIMIT_S).returncode == 7

@@ -1,7 +1,6 @@
 """Hypothesis strategies that damage bytes and JSON values, and their settings."""
 
 import os
-from datetime import timedelta
 from typing import Any
 
 from hypothesis import settings
@@ -9,16 +8,10 @@ from hypothesis import strategies as st
 
 from tests.support.campaign import tries
 
-DEADLINE = timedelta(seconds=5)
-
 
 def fuzzed(max_examples: int) -> settings:
-    """Bounded in number and time."""
-    return settings(
-        max_examples=max_examples * tries(1, 8),
-        deadline=DEADLINE,
-        derandomize="CI" in os.environ,
-    )
+    """Bounded in number; `tests.support.limits` bounds the work of an example."""
+    return settings(max_examples=max_examples * tries(1, 8), derandomize="CI" in os.environ)
 
 
 LEAVES: st.SearchStrategy[Any] = (

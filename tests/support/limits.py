@@ -17,7 +17,7 @@ _RSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
 
 
 @contextmanager
-def limited() -> Iterator[None]:
+def limited(cpu_seconds_max: int = CPU_SECONDS_MAX) -> Iterator[None]:
     """Fail where something hangs, works for too long or needs too much memory."""
     if sys.platform == "win32":  # it has no such timers
         yield
@@ -27,7 +27,7 @@ def limited() -> Iterator[None]:
     def stop(number: int, _: object) -> None:
         pytest.fail(f"stopped by {signal.Signals(number).name} at the limit of its time")
 
-    timers = (signal.ITIMER_PROF, CPU_SECONDS_MAX), (signal.ITIMER_REAL, SECONDS_MAX)
+    timers = (signal.ITIMER_PROF, cpu_seconds_max), (signal.ITIMER_REAL, SECONDS_MAX)
     kept = {each: signal.signal(each, stop) for each in (signal.SIGPROF, signal.SIGALRM)}
     before = getrusage(RUSAGE_SELF).ru_maxrss
     for timer, seconds in timers:
