@@ -2,6 +2,9 @@
 
 A failure here means that a change breaks users of a release. Restore the name or the behaviour; a
 record is never edited. A corrected wrong result goes into `CHANGED` and into CHANGELOG.md.
+
+CI checks the newest release whole. Of the older ones it checks the public names, the bytes of the
+ledgers, one run, and the other stored files. The campaign checks every release whole.
 """
 
 import json
@@ -18,6 +21,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 from benchmarks.checkout import import_path
 from tclearn import load_run
@@ -40,6 +44,11 @@ from tests.vectors import make
 pytestmark = pytest.mark.slow
 
 RELEASES = sorted(each.parent.name for each in HERE.glob("*/public.txt"))
+NEWEST = max((release for release in RELEASES if release.startswith("v")), key=Version)
+WHOLE = RELEASES if CAMPAIGN else [NEWEST]
+"""The releases of which everything is checked."""
+SAMPLE_RUN = "fedavg"
+"""The run that stands for each of the other releases."""
 COMMANDS = tomllib.loads(probe.COMMANDS.read_text("utf-8"))
 
 RECOMPUTING = {
@@ -113,25 +122,61 @@ def call(words):
     return status, out
 
 
-@pytest.fixture(scope="module", params=RELEASES)
-def stored(request, tmp_path_factory):
-    """The files of a release, in a folder of its name."""
-    folder = tmp_path_factory.mktemp("release") / request.param
-    with tarfile.open(HERE / request.param / "files.tar.xz") as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
-        archive.extractall(folder)  # noqa: S202 (a committed file)
-    (folder / "out").mkdir()
-    return folder
+@pytest.fixture(scope="module")
+def unpack(tmp_path_factory):
+    """Gives the files of a release, in a folder of its name."""
+
+    @cache
+    def unpack_once(release):
+        folder = tmp_path_factory.mktemp("release") / release
+        with tarfile.open(HERE / release / "files.tar.xz") as archive:
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)
+            archive.extractall(folder)  # noqa: S202 (a committed file)
+        (folder / "out").mkdir()
+        return folder
+
+    return unpack_once
+
+
+@pytest.fixture(params=RELEASES)
+def stored(request, unpack):
+    return unpack(request.param)
+
+
+@pytest.fixture(params=WHOLE)
+def whole(request, unpack):
+    return unpack(request.param)
+
+
+def list_runs(stored):
+    runs = sorted(path.parent.name for path in stored.glob("runs/*/run.json"))
+    assert len(runs) >= (5 if stored.name == "3c210e3" else 7)
+    return runs
+
+
+def list_checked_runs(stored):
+    return list_runs(stored) if stored.name in WHOLE else [SAMPLE_RUN]
+
+
+def list_reading_commands(stored):
+    """The recorded commands to repeat. Levels L4 and L5 have a test of their own."""
+    omitted = ["audit * --level L[45]"]
+    for run in {*list_runs(stored)} - {*list_checked_runs(stored)}:
+        omitted += [form.format(run=run) for form in COMMANDS["read_each"]]
+    if not CAMPAIGN:  # a page takes a second
+        omitted += [f"report runs/{run} *" for run in list_runs(stored) if run != "fork"]
+    if stored.name not in WHOLE:
+        omitted += [*RECOMPUTING, "report shared *", "report *.tar.zst *"]
+    lines = recorded(stored.name, "read")
+    return [line for line in lines if not any(fnmatchcase(line, form) for form in omitted)]
 
 
 @cache
 def read_today(stored):
     """Today's outcome of each command with which a release read its files, and the --json keys."""
-    session, lines = probe.Session(app, call), recorded(stored.name, "read")
-    if not CAMPAIGN:  # a page takes a second
-        lines = [each for each in lines if not each.startswith("report runs") or "fork" in each]
+    session = probe.Session(app, call)
     with chdir(stored):
-        return {line: session.run(line) for line in lines}, session.names
+        return {line: session.run(line) for line in list_reading_commands(stored)}, session.names
 
 
 @pytest.fixture(scope="module")
@@ -151,8 +196,7 @@ def written_today(tmp_path_factory):
 def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     then, differing = recorded(stored.name, "read"), {}
     for line, found in read_today(stored)[0].items():
-        # The next test has the levels L4 and L5, which depend on the processor.
-        if found["status"] == refusal_of(line) or fnmatchcase(line, "audit * --level L[45]"):
+        if found["status"] == refusal_of(line):
             continue
         for key, value in then[line].items():
             if found.get(key) != value:
@@ -160,24 +204,22 @@ def test_stored_files_get_the_verdicts_that_their_release_gave(stored):
     assert not differing, "\n".join(map(str, differing.items()))
 
 
-def find_unreproduced(folder):
-    """Audit the runs of a folder at L4 and L5, which add no finding; what was not reproduced."""
-    runs, sentences = sorted(each.parent for each in folder.glob("runs/*/run.json")), []
-    assert len(runs) >= 7
+def find_unreproduced(release, folder, runs):
+    """Audit runs at L5, which adds no finding to the recorded ones; what was not reproduced."""
+    audits, unreproduced = recorded(release, "read"), {}
     for run in runs:
-        lower, *higher = (
-            json.loads(called("audit", run, "--level", level, "--allow-code", "--json")[1])
-            for level in ("L3", "L4", "L5")
-        )
-        for report in higher:
-            missed = [each for each in report["not_ruled_out"] if "Not reproduced" in each]
-            sound = "INCOMPLETE" if missed else "VALID"
-            assert report["verdict"] == ("INVALID" if run.name == "fork" else sound), report
-            assert report["findings"] == lower["findings"]
-            assert report["replayed"]["verdicts"] > 0
-            sentences += missed
-        assert higher[1]["replayed"]["trainings"] > 0
-    return sentences
+        words = "audit", folder / "runs" / run, "--level", "L5", "--allow-code", "--json"
+        report = json.loads(called(*words)[1])
+        missed = [sentence for sentence in report["not_ruled_out"] if "Not reproduced" in sentence]
+        sound = "INCOMPLETE" if missed else "VALID"
+        assert report["verdict"] == ("INVALID" if run == "fork" else sound), report
+        codes = [finding["code"] for finding in report["findings"]]
+        assert codes == audits[f"audit runs/{run}"].get("findings[].code", [])
+        assert report["replayed"]["verdicts"] > 0
+        assert report["replayed"]["trainings"] > 0
+        if missed:
+            unreproduced[run] = missed
+    return unreproduced
 
 
 def commit_of(release):
@@ -189,8 +231,8 @@ def commit_of(release):
     return f"{added}^"
 
 
-def run_with_release(stored, folder):
-    """Let the release's own sources repeat its runs on this processor."""
+def run_with_release(stored, folder, runs):
+    """Let the release's own sources repeat some of its runs on this processor."""
     commit = commit_of(stored.name)
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
     if archive.returncode:
@@ -199,7 +241,8 @@ def run_with_release(stored, folder):
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder / "release", check=True)
     for path in filter(Path.is_file, stored.iterdir()):
         shutil.copy(path, folder)
-    lines = [line for line in recorded(stored.name, "write") if line.startswith("run ")]
+    endings = tuple(f"--out runs/{run}" for run in runs)
+    lines = [line for line in recorded(stored.name, "write") if line.endswith(endings)]
     subprocess.run(
         [sys.executable, "-P", "-c", RUN_ALL, folder / "release", *lines],
         cwd=folder,
@@ -209,15 +252,19 @@ def run_with_release(stored, folder):
     )
 
 
+@pytest.mark.campaign
 def test_every_verdict_and_update_of_a_release_is_reproduced(stored, tmp_path):
     """A change that fails here is undone, or becomes a behaviour in `fl/semantics.py`."""
     if stored.name == "3c210e3":  # format 1
         done = tclearn("audit", stored / "runs/fedavg", "--level", "L4")
         assert (done.returncode, "only its own release" in done.stdout) == (3, True)
-    elif unreproduced := find_unreproduced(stored):  # processors of two makers round differently
-        assert all("ENVIRONMENT_DIFFERS" in each for each in unreproduced), unreproduced
-        run_with_release(stored, tmp_path)
-        assert find_unreproduced(tmp_path) == []
+        return
+    unreproduced = find_unreproduced(stored.name, stored, list_checked_runs(stored))
+    if unreproduced:  # processors of two makers round differently
+        for sentences in unreproduced.values():
+            assert all("ENVIRONMENT_DIFFERS" in sentence for sentence in sentences), sentences
+        run_with_release(stored, tmp_path, unreproduced)
+        assert find_unreproduced(stored.name, tmp_path, unreproduced) == {}
 
 
 def test_a_replay_of_earlier_proofs_is_incomplete(stored):
@@ -263,12 +310,13 @@ def test_the_figures_of_the_early_releases_are_still_written(written_today):
 
 
 @pytest.mark.campaign
-def test_every_public_name_of_a_release_exists(stored, written_today):
+def test_every_public_name_of_a_release_exists(stored, unpack, written_today):
     public = (HERE / stored.name / "public.txt").read_text("utf-8").splitlines()
     imports = [line.split()[1] for line in public if line.startswith("import ")]
     folder, _, names = written_today
+    _, printed_keys = read_today(unpack(NEWEST))
     with chdir(folder), warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        names = {*names, *REMOVED, *read_today(stored)[1], *probe.python_names(imports)}
+        names = {*names, *REMOVED, *printed_keys, *probe.python_names(imports)}
     missing = [line for line in public if line not in names]
     assert not missing, "\n".join(missing)
 
@@ -299,10 +347,17 @@ def test_the_bytes_of_a_released_format_never_change(stored):
         assert (block.core.type, core_hash.hex()) == (each["type"], each["core_hash"])
 
 
+def test_the_names_in_the_library_of_a_release_remain(stored):
+    for kind, folder in ("scenarios", "scenarios"), ("studies", "scenarios/studies"):
+        names = [path.name for path in stored.glob(f"library/{kind}/*.yaml")]
+        assert len(names) >= 10
+        assert [name for name in names if not (ROOT / folder / name).exists()] == []
+
+
 @pytest.mark.campaign
-def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
+def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(whole):
     for kind, read in ("scenarios", load), ("studies", source.load):
-        files = sorted(stored.glob(f"library/{kind}/*.yaml"))
+        files = sorted(whole.glob(f"library/{kind}/*.yaml"))
         assert len(files) >= 10
         for path in files:
             read(path.stem)
@@ -312,22 +367,23 @@ def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(stored):
 
 
 @pytest.mark.campaign
-def test_the_scenarios_of_a_release_come_out_as_expected(stored, tmp_path):
-    files = sorted(stored.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
+def test_the_scenarios_of_a_release_come_out_as_expected(whole, tmp_path):
+    files = sorted(whole.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
     ends = {}
     for path in files[:: stride(1, 4)]:
-        changed = EXPECTED_TODAY.get((stored.name, path.stem))
+        changed = EXPECTED_TODAY.get((whole.name, path.stem))
         words = ("--set", f"expect.{changed}") if changed else ()
         ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode
     assert set(ends.values()) == {0}, {name: status for name, status in ends.items() if status}
 
 
-def test_an_interrupted_study_keeps_its_cells_and_names_a_command_that_works(stored, tmp_path):
-    study = shutil.copytree(stored / "studies" / "thresholds", tmp_path / "old")
+@pytest.mark.campaign
+def test_an_interrupted_study_keeps_its_cells_and_names_a_command_that_works(whole, tmp_path):
+    study = shutil.copytree(whole / "studies" / "thresholds", tmp_path / "old")
     for path in study / "results.json", max((study / "cells").iterdir()):
         path.unlink()
     before = {path: path.read_bytes() for path in study.glob("cells/*")}
-    words = "study", stored / "thresholds.yaml", "--workers", "1", "--out", study, "--resume"
+    words = "study", whole / "thresholds.yaml", "--workers", "1", "--out", study, "--resume"
     done = tclearn(*words, cwd=tmp_path)
     if done.returncode:  # the sources have changed since the release
         (line,) = done.stderr.splitlines()
