@@ -5,7 +5,6 @@ import math
 import numpy as np
 import pytest
 import torch
-from lifelines.utils import concordance_index
 from sklearn import metrics
 
 from tclearn.config.learning_sections import TASK_SCORES
@@ -43,8 +42,11 @@ def millionths(value):
     return pytest.approx(value * 1e6 - 0.5, abs=0.6)  # rounded down
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_c_index_is_that_of_lifelines(seed):
+    from lifelines.utils import concordance_index  # `make test` does not install it
+
     task, risks, targets = example("survival", seed, 30 + 20 * seed)
     expected = concordance_index(targets[:, 0], -risks[:, 0], targets[:, 1])
     assert score(task, "c-index", risks, targets) == millionths(expected)

@@ -6,9 +6,12 @@ from graphlib import TopologicalSorter
 from pathlib import Path
 
 import grimp
+import pytest
 
 from tests.conftest import APART
 from tests.support.places import ROOT
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_layers_are_kept(tmp_path: Path) -> None:

@@ -31,7 +31,7 @@ python3 -m venv "$home/uv"
 "$home/uv/bin/pip" install --quiet --disable-pip-version-check uv
 "$home/uv/bin/uv" pip install --quiet --python-platform windows --python-version 3.11 \
   --target "$home/python/Lib/site-packages" --constraint constraints.txt \
-  --requirement pyproject.toml --extra test editables pip
+  --requirement pyproject.toml --extra test-quick editables pip
 
 export WINEPREFIX=$home/prefix WINEDEBUG=-all WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe=d'
 wine winecfg -v win10
