@@ -2,8 +2,7 @@
 
 It follows the specification and docs/spec/norm-proof.md alone. It reads the bytes of a commitment
 and of a proof, multiplies ring elements as large integers (Kronecker substitution) and knows
-neither transforms nor floats, but for square roots and the table of cosines. It is slow: some
-seconds.
+neither transforms nor floats, but for square roots and the table of cosines.
 """
 
 import hashlib
@@ -11,7 +10,9 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from itertools import accumulate
+from functools import cache
+from itertools import accumulate, compress, product
+from operator import getitem
 from typing import Any
 
 import cbor2
@@ -101,6 +102,7 @@ def uniform(label: str, seed: bytes, count: int) -> Poly:
     return found[:count]
 
 
+@cache
 def matrix(label: str, rows: int, columns: int) -> list[list[Poly]]:
     flat = uniform(label, SEED, rows * columns * N)
     polys = [flat[at : at + N] for at in range(0, len(flat), N)]
@@ -109,7 +111,7 @@ def matrix(label: str, rows: int, columns: int) -> list[list[Poly]]:
 
 # Polynomials modulo X^256 + 1 and q.
 
-SLOT = 20  # bytes: 256 products of 54 + 54 bits fit
+SLOT = 15  # bytes: 256 products of 54 + 54 bits fit
 
 
 def mul(a: Poly, b: Poly) -> Poly:
@@ -438,6 +440,7 @@ def placed(
 def forms(tau1: bytes, rho: list[Poly], columns: int) -> list[list[Poly]]:
     """The vectors R'^T rho_k, as ring elements."""
     found: list[list[Poly]] = [[], [], []]
+    sums = [subset_sums(values) for values in rho]
     for start in range(0, columns, 8):
         count = min(8, columns - start)
         data = expanded(f"R/{start}", tau1, count * N * 64)
@@ -446,11 +449,17 @@ def forms(tau1: bytes, rho: list[Poly], columns: int) -> list[list[Poly]]:
             flat: Poly = []
             for column in range(count * N):
                 p, q = (each[column * 32 : column * 32 + 32] for each in (plus, minus))
-                flat.append((masked_sum(p, rho[k]) - masked_sum(q, rho[k])) % Q)
+                flat.append((masked_sum(p, sums[k]) - masked_sum(q, sums[k])) % Q)
             found[k] += [flat[at : at + N] for at in range(0, len(flat), N)]
     return found
 
 
-def masked_sum(plane: bytes, values: Poly) -> int:
-    bits = "".join(f"{byte:08b}" for byte in plane)
-    return sum(value for bit, value in zip(bits, values, strict=True) if bit == "1")
+def subset_sums(values: Poly) -> list[list[int]]:
+    """For each byte of a mask, the sum of the values that each of its 256 states selects."""
+    selections = list(product((0, 1), repeat=8))
+    groups = (values[at : at + 8] for at in range(0, N, 8))
+    return [[sum(compress(group, bits)) for bits in selections] for group in groups]
+
+
+def masked_sum(plane: bytes, sums: list[list[int]]) -> int:
+    return sum(map(getitem, sums, plane))
