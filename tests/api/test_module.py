@@ -27,6 +27,7 @@ def test_a_run_is_made_opened_and_audited(tmp_path: Path) -> None:
     assert tclearn.audit(folder).judgement is Judgement.VALID
 
 
+@pytest.mark.slow
 def test_a_study_is_carried_out_and_gone_on_with(tmp_path: Path) -> None:
     folder = tmp_path / "study"
     settings = ("sweep={hospitals: [4]}", "expect=[]", "replications=10")

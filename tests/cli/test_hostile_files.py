@@ -92,6 +92,7 @@ def _graphml(inside: str) -> str:
     return f"<graphml><graph edgedefault='undirected'>{inside}</graph></graphml>"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "message"),
     [

@@ -160,6 +160,7 @@ def run_starter(*words):
     assert summary["accepted"] + summary["rejected"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", range(KINDS))
 @pytest.mark.parametrize("site_count", [3, 4])
 def test_every_starter_averages_and_selects_from_four_sites_on(kind, site_count):

@@ -13,6 +13,8 @@ from tests.support.places import ROOT
 from tests.support.program import called
 from tests.support.tables import written
 
+pytestmark = pytest.mark.slow
+
 CASES = ROOT / "tests" / "cases" / "tables"
 COUNT = 120
 

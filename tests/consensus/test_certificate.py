@@ -158,6 +158,7 @@ def test_a_decision_is_what_trying_every_set_and_counter_finds(
         assert found in convincing
 
 
+@pytest.mark.slow
 @given(certificates(), quorum_sets())
 def test_the_decided_quorum_is_the_largest_of_all(said: Said, sets: QuorumSets) -> None:
     quorums = quorums_by_force(said, sets)

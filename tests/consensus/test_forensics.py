@@ -51,6 +51,8 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tests.support.parliament import Parliament, Seat
 
+pytestmark = pytest.mark.slow
+
 NODES = tuple(NodeId(name) for name in "abcd")
 A, B, C, D = NODES
 X, Y, Z = (Digest(bytes([n]) * 32) for n in (1, 2, 3))

@@ -564,6 +564,7 @@ STORMS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STORMS)
 def test_up_to_f_faults_neither_split_nor_stop_a_coalition(name: str) -> None:
     storm, runs = STORMS[name]

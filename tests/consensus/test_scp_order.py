@@ -315,6 +315,7 @@ class Hostile:
                 return Externalized(1, claim, b, self.chance.choice((b.counter, COUNTER_MAX)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", range(0, 600, 100))
 def test_an_honest_node_among_liars_never_contradicts_itself(start: int) -> None:
     for seed in range(start, start + 100):

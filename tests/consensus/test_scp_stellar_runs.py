@@ -10,6 +10,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from tclearn.consensus.messages import (
     Begin,
     Broadcast,
@@ -140,6 +142,7 @@ DIFFERENCES = {"p'": 24, "p": 34, "timer": 10}
 """In how many steps the node does something else on purpose, by the reason."""
 
 
+@pytest.mark.slow
 @needs(RUNS)
 def test_a_node_does_what_that_of_stellar_core_did() -> None:
     agreeing, differing = 0, Counter[str]()

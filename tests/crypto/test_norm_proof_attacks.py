@@ -47,6 +47,8 @@ from tests.support.norm_proof_forger import (
     vector,
 )
 
+pytestmark = pytest.mark.slow
+
 PLAIN = {name: TOYS[name] for name in ("one block", "three blocks")}
 FIELDS = [field.name for field in fields(Proof)]
 

@@ -38,6 +38,8 @@ from tests.corpus.attacks import (
 from tests.support.attack_matrix import Cell, shown
 from tests.support.forge import Forge, model_bytes, start
 
+pytestmark = pytest.mark.slow
+
 VALID, PREFIX, INCOMPLETE, INVALID = (
     Judgement.VALID,
     Judgement.VALID_PREFIX,

@@ -37,6 +37,7 @@ def test_every_case_has_a_name_of_its_own() -> None:
     assert len({case.name for case in CASES}) == len(CASES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=[case.name.replace(" ", "-") for case in CASES])
 def test_a_broken_rule_is_the_one_finding_at_its_height(
     tmp_path: Path, forge: Forge, blocks: tuple[Block, ...], case: Malformed

@@ -414,6 +414,7 @@ def test_what_cannot_stand_in_a_note_is_not_made(make: Callable[[], object], exp
         make()
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(NOTES)
 def test_a_note_reads_back(note: Note) -> None:

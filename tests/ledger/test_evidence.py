@@ -794,6 +794,7 @@ def test_no_changed_byte_of_an_equivocation_proves_anything(
             assert convicted(bytes(changed)) is None, (offset, mask)
 
 
+@pytest.mark.slow
 def test_a_changed_byte_of_a_fork_convicts_nobody_else() -> None:
     """What the certificates do not rest on may change; who is convicted may not."""
     whole = encode_evidence(fork())

@@ -72,6 +72,8 @@ from tests.corpus.proofs import (
 )
 from tests.support.forge import Forge, grow, model_bytes, proven, small_rule, start, sum_of
 
+pytestmark = pytest.mark.slow
+
 STRANGER = NodeId("stranger")
 REFUSED_S = 2.0
 """Processor time in which what is no proof is refused: one that verifies takes a twentieth."""

@@ -805,6 +805,7 @@ def test_the_vectors_are_what_the_code_makes() -> None:
     assert made == VECTORS, "run: python -m tests.vectors.make"
 
 
+@pytest.mark.slow
 def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
     used = set()
     for folder in ("ledger", "src/tclearn/analysis/replay", "src/tclearn/simulation/runs"):

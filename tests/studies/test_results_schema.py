@@ -12,6 +12,7 @@ from tests.support.places import ROOT
 ARCHIVES = sorted((ROOT / "tests/releases").glob("*/files.tar.xz"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("archive", ARCHIVES, ids=lambda path: path.parent.name)
 def test_stored_results_are_written_back_byte_for_byte(archive):
     with tarfile.open(archive) as files:

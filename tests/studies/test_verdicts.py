@@ -76,6 +76,7 @@ def halted(folder, size, runs, *more):
     return run(study, Here(), folder)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "runs", "holds"),
     [(4, 299, True), (4, 298, False), (16, 59, False), (17, 59, True), (17, 58, False)],

@@ -14,6 +14,8 @@ from tclearn.consensus.quorums.analysis import (
 from tclearn.consensus.quorums.sets import QuorumSet
 from tclearn.crypto.keys.identity import NodeId
 
+pytestmark = pytest.mark.slow
+
 
 def coalition(*sizes: int) -> dict[str, list[NodeId]]:
     return {

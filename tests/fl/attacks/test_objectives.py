@@ -9,6 +9,7 @@ from tclearn.fl.data import Samples
 from tclearn.fl.models.model import ModelSpec, flatten, initial_weights
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("objective", ["loss", "smooth score"])
 @pytest.mark.parametrize("score", ["accuracy", "auroc"])
 @pytest.mark.parametrize("batch", [None, 16])

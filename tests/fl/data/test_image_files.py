@@ -26,6 +26,8 @@ from tests.support.image_files import (
 )
 from tests.support.systems import needs_case, needs_links
 
+pytestmark = pytest.mark.slow
+
 
 def masked_pictures(root, paint=lambda mask: mask * 255):
     rng = np.random.default_rng(0)

@@ -20,6 +20,8 @@ from tests.support.image_files import (
     scans,
 )
 
+pytestmark = pytest.mark.slow
+
 IMAGES, MASKS = scans()
 MASKS[::3] = 0
 BLACK, WHITE, RED, GREEN = (0, 0, 0), (255, 255, 255), (128, 0, 0), (0, 128, 0)

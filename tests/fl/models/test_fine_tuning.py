@@ -216,6 +216,7 @@ def test_a_probe_notices_outputs_that_depend_on_the_place_in_the_batch():
     assert probe_rounding(body.eval(), torch.tensor(FEATURES)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", REUSE)
 def test_kept_outputs_change_no_bit(step, monkeypatch):
     def results():

@@ -125,6 +125,7 @@ def test_noise_keeps_a_promise_and_not_much_more() -> None:
     assert compute_epsilon(noise, 0.25, 40, 0.001) > 4.0
 
 
+@pytest.mark.slow
 def test_whoever_looks_for_a_row_finds_it_no_more_often_than_promised() -> None:
     """The row is far out: without clipping, or without noise, it is found every time."""
     spec, base = ModelSpec("logistic", 2, 2), torch.zeros(6)
@@ -168,6 +169,7 @@ def test_without_the_accountant_a_sentence_says_what_to_install(
         calibrate_noise(1.25, 1.0, 7, 0.001)
 
 
+@pytest.mark.slow
 def test_a_group_that_is_always_sampled_costs_what_less_noise_costs():
     assert 0 <= group_epsilon(8.0, 1.0, 5, 0.001, 4) - compute_epsilon(2.0, 1.0, 5, 0.001) <= 0.1
     assert group_epsilon(8.0, 0.25, 5, 0.001, 101) is None

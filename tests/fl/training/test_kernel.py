@@ -1,6 +1,7 @@
 """The training kernel: what autograd gives, and each slice as if it were alone."""
 
 import numpy as np
+import pytest
 import torch
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -37,6 +38,7 @@ def by_autograd(
     return flatten({name: value.detach() for name, value in values.items()})
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=25)
 @given(
     sizes=st.lists(st.integers(1, 70), min_size=1, max_size=9),

@@ -413,6 +413,7 @@ def travel(spec: ModelSpec, partition: Partition, seed: int) -> tuple[int, int]:
     return evaluate(spec, weights, cohort.global_set, "accuracy"), accepted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("partition", [Iid(), Dirichlet(0.5)], ids=["iid", "dirichlet"])
 @pytest.mark.parametrize("spec", SPECS, ids=lambda spec: spec.kind)
 def test_models_that_travel_reach_95_percent_and_nine_in_ten_honest_turns_are_accepted(

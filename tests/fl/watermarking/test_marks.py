@@ -72,6 +72,7 @@ def test_unused_names_agree_as_rarely_as_is_said(values: list[float], seed: int)
         assert (chances < level).mean() <= level + spread
 
 
+@pytest.mark.slow
 def test_unused_names_agree_at_the_nominal_rate() -> None:
     data = np.random.default_rng(1).normal(size=500)
     found = np.array([match(f"{n}", data, KEY, "test").deviations for n in range(10_000)])

@@ -28,6 +28,8 @@ from tclearn.reports.run.score_charts import score_charts
 from tests.support.program import called
 from tests.support.reporting import HOSTILE
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", range(20))
 def test_a_roc_curve_has_exact_points_and_several_rows_in_each_step(seed):

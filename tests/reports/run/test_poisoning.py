@@ -26,6 +26,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sentence", CASES, ids=["absent", "rollback", "halt", "fork"])
 def test_the_outcome_of_poisoned_updates(tmp_path, sentence):
     run = load_run(recorded(tmp_path, *CASES[sentence]))

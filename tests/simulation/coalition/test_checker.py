@@ -123,6 +123,7 @@ def test_a_poisoned_update_in_an_accepted_model_violates_containment() -> None:
         assert watch.findings(still_running=True)[Invariant.CONTAINMENT].status is expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("poisoned", [1, 2])
 def test_masked_updates_belong_to_the_round_of_their_model(tmp_path, poisoned):
     """Keys and collections take slots, but are no rounds."""

@@ -20,6 +20,8 @@ from tclearn.simulation.coalition.learning.plain_updates import PlainUpdate
 from tests.support.engine import MADE_BY
 from tests.support.seven_hospitals import accuracy_of, learn_with, poison, scenario_with
 
+pytestmark = pytest.mark.slow
+
 NET = """
 from torch import nn
 

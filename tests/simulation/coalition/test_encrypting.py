@@ -29,6 +29,8 @@ from tclearn.simulation.engine.host import Host
 from tests.support.engine import crash, faults, run
 from tests.support.seven_in_turn import seven
 
+pytestmark = pytest.mark.slow
+
 HOSPITALS = tuple(NodeId(f"hospital-{number}") for number in range(1, 5))
 JOINT = """
 training: {epochs: 1, scheme: fedavg}

@@ -11,6 +11,8 @@ from tclearn.simulation.coalition.fl_only import learn, unsupported_reason
 from tclearn.simulation.coalition.run import simulate
 from tclearn.simulation.engine.directory import MemoryRun
 
+pytestmark = pytest.mark.slow
+
 OLD_AND_NEW = (2, CURRENT_SEMANTICS.number)
 
 
@@ -78,7 +80,6 @@ def Model(inputs, classes):
 """
 
 
-@pytest.mark.slow
 def test_a_column_that_is_constant_at_one_hospital_leaves_batch_norm_working(tmp_path):
     rng, site = np.random.default_rng(1), np.arange(2400) % 4
     male, (age, noise) = rng.integers(2, size=2400) * (site > 0), rng.normal(size=(2, 2400))
@@ -120,7 +121,6 @@ faults: [{kind: poison, hospital: last-1, attack: sign-flip, factor: 20, from_ro
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "task",
     [

@@ -12,6 +12,8 @@ from tests.support.campaign import tries
 from tests.support.engine import faults
 from tests.support.fl_only import check_equal
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(tries(6, 30))
 ATTACKS = (
     "attack: label-flip",

@@ -335,6 +335,7 @@ FORGERIES: list[tuple[str, Callable[[Any], bool], Callable[[Any], Any], str]] = 
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("matches", "forge", "reason"),
     [each[1:] for each in FORGERIES],

@@ -27,6 +27,8 @@ from tclearn.simulation.runs.writing.selection_quorum import check_smallest_quor
 from tests.support.engine import MADE_BY, check_harmless, crash, faults, run
 from tests.support.fl_only import check_equal
 
+pytestmark = pytest.mark.slow
+
 SELECTING = "training: {scheme: fedavg, epochs: 1}\nselection: {}\n"
 PROVEN = SELECTING + "proof: {norm_bound: 3}\n"
 FLIP = "{kind: poison, hospital: hospital-4, attack: sign-flip, factor: 3}"
@@ -300,7 +302,6 @@ def test_the_costs_of_a_round_are_computed_once(tmp_path, monkeypatch):
     assert len(calls) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -319,7 +320,6 @@ def test_learning_alone_equals_a_whole_run(settings):
     check_equal(load("selection", [*QUICK, "rounds=2", "training.epochs=1", *settings]))
 
 
-@pytest.mark.slow
 def test_l4_repeats_a_robust_rule_under_norm_proofs(tmp_path):
     def another_rule(plan, *arguments):
         median = replace(plan.combination, rules=("median",))
@@ -362,7 +362,6 @@ def test_under_a_loose_bound_clipping_limits_an_attacker_who_fits_g(semantics, h
     assert (learned(attack, f"data.semantics={semantics}").on_test.coalition >= 720_000) is holds
 
 
-@pytest.mark.slow
 def test_an_attacker_that_chooses_what_it_hides_does_more_harm():
     def score(keys):
         attack = "{kind: poison, hospital: last, attack: just-kept}"
@@ -387,7 +386,6 @@ def test_a_scenario_in_which_selection_cannot_work_is_refused(settings, sentence
         load("selection", settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("proof", ["proof=none", "proof.norm_bound=3"])
 def test_sees_says_that_every_hospital_receives_all_updates(tmp_path, proof):
     found = tclearn.run("selection", tmp_path / "run", settings=[*QUICK, "rounds=2", proof])

@@ -19,6 +19,8 @@ from tests.support.fl_only import check_equal
 from tests.support.own_code import allowed, written
 from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven
 
+pytestmark = pytest.mark.slow
+
 NORMALISED = """
     from torch import nn
 
@@ -172,7 +174,6 @@ def test_an_accepted_model_replaces_the_floor_even_if_it_is_lower():
     assert validator.with_accepted(file, lower).threshold.best_global_ppm == lower
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("attack", ["scaling", "within, goal: harm"])
 def test_a_full_run_decides_as_the_learning_alone(attack):
     check_equal(seven("training.pipeline=true", poison(f"hospital: [1, 3], attack: {attack}")))

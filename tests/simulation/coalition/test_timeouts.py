@@ -13,6 +13,8 @@ from tclearn.simulation.coalition.bootstrap import bootstrap
 from tclearn.simulation.coalition.costs import PROFILES, CostProfile
 from tests.support.engine import MADE_BY, run
 
+pytestmark = pytest.mark.slow
+
 MASKED = """
 training: {epochs: 1, scheme: fedavg}
 proof: {norm_bound: 1}

@@ -10,6 +10,8 @@ from tclearn.simulation.coalition.fl_only import learn
 from tclearn.studies.execution.replication import full_outcome
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 SMALL = ["rounds=2", "signature=Ed25519", "training.epochs=1", "training.baselines=none"]
 
 

@@ -53,6 +53,7 @@ def led_by_liars(count: int, protocol: Protocol, seed: int) -> Trial:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.parametrize("protocol", ["scp", "pbft", "authority"])
 @pytest.mark.parametrize("count", SIZES)

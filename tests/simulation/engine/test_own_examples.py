@@ -69,6 +69,7 @@ def explored(name: str, cases: int) -> TwinsResult:
     return search(Lockstep(system, RoundTiming(free=True)), space, Limit(cases))
 
 
+@pytest.mark.slow
 def test_the_exploration_finds_the_rule_that_is_missing_in_the_twin() -> None:
     report = explored("Forgetful", 1000)
     assert report.found is not None

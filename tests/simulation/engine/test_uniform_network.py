@@ -46,6 +46,7 @@ def test_with_constant_latencies_both_give_the_same_run(
     assert len(swift[0]) >= 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "latency",
     [

@@ -11,6 +11,8 @@ from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tests.support.own_code import allowed, written
 from tests.support.seven_in_turn import UNLIMITED, WIDE, learned, poison, seven
 
+pytestmark = pytest.mark.slow
+
 LOOP = """
     import torch
 

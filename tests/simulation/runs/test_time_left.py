@@ -13,6 +13,8 @@ from tclearn.simulation.runs.writing import time_left
 from tclearn.simulation.runs.writing.resuming import read_resume_inputs
 from tclearn.simulation.runs.writing.running import resume_from, run
 
+pytestmark = pytest.mark.slow
+
 SMALL = {
     "scenario": "small",
     "rounds": 4,

@@ -19,6 +19,8 @@ from tclearn.simulation.runs.measurements.warnings import list_warnings
 from tests.support.pretrained import write_pretrained
 from tests.support.program import tclearn
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """\
 scenario: warned
 seed: 601
@@ -133,7 +135,6 @@ def test_a_clear_loss_exceeds_two_standard_errors_and_two_points(count, wrong, e
     assert comparison.is_clearly_worse(flawed, [perfect, perfect]) is expected
 
 
-@pytest.mark.slow
 def test_no_warning_separates_a_failed_expectation_from_its_advice(tmp_path):
     settings = "--set", "rounds=1", "--set", "validation.checks=[]"
     text = tclearn(
@@ -142,7 +143,6 @@ def test_no_warning_separates_a_failed_expectation_from_its_advice(tmp_path):
     assert text.index("try --set") < text.index("warning:")
 
 
-@pytest.mark.slow
 def test_a_ruined_model_is_named_in_the_summary_and_on_the_page(tmp_path):
     file = write_pretrained(tmp_path)
     text = file.read_text().replace(", baselines: none", "").replace("rounds: 2", "rounds: 1")

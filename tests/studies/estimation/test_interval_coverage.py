@@ -12,6 +12,8 @@ from benchmarks.interval_coverage import (
 )
 from tests.support.campaign import CAMPAIGN, tries
 
+pytestmark = pytest.mark.slow
+
 STUDIES = tries(100, 1000)
 TOLERANCE = 0.01 + 3 * (0.95 * 0.05 / STUDIES) ** 0.5
 """One point for scores that are not normal, and three standard errors of the simulation."""
