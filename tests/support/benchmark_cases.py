@@ -35,6 +35,7 @@ CASES = (
     Case("all --quick --only list --baseline ROOT/", "| `list` | # s | # s | # |"),
     Case("attack_detection --seeds 1 --rounds 5", "5 nan # 100.0% #% to 100.0% …"),
     Case("step_limit DATA/flamby --seeds 2 --only heart", "|heart|none|#|#|#|# / #|# / #|"),
+    Case("quarantine DATA/flamby --seeds 1", "|4 sites, 16 rounds|# / #|# / #|"),
     Case("auto_tolerance DATA/flamby/heart.csv --seeds 1", "|sign-flip|auto|# of #|# of #|#|#|"),
     Case("barriers --rounds 4 --every 2", "ratio: #"),
     Case("consensus_speed --sizes 4 --seconds 0", "| pbft | 4 | # | # |"),
