@@ -3,13 +3,13 @@
 1. Every author signs the value of a functional on each of its masks (`crypto.masking`).
 2. Once all have, every author reveals its masked vector, and the masked y of its proof.
 3. If two authors contradict each other on a mask, its seed is revealed.
-4. If this identifies no culprit, two members back each other's false claim. A few pairs of authors
+4. If this identifies no culprit, two members back each other's false claim. Some pairs of authors
    are then drawn at random, and reveal their seeds.
 
 The draw of step 4 derives from the values of step 2, which every author fixed before its proof and
-kept secret. A collection therefore has one draw, which cheaters can neither choose nor know when
-they lie. The revealed seeds never disconnect the honest authors, so only the sum of all their
-updates is exposed. Source: docs/spec/secure-aggregation.md.
+kept secret. A collection therefore has one draw, which cheaters cannot choose, and cannot know if
+they answer in time. The revealed seeds never disconnect the honest authors, so only the sum of all
+their updates is exposed. Source: docs/spec/secure-aggregation.md.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -56,6 +56,8 @@ class Dispute:
         """
         self.due: frozenset[PairName] = frozenset()
         """Pairs of authors that have to reveal their seed."""
+        self.equivocators: frozenset[NodeId] = frozenset()
+        """Authors that have signed two different answers."""
         self._sum = summed
         self._keys = keys
         self._answers: dict[NodeId, AnswerMessage] = {}
@@ -83,19 +85,20 @@ class Dispute:
     def hear(self, message: AnswerMessage) -> None:
         """Add an author's answer, whose signature was checked. Only the first answer counts.
 
+        A late answer counts too. Otherwise a liar could time its answer so that some hospitals wait
+        for a seed which its honest partner, having refused the answer, never reveals.
+
         Raises:
-            Violation: It is not an answer about this sum, or it arrives after this hospital has
-                revealed its own update, when its author may know the draw.
+            Violation: It is not an answer about this sum.
         """
         answer, author = message.answer, message.answer.node
         if author not in self._sum.authors or answer.collection != self._sum.collection.value:
             raise Violation("BAD_ANSWER", "an answer by an author of the collection", author)
         if tuple(name for name, _ in answer.own) != self._sum.partners(author):
             raise Violation("BAD_ANSWER", f"a claim for each mask of {author}", "others")
-        has_revealed = self._keys is not None and self._keys.node in self._vectors
-        if has_revealed and author not in self._answers:
-            raise Violation("BAD_ANSWER", f"an answer of {author} in time", "a late one")
-        self._answers.setdefault(author, message)
+        first = self._answers.setdefault(author, message)
+        if first.answer != answer:
+            self.equivocators |= {author}
 
     def see(self, author: NodeId, vectors: DisputeVectors) -> None:
         """Add the masked vector that an author had submitted.
@@ -210,8 +213,9 @@ class Dispute:
     def _draw_pairs(self) -> tuple[PairName, ...]:
         """The pairs that reveal their seeds because no culprit was identified."""
         responses = {str(each): self._vectors[each].response for each in self._sum.authors}
-        members, threshold = len(self._sum.members), self._sum.epoch.threshold
-        return draw_pairs(responses, self._sum.collection.value, members, threshold)
+        # Counting only key holders would let colluders prevent the draw by shrinking the epoch.
+        sizes = self._sum.epoch.member_count, self._sum.epoch.threshold
+        return draw_pairs(responses, self._sum.collection.value, *sizes)
 
     def _all_functionals(self) -> Mapping[NodeId, Functional]:
         if not self._functionals:

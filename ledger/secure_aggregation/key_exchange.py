@@ -7,7 +7,7 @@
 
 Cards are signed. Their decryption keys derive from a secret that each epoch replaces, so a stolen
 disk reveals no earlier epoch. A leader proposes the members whose commitments all match
-(`ledger.format.epoch`).
+(`ledger.format.epoch`). With masks, it attaches the signed summaries of their cards.
 
 Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md, epochs.
 """
@@ -15,7 +15,7 @@ Source: RFC 9180 with X-Wing for the encryption; docs/spec/secure-aggregation.md
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from itertools import combinations
-from typing import Final
+from typing import Annotated, Final
 
 from tclearn.crypto.channel import KemPublicKey, Suite, hpke_decrypt, hpke_encrypt, kem_key
 from tclearn.crypto.digest import DIGEST_SIZE, Digest, digest, sha256
@@ -26,16 +26,45 @@ from tclearn.crypto.masking import derive_secret, seed_commitment
 
 from ..errors import Violation
 from ..format.epoch import EpochCandidate
+from ..format.protection import MEMBERS_MAX
 from ..wire import Disclosure, Purpose, WireMessage
 from .keys import EpochKeys
 
-CARD_LABEL: Final = "tclearn/key-card/v1"
+CARD_LABEL: Final = "tclearn/key-card/v2"
 """Domain label and FIPS 204 context of a card's signature."""
 
+_CARD_SECRETS_LABEL: Final = "tclearn/key-card-secrets/v1"
 _DERIVATION_LABEL: Final = "tclearn/epoch-draw/v1"
 _ENCRYPTION_LABEL: Final = "tclearn/epoch-root/v1"
 _FILES_LABEL: Final = "tclearn/epoch-files/v1"
 _KEY_NAME_LABEL: Final = "tclearn/epoch-files-name/v1"
+
+
+@dataclass(frozen=True, slots=True)
+class CardSummary:
+    """What the owner of a card signs: its commitments, and a digest of the large remainder."""
+
+    slot: int
+    node: NodeId
+    part: Digest
+    held: Annotated[Mapping[NodeId, tuple[Digest, Digest]], range(MEMBERS_MAX + 1)]
+    secrets: Digest
+    """The digest of the card's key and ciphertexts."""
+
+
+@dataclass(frozen=True, slots=True)
+class SignedCard:
+    """A card as it travels with the proposal of an epoch."""
+
+    node: NodeId
+    """Its signer."""
+    summary: CardSummary
+    signature: bytes
+
+    @property
+    def size_bytes(self) -> int:
+        """Bytes on the wire: names count as digests."""
+        return 3 * DIGEST_SIZE * (1 + len(self.summary.held)) + len(self.signature)
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +83,16 @@ class KeyCard:
     """The encrypted secrets for each member."""
     held: tuple[tuple[NodeId, Digest, Digest], ...] = ()
     """By member: the commitment to the seeds of the pair, and the SHA-256 of that member's part."""
+
+    @property
+    def summary(self) -> CardSummary:
+        """The form in which it is signed."""
+        ciphertexts: list[Value] = [[node, ciphertext] for node, ciphertext in self.sealed]
+        secrets = digest(_CARD_SECRETS_LABEL, [self.key, ciphertexts])
+        held = {node: (pair, part) for node, pair, part in self.held}
+        return CardSummary(
+            slot=self.slot, node=self.node, part=self.part, held=held, secrets=secrets
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,11 +119,10 @@ class KeyMessage(WireMessage):
         return 3 * DIGEST_SIZE + len(self.card.key) + ciphertexts + held + len(self.signature)
 
 
-def card_fields(card: KeyCard, launch_id: Digest) -> list[Value]:
+def card_fields(card: CardSummary, launch_id: Digest) -> list[Value]:
     """The fields of a card that its owner signs, under `CARD_LABEL`."""
-    ciphertexts: list[Value] = [[node, each] for node, each in card.sealed]
-    held: list[Value] = [list(each) for each in card.held]
-    return [launch_id, card.slot, card.node, card.key, card.part, ciphertexts, held]
+    held: list[Value] = [[node, *card.held[node]] for node in sorted(card.held)]
+    return [launch_id, card.slot, card.node, card.part, held, card.secrets]
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +162,8 @@ class KeyExchange:
         self._others = tuple(sorted(set(members) - {node}))
         self._secret = secret
         self._key = kem_key(Suite.HYBRID, self._derive("key"))
-        self._cards: dict[NodeId, KeyCard] = {}
+        self._cards: dict[NodeId, CardSummary] = {}
+        self._public_keys: dict[NodeId, bytes] = {}
         self._ciphertexts: dict[NodeId, bytes] = {}
         self._roots: dict[NodeId, bytes] = {}
         self._parts = {node: self._derive("part")}
@@ -151,8 +190,8 @@ class KeyExchange:
             self._slot, self._node, key, part, tuple(sorted(self._ciphertexts.items())), held
         )
 
-    def take(self, card: KeyCard) -> None:
-        """Add another member's card, whose signature was checked.
+    def take(self, card: KeyCard) -> bool:
+        """Add another member's card, whose signature was checked; False if it is outdated.
 
         Raises:
             Violation: ``BAD_EPOCH``: it is not a card of this exchange, or its key has changed.
@@ -162,18 +201,25 @@ class KeyExchange:
         previous = self._cards.get(author)
         if card.slot != self._slot or author not in self._others:
             raise Violation("BAD_EPOCH", f"a card for slot {self._slot} by a member", author)
-        if previous is not None and (previous.key, previous.part) != (card.key, card.part):
+        if previous is not None and (self._public_keys[author], previous.part) != (
+            card.key,
+            card.part,
+        ):
             raise Violation("BAD_EPOCH", f"the key that {author} has shown", "another")
+        if previous is not None and len(card.held) < len(previous.held):
+            return False  # anybody can replay an early card, to undo its owner's commitments
         if author not in self._ciphertexts:
             public = KemPublicKey(Suite.HYBRID, card.key)
             body = self._parts[self._node]
             if self._node < author:
                 body += self._derive("root", author)
             self._ciphertexts[author] = hpke_encrypt(public, self._info(self._node, author), body)
-        self._cards[author] = card
+        self._cards[author] = card.summary
+        self._public_keys[author] = card.key
         ciphertext = dict(card.sealed).get(self._node)
         if ciphertext is not None and author not in self._roots:
             self._decrypt(author, ciphertext, card.part)
+        return True
 
     def _decrypt(self, author: NodeId, ciphertext: bytes, part: Digest) -> None:
         """Decrypt the secrets that another member has sent to this one."""
@@ -188,17 +234,7 @@ class KeyExchange:
 
     def agreeing(self) -> Sequence[tuple[NodeId, NodeId]]:
         """The pairs of members whose commitments match, sorted."""
-        cards = {**self._cards, self._node: self.card()}
-        held = {node: {each: rest for each, *rest in card.held} for node, card in cards.items()}
-        return [
-            (one, other)
-            for one, other in combinations(sorted(cards), 2)
-            if held[one].get(other) is not None
-            and held[other].get(one) is not None
-            and held[one][other][0] == held[other][one][0]
-            and held[one][other][1] == cards[other].part
-            and held[other][one][1] == cards[one].part
-        ]
+        return list(_find_agreed_pairs([*self._cards.values(), self.card().summary]))
 
     def candidate(self, number: int, members: Iterable[NodeId]) -> EpochCandidate:
         """The epoch that is put to the vote.
@@ -208,9 +244,8 @@ class KeyExchange:
             members: Members whose commitments all match pairwise, including this hospital.
         """
         members = tuple(sorted(members))
-        cards = {**self._cards, self._node: self.card()}
-        held = {node: {each: name for each, name, _ in cards[node].held} for node in members}
-        pairs = b"".join(held[one][other] for one, other in combinations(members, 2))
+        agreed = _find_agreed_pairs([*self._cards.values(), self.card().summary])
+        pairs = b"".join(agreed[pair] for pair in combinations(members, 2))
         files = _name_key(files_key(self._slot, self._parts, members))
         return EpochCandidate(number, self._slot + 1, self._slot_count, members, pairs, files)
 
@@ -219,6 +254,37 @@ class KeyExchange:
 
     def _info(self, sender: NodeId, receiver: NodeId) -> list[Value]:
         return [_ENCRYPTION_LABEL, self._chain_id, self._slot, sender, receiver]
+
+
+def _find_agreed_pairs(cards: Sequence[CardSummary]) -> dict[tuple[NodeId, NodeId], Digest]:
+    """The commitment of each pair that agrees on it and on both parts, by sorted pairs."""
+    parts = {card.node: card.part for card in cards}
+    held = {(card.node, node): digests for card in cards for node, digests in card.held.items()}
+    agreed = {}
+    for one, other in combinations(sorted(parts), 2):
+        if (one, other) not in held:
+            continue
+        commitment, part = held[one, other]
+        if part == parts[other] and held.get((other, one)) == (commitment, parts[one]):
+            agreed[one, other] = commitment
+    return agreed
+
+
+def check_cards(epoch: EpochCandidate, cards: Sequence[CardSummary]) -> None:
+    """Check that an epoch has the commitments on its members' cards, whose signatures were checked.
+
+    Only a pair can check its commitment against its root, and the others would outvote it.
+
+    Raises:
+        Violation: ``BAD_EPOCH``.
+    """
+    expected = [(member, epoch.since - 1) for member in epoch.members]
+    if [(card.node, card.slot) for card in cards] != expected:
+        raise Violation("BAD_EPOCH", "a card of each member for this slot", "other cards")
+    agreed = _find_agreed_pairs(cards)
+    for one, other in combinations(epoch.members, 2):
+        if agreed.get((one, other)) != epoch.commitment(one, other):
+            raise Violation("BAD_EPOCH", f"the commitment that {one} and {other} signed", "another")
 
 
 def next_secret(secret: bytes, slot: int) -> bytes:

@@ -80,6 +80,11 @@ class EpochKeyStore(Guard):
         Raises:
             StoreError: It cannot be stored.
         """
+        earlier = self._stored.received
+        if earlier is not None and earlier.slot == received.slot:
+            # A card from before a crash still announces these, and the leader may rely on it.
+            roots = {**earlier.roots, **received.roots}
+            received = ReceivedKeys(received.slot, roots, {**earlier.parts, **received.parts})
         self._write(replace(self._stored, received=received))
 
     def agreed(self, epoch: EpochCandidate) -> EpochKeys | None:

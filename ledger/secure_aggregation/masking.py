@@ -33,7 +33,6 @@ from ..format.collection import (
     CollectionCandidate,
     Pledge,
     check_pledge,
-    decode_pledge,
     encode_pledge,
 )
 from ..format.norm import (
@@ -215,16 +214,3 @@ def read_packet(pledge: Pledge, author: NodeId, keys: EpochKeys, slot: int) -> b
     body = decrypt_packet(root, slot, author, packet)
     check_packet(body, pledge.shares, len(members), members.index(keys.node))
     return body
-
-
-def holds_packets(
-    candidate: CollectionCandidate, pledges: Sequence[bytes], keys: EpochKeys, slot: int
-) -> bool:
-    """Whether this hospital can help to unmask a collection: all its packets are as pledged."""
-    try:
-        for entry, content in zip(candidate.updates, pledges, strict=True):
-            if entry.author != keys.node:
-                read_packet(decode_pledge(content), entry.author, keys, slot)
-    except (MaskingError, Violation):
-        return False
-    return True

@@ -48,7 +48,7 @@ class SeedMessage(WireMessage):
     slot: int
     """The open slot: the one after the collection."""
     author: NodeId
-    """The sender."""
+    """The hospital that revealed the values; others may forward them."""
     own_seed: bytes = b""
     """Its own seed; empty if it reveals those of others."""
     pairs: tuple[tuple[NodeId, SeedOpening], ...] = ()

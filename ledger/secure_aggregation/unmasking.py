@@ -86,7 +86,7 @@ class CollectionUnmasking:
             try:
                 body = read_packet(self.summed.pledge(author), author, keys, slot)
             except MaskingError:
-                continue  # the hospitals that voted for the collection have their shares
+                continue  # its author has dealt no valid share to this hospital
             shares = shares_in(body)
             revealed += [(author, number, shares[number]) for number in closed]
         message = SeedMessage(slot + 1, keys.node, shares=tuple(revealed))
@@ -115,8 +115,9 @@ class CollectionUnmasking:
             self._take_share(author, holder_of, number, share)
         for partner, opening in message.pairs:
             self._take_pair(author, partner, opening)
-        if message.own_seed and author in self.summed.authors:
-            if sha256(message.own_seed) != self.summed.pledge(author).own_seed:
+        if message.own_seed:
+            is_author = author in self.summed.authors
+            if not is_author or sha256(message.own_seed) != self.summed.pledge(author).own_seed:
                 raise MaskingError(
                     f"own seed of {author} in slot {slot}: expected the committed one"
                 )

@@ -120,6 +120,8 @@ class HospitalAccount:
     """The number of slots in which its update was awaited, and it could have sent one."""
     late: int
     """The number of slots in which its update, or its proposal of a model, did not come in time."""
+    omitted: int = 0
+    """The number of masked sums that left it out, because it had blocked an earlier one."""
     height: int
     """The height of its replica."""
     byzantine: bool

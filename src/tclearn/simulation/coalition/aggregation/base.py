@@ -115,6 +115,9 @@ class Aggregation(ABC):
         """Whether this hospital has the keys that it needs to contribute."""
         return True
 
+    def note_arrivals(self, authors: Set[NodeId]) -> None:  # noqa: B027 (an optional hook)
+        """Learn whose valid updates had arrived when the leader's wait ended."""
+
     def resume(self) -> Effects:
         """Continue an aggregation that a crash of the leader interrupted, if there is one."""
         return ()

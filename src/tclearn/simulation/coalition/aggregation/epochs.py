@@ -12,12 +12,18 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.epochs import count_epoch_slots
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.epoch import EpochCandidate, pair_count
-from tclearn.ledger.secure_aggregation.key_exchange import KeyExchange, KeyMessage
+from tclearn.ledger.secure_aggregation.key_exchange import (
+    KeyCard,
+    KeyExchange,
+    KeyMessage,
+    SignedCard,
+)
 from tclearn.ledger.state import ChainState
 
 from ...engine.payload import Effect, Effects, Post, Refused, Wait
 from ..state.incarnation import Incarnation
 from ..state.slot import Slot
+from ..state.suspicions import Suspicions
 from ..wire.handlers import handles
 
 CARDS: Final = "cards"
@@ -30,7 +36,7 @@ class EpochExchange:
     """One hospital's part in making the keys of one epoch."""
 
     def __init__(self, slot: Slot) -> None:
-        """Start with this hospital's card. Authors that blocked the last sum are not awaited."""
+        """Start with this hospital's card."""
         state = slot.state
         keystore = slot.mine.kept_keys
         if state.genesis.epochs is None or keystore is None:
@@ -38,11 +44,13 @@ class EpochExchange:
         self._slot = slot
         self._keystore = keystore
         members = candidates_for_keys(state)
-        self._awaited = members - {slot.node} - slot.mine.memory.silent
+        self._awaited = members - {slot.node}
         slot_count = count_epoch_slots(state.genesis.epochs, state.members)
         self._exchange = KeyExchange(
             slot.node, state.chain_id, slot.number, slot_count, members, keystore.secret
         )
+        self._signed: dict[NodeId, SignedCard] = {}
+        """The cards that the exchange holds, with their signatures."""
         self._announced = (False, False)
         """The progress at which it last sent its card: all keys known, all secrets held."""
         self._tries = 0
@@ -55,9 +63,13 @@ class EpochExchange:
     def _receive(self, _: str, message: KeyMessage) -> Effects:
         """Process another member's card, and send the own one again if it has grown."""
         card = message.card
+        signed = SignedCard(card.node, card.summary, message.signature)
         try:
-            self._slot.verifier.check_card(card, message.signature, self._slot.state.members)
-            self._exchange.take(card)
+            self._slot.verifier.check_card(
+                signed.summary, signed.signature, self._slot.state.members
+            )
+            if self._exchange.take(card):
+                self._signed[card.node] = signed
         except (ChannelError, SignatureError, Violation) as error:
             return (Refused(card.node, str(error)),)
         # Its card is sent again only when it has the keys of all, and when it has their secrets.
@@ -84,11 +96,17 @@ class EpochExchange:
         delay_us = self._slot.timeout_us // _TRIES
         return Wait(delay_us, CARDS, self._slot.number)
 
-    def _send_card(self) -> Effects:
-        """Send the card, after writing the secrets that it confirms to disk."""
+    def _keep_card(self) -> KeyCard:
+        """Return its card, after writing the secrets that it confirms to disk."""
         card = self._exchange.card()
         if card.held:
             self._keystore.keep(self._exchange.received)
+        return card
+
+    def _send_card(self) -> Effects:
+        return self._publish(self._keep_card())
+
+    def _publish(self, card: KeyCard) -> Effects:
         message = KeyMessage(card, self._slot.signer.sign_card(card))
         return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
 
@@ -105,27 +123,47 @@ class EpochExchange:
         if len(pairs) < pair_count(len(members)):
             if patient:
                 return ()
-            members = find_agreeing_members(self._slot.node, pairs, state.members.quorum_sets)
+            members = find_agreeing_members(
+                self._slot.node, pairs, state.members.quorum_sets, self._slot.mine.suspicions
+            )
         if not greatest_quorum(members, state.members.quorum_sets):
             return ()  # the members of an epoch must contain a quorum
         number = 1 if state.epoch is None else state.epoch.candidate.number + 1
-        return self._slot.propose(self._exchange.candidate(number, members))
+        return self._put_to_vote(self._exchange.candidate(number, members))
+
+    def _put_to_vote(self, candidate: EpochCandidate) -> Effects:
+        """Propose an epoch; with masks, together with the cards from which it follows."""
+        slot = self._slot
+        own = self._keep_card()
+        if not slot.state.genesis.masks:
+            return slot.propose(candidate)
+        self._signed[slot.node] = SignedCard(slot.node, own.summary, slot.signer.sign_card(own))
+        cards = tuple(self._signed[member] for member in candidate.members)
+        return slot.propose(candidate, cards=cards)
 
 
 def find_agreeing_members(
-    node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]], quorum_sets: QuorumSets
+    node: NodeId,
+    pairs: Sequence[tuple[NodeId, NodeId]],
+    quorum_sets: QuorumSets,
+    suspicions: Suspicions | None = None,
 ) -> frozenset[NodeId]:
     """The largest set of members with pairwise agreeing cards that contains a node and a quorum.
 
-    It is empty if there is none. With nested quorum sets, a larger set may lack a quorum.
+    It is empty if there is none. With nested quorum sets, a larger set may lack a quorum. Each round
+    that a member has lost counts as one member less, or two liars would always displace one victim.
     """
     import networkx as nx  # heavy, and only asked for where somebody is silent or lies
+
+    def rank(group: frozenset[NodeId]) -> tuple[int, list[NodeId]]:
+        loss_count = 0 if suspicions is None else suspicions.count_losses(group)
+        return len(group) - loss_count, sorted(group)
 
     graph = nx.Graph(pairs)
     graph.add_node(node)
     groups = map(frozenset, nx.find_cliques(graph, [node]))
     with_quorum = (group for group in groups if greatest_quorum(group, quorum_sets))
-    return max(with_quorum, key=lambda group: (len(group), sorted(group)), default=frozenset())
+    return max(with_quorum, key=rank, default=frozenset())
 
 
 def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:

@@ -20,6 +20,7 @@ from tclearn.ledger.secure_aggregation.masking import (
 from tclearn.ledger.state import build_roster, epoch_of
 
 from ...engine.payload import Cost, Effects, Work
+from ..learning.sum_sizes import count_summed_min
 from ..learning.trainer import TrainedUpdate
 from ..wire.messages import UpdateMessage
 from ..workers import Pending
@@ -97,6 +98,26 @@ class MaskedAggregation(Aggregation):
             pledge=message.pledge,
         )
 
+    def note_arrivals(self, authors: Set[NodeId]) -> None:
+        """Remember the key holders whose missing updates leave the sum too small."""
+        slot = self._slot
+        is_too_small = len(authors) < count_summed_min(slot.scenario, slot.state)
+        if is_too_small and not slot.proposed and slot.mine.suspicions is not None:
+            slot.mine.suspicions.note_absence(self.authors - authors, slot.state)
+
+    def _omit_suspects(self, parts: Sequence[Contribution]) -> Sequence[Contribution]:
+        """Leave out the authors who blocked earlier sums, as far as this one stays large enough."""
+        slot = self._slot
+        spare_count = len(parts) - count_summed_min(slot.scenario, slot.state)
+        if slot.mine.suspicions is None or spare_count <= 0:
+            return parts
+        authors = {part.entry.author for part in parts}
+        suspects = slot.mine.suspicions.list_suspects(slot.state.round_count + 1)
+        omitted = [suspect for suspect in suspects if suspect in authors][:spare_count]
+        for author in omitted:
+            slot.observer.omitted(slot.number, author)
+        return [part for part in parts if part.entry.author not in omitted]
+
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
         """Propose the collection with its masked sum, unless too few updates arrived."""
         slot = self._slot
@@ -104,7 +125,7 @@ class MaskedAggregation(Aggregation):
         authors_min = slot.state.search.authors_min(epoch_of(slot.state).threshold)
         if len(parts) < authors_min:
             return ()  # a sum of so few would say too much about each update
-        parts = self._shown_of(parts)
+        parts = self._shown_of(self._omit_suspects(parts))
         entries = tuple(part.entry for part in parts)
         payloads = [part.payload for part in parts]
         direction = direction_digest(slot.rules.direction)

@@ -12,11 +12,13 @@ from dataclasses import replace
 from enum import Enum, auto
 from typing import Final
 
+from tclearn.config.faults import hospital_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import UnmaskingEvidence, evidence_subject
+from tclearn.ledger.secure_aggregation.forwarding import Forwarding, Revelation
 from tclearn.ledger.secure_aggregation.masking import UpdateContext
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, DisputeVectors, SeedMessage
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
@@ -66,7 +68,8 @@ class Unmasking:
         # What has been revealed outlives a slot, so that the next leader can continue.
         if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
             summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)
-            memory.unmasking = UnmaskingProgress(CollectionUnmasking(summed, slot.mine.masks))
+            opening = CollectionUnmasking(summed, slot.mine.masks)
+            memory.unmasking = UnmaskingProgress(opening, Forwarding(opening))
         self._slot = slot
         self._collection = collection
         self._progress = memory.unmasking
@@ -93,8 +96,9 @@ class Unmasking:
         """Reveal the shares for silent authors; if these do not suffice, name the authors."""
         if key != SILENT or self._slot.now() < self._deadline_us:
             return ()
+        self._progress.is_overdue |= not self._slot.drafts
         if self._opening.total is not None:
-            return ()  # the sum has opened in time
+            return self._forward()  # the sum has opened here, but perhaps not at the leader
         if not self._opening.failed and self._take_step_once(_Step.REVEAL_SHARES):
             return (*self._show(self._opening.shares()), self._wait(), *self._advance())
         late = sorted(self._progress.owing - self._progress.late, key=natural_sort_key)
@@ -103,23 +107,30 @@ class Unmasking:
         return (*reports, *self._show(self._opening.shares()), *self._advance())
 
     @handles(SeedMessage, AnswerMessage)
-    def _receive(self, _: str, message: SeedMessage | AnswerMessage) -> Effects:
+    def _receive(self, sender: str, message: Revelation) -> Effects:
         """Process another hospital's seeds or answer; continue with the model or a dispute."""
+        if not self._progress.forwarding.is_new(message):
+            return ()
         effects: list[Effect] = []
         try:
-            if isinstance(message, SeedMessage):
-                self._opening.take(message)
-            else:
+            if isinstance(message, AnswerMessage):
                 members = self._slot.state.members
                 self._slot.verifier.check_answer(message.answer, message.signature, members)
-                self._opening.dispute.hear(message)
+            self._progress.forwarding.take(message)
         except (MaskingError, ProofError, Violation) as error:
-            effects.append(Refused(message.author, str(error)))
+            effects.append(Refused(NodeId(hospital_of(sender)), str(error)))
         return (*effects, *self._advance())
 
     def _advance(self) -> Effects:
         """Take the steps that the values revealed so far allow."""
-        return (*self._dispute(), *self._propose())
+        return (*self._dispute(), *self._propose(), *self._forward())
+
+    def _forward(self) -> Effects:
+        """If the sum is late or false, pass on what has arrived, so that all know the same."""
+        if not self._opening.failed and not self._progress.is_overdue:
+            return ()
+        messages = self._progress.forwarding.take_unsent(self._slot.number)
+        return [Post(self._slot.config.peers, message) for message in messages]
 
     def _propose(self) -> Effects:
         """As the leader, propose the recovered model, or evidence against a cheating author."""
@@ -212,7 +223,7 @@ class Unmasking:
             answer = forge_answer(answer, earlier, self._allies, self._hidden, keys, rule)
         signature = self._slot.signer.sign_answer(self._slot.number, answer)
         message = AnswerMessage(self._slot.number, answer, signature)
-        dispute.hear(message)
+        self._progress.forwarding.take(message, sent_in=self._slot.number)
         return (Post(self._slot.config.peers, message, self._slot.mine.signing),)
 
     def _show_vectors(self) -> Effects:
@@ -243,7 +254,7 @@ class Unmasking:
         """Reveal values to all peers, and use them here too."""
         if message is None:
             return ()
-        self._opening.take(message)
+        self._progress.forwarding.take(message, sent_in=self._slot.number)
         # Unmasking can take several slots, and peers handle a message in the slot that it names.
         message = replace(message, slot=self._slot.number)
         return (Post(self._slot.config.peers, message, cost),)

@@ -11,6 +11,7 @@ from tclearn.ledger.evidence.verify import check_exhibit
 from tclearn.ledger.format.block import Core
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.format.collection import CollectionCandidate, check_pledge
+from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import (
     NormRule,
     check_committed,
@@ -21,6 +22,7 @@ from tclearn.ledger.format.norm import (
 from tclearn.ledger.format.notice import EvidenceNotice, Notice, QualityNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.reputation import check_row_counts
+from tclearn.ledger.secure_aggregation.key_exchange import check_cards
 from tclearn.ledger.secure_aggregation.masking import check_masked_sum
 from tclearn.ledger.secure_aggregation.messages import CollectionFiles
 from tclearn.ledger.state import ChainState, epoch_of
@@ -107,9 +109,24 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
         check_exhibit(draft.file, candidate, slot.mine.shared.genesis, state.memberships)
     elif isinstance(candidate, Notice):
         slot.verifier.check_notice(candidate, proposal.slot, draft.attestations, state.members)
+    _check_cards(slot, draft)
     if isinstance(candidate, QualityNotice):
         _check_scores(candidate, state)
     return draft
+
+
+def _check_cards(slot: Slot, draft: Draft) -> None:
+    """Check that new keys for masks are those that their holders have signed."""
+    candidate = draft.candidate
+    if not isinstance(candidate, EpochCandidate) or not slot.state.genesis.masks:
+        if draft.cards:
+            raise Violation("BAD_EPOCH", "cards only with new keys for masks", "cards")
+        return
+    if tuple(card.node for card in draft.cards) != candidate.members:
+        raise Violation("BAD_EPOCH", "a signature of each member", "others")
+    for card in draft.cards:
+        slot.verifier.check_card(card.summary, card.signature, slot.state.members)
+    check_cards(candidate, [card.summary for card in draft.cards])
 
 
 def _check_scores(review: QualityNotice, state: ChainState) -> None:

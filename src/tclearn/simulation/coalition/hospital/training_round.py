@@ -167,6 +167,7 @@ class TrainingRound:
             return self._submit(self._own.result())
         if key == _PATIENCE:
             self._has_waited = True
+            self.aggregation.note_arrivals(self._received.keys())
             return self._aggregate()
         if key == _RANKED:
             return self._build(self._collected)

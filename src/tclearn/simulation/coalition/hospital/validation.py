@@ -18,7 +18,6 @@ from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.norm import direction_digest
 from tclearn.ledger.format.notice import EvidenceNotice
 from tclearn.ledger.reputation import refusal_score_name
-from tclearn.ledger.secure_aggregation.masking import holds_packets
 from tclearn.ledger.state import ChainState
 
 from ..aggregation.epochs import matches_own_keys
@@ -42,8 +41,6 @@ KEYS_REASON = "keys"
 """Reason of a verdict on new keys that are not those which this hospital holds."""
 PENDING_REASON = "evidence"
 """Reason of a verdict on an end while this hospital holds evidence that is not on the ledger."""
-PACKETS_REASON = "packets"
-"""Reason of a verdict on a collection that this hospital could not help to unmask."""
 REFUSALS_MAX = SCORE_COUNT_MAX - 6
 """The limit on refused updates that a verdict names, in addition to its scores."""
 _INSTANT_US = 1
@@ -58,7 +55,7 @@ def validate_draft(slot: Slot, draft: Draft, notices: NoticePool) -> tuple[int, 
         case ModelCandidate():
             return _validate_model(slot, name, candidate, draft)
         case CollectionCandidate():
-            reason = _check_collection(slot, candidate, draft)
+            reason = _check_collection(slot, candidate)
             return _known(_verdict(slot.number, name, reason))
         case EpochCandidate():
             are_own_keys = matches_own_keys(slot.mine, candidate)
@@ -133,14 +130,12 @@ def _rebuild(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Flaw | None
     return find_flaw(slot.plan, slot.state, candidate, slot.model, draft.file, built)
 
 
-def _check_collection(slot: Slot, candidate: CollectionCandidate, draft: Draft) -> str:
+def _check_collection(slot: Slot, candidate: CollectionCandidate) -> str:
     """The reason of the verdict on a collection of masked updates."""
     if candidate.direction != direction_digest(slot.rules.direction):
         return DIRECTION_REASON
-    # If an author falls silent, those who voted for the collection must have shares of its seeds.
-    keys = slot.mine.masks
-    if keys is not None and not holds_packets(candidate, draft.pledges, keys, slot.number):
-        return PACKETS_REASON
+    # Unreadable shares are no reason to reject, or one author could stop every round. They matter
+    # only if it also withholds its seeds, and then all see who is silent.
     return REASON_SOUND
 
 

@@ -9,7 +9,7 @@ from tclearn.config.faults import Fault, hospital_of
 from tclearn.config.scenario import Scenario
 from tclearn.consensus.statements import NO_CANDIDATE, Proposal, Statement, Verdict
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.notice import QualityNotice
 from tclearn.ledger.state import ChainState
 
@@ -60,6 +60,7 @@ class Accountant:
         self._poisoners: dict[int, set[str]] = defaultdict(set)
         """The authors of poisoned updates, by slot. They act if the leader gets the update."""
         self._due_counts: Counter[str] = Counter()
+        self._omitted_counts: Counter[str] = Counter()
         self._heights: Counter[str] = Counter()
         self._ended_us: dict[str, int] = {}
 
@@ -121,6 +122,10 @@ class Accountant:
         for author in updates.arrived.intersection(self._poisoners.get(slot, ())):
             self.faults.note(Occasion.POISONED_UPDATE, author, slot)
 
+    def omitted(self, slot: int, author: NodeId) -> None:
+        """A leader left an author out of a masked sum, because it had blocked an earlier one."""
+        self._events(slot).omitted.add(author)
+
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""
         self._events(slot).is_abandoned = True
@@ -155,6 +160,8 @@ class Accountant:
         if loss is not None and loss.cause is Cause.LATE_CANDIDATE and ends_round(before, after):
             late.add(before.leader)
         self._due_counts.update(decided.find_due() | late)
+        if block.core.type is RecordType.COLLECTED:
+            self._omitted_counts.update(decided.events.omitted)
         body = block.core.body
         if isinstance(body, QualityNotice) and body.owner in after.excluded:
             # Reviewers may stop a poisoner by its data, before it has sent any update.
@@ -174,6 +181,7 @@ class Accountant:
             "slots": [(height, loss and astuple(loss), late) for height, loss, late in slots],
             "settled_us": self._settled_us,
             "due": dict(sorted(self._due_counts.items())),
+            "omitted": dict(sorted(self._omitted_counts.items())),
             "acted": [each.acted for each in self.faults.accounts()],
         }
 
@@ -188,6 +196,7 @@ class Accountant:
         self._saved_height = len(self._settled)
         self._settled_us = int(saved["settled_us"])
         self._due_counts = Counter({name: int(n) for name, n in dict(saved["due"]).items()})
+        self._omitted_counts = Counter({name: int(n) for name, n in dict(saved["omitted"]).items()})
         self.faults.restore(saved["acted"])
 
     # The result
@@ -212,6 +221,7 @@ class Accountant:
                 used=used[name],
                 due=self._due_counts[name],
                 late=late[name],
+                omitted=self._omitted_counts[name],
                 height=self._heights[name],
                 byzantine=hospital_of(name) in self.byzantine,
                 stranded=name in stranded,

@@ -30,6 +30,8 @@ class SlotEvents:
     """The reason of each hospital that chose to send no update."""
     received: list[ReceivedUpdates] = field(default_factory=list)
     """The leader's updates at the end of its wait and, while too few, after each later one."""
+    omitted: set[NodeId] = field(default_factory=set)
+    """The suspects that the leader left out of its masked sum."""
     is_abandoned: bool = False
     """Whether the leader found that nothing follows from its updates."""
     is_proposed: bool = False
@@ -133,6 +135,8 @@ class DecidedSlot:
             return self._name_abstainers() if cannot_train else None
         if self.scenario.encrypts_updates:
             return SlotLoss(Cause.UNOPENED_SUM)
+        if state.genesis.masks:
+            return None  # enough valid masked updates always make a collection
         return SlotLoss(Cause.REFUSED_UPDATES) if events.is_abandoned else None
 
     def _explain_too_few(self, received: ReceivedUpdates) -> SlotLoss:

@@ -73,7 +73,7 @@ class RunMonitor:
         faults.sent(sender, receivers, message.slot, self.clock.now_us)
         if self.secrecy is not None:
             self.secrecy.heard(message, self.clock.now_us)
-            if isinstance(message, AnswerMessage):
+            if isinstance(message, AnswerMessage) and message.author == hospital_of(sender):
                 faults.note(Occasion.COLLUSION, sender, message.slot)
 
     def externalized(self, instance: str, slot: int, value: Digest) -> None:
@@ -100,6 +100,10 @@ class RunMonitor:
     def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
         """A leader stopped waiting for updates. If they are too few, it reports each later one."""
         self.recorder.accountant.received(leader, slot, updates)
+
+    def omitted(self, slot: int, author: NodeId) -> None:
+        """A leader left an author out of a masked sum, because it had blocked an earlier one."""
+        self.recorder.accountant.omitted(slot, author)
 
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""

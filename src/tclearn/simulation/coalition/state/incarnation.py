@@ -12,7 +12,7 @@ from tclearn.config.faults import hospital_of
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.format.block import Block
+from tclearn.ledger.format.block import Block, RecordType
 from tclearn.ledger.format.candidate import ModelCandidate
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
@@ -27,6 +27,7 @@ from tclearn.ledger.storage.segments import (
     OWN_UPDATES_FILE,
     SIGN_STATE_FILE,
     SUM_STATE_FILE,
+    SUSPICIONS_FILE,
 )
 from tclearn.ledger.storage.sign_state import SignState
 
@@ -45,6 +46,7 @@ from .memory import Memory
 from .private import PrivateContext
 from .replica import LiveReplica
 from .shared import SharedContext
+from .suspicions import Suspicions
 
 
 class Incarnation:
@@ -79,6 +81,8 @@ class Incarnation:
         )
         self.kept_keys: EpochKeyStore | None = None
         """The keys that it shares with other members, if the scenario needs any."""
+        self.suspicions: Suspicions | None = None
+        """The hospitals whose silence has lost rounds, if updates are masked."""
         self.opened_sums: DecryptionLog | None = None
         """The encrypted sums that it has opened or asked for, if updates are encrypted."""
         self.budget: BudgetBook | None = None
@@ -127,6 +131,9 @@ class Incarnation:
         if (first := private.first_secret) is not None:
             self.kept_keys = EpochKeyStore(store.guard(EPOCH_KEYS_FILE), node, first, durable=False)
             files.callback(self.kept_keys.close)
+        if replica.state.genesis.masks:
+            self.suspicions = Suspicions(store.guard(SUSPICIONS_FILE), node)
+            files.callback(self.suspicions.close)
 
     def _restore_threshold(self) -> None:
         """Set the acceptance threshold that follows from the ledger."""
@@ -183,7 +190,18 @@ class Incarnation:
             self.validator = self.validator.with_model(self.replica.model, self.replica.best_score)
         self.apply_consent()
         self._follow_epoch()
+        self._end_unmasking(block)
         self.signer.forget_before(block.core.height, ended=self.replica.state.ended)
+
+    def _end_unmasking(self, block: Block) -> None:
+        """If a block closes a collection without model or culprit, suspect those who blocked it."""
+        progress, state = self.memory.unmasking, self.replica.state
+        if progress is None or self.suspicions is None or state.collection is not None:
+            return
+        self.memory.unmasking = None
+        has_model = isinstance(block.core.body, ModelCandidate)
+        if not has_model and block.core.type is not RecordType.EVIDENCE:
+            self.suspicions.note_obstruction(progress.obstructors, state)
 
     def _keep_record_list(self, block: Block, before: ChainState) -> None:
         """Store the opening of this hospital's commitment in a block, replacing the last one."""

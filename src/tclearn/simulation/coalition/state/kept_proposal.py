@@ -19,6 +19,7 @@ from tclearn.ledger.format.collection import CollectionCandidate
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.record import PAYLOAD_SIZE_MAX
 from tclearn.ledger.format.statement import SIGNED
+from tclearn.ledger.secure_aggregation.key_exchange import SignedCard
 from tclearn.ledger.storage.stores import Blobs
 
 from ..wire.messages import Draft
@@ -29,6 +30,7 @@ class _Kept:
     signed: Annotated[Signed[Statement], SIGNED]
     block: Annotated[bytes, range(1, PAYLOAD_SIZE_MAX + 1)]
     """The future block, with the authors' signatures only."""
+    cards: tuple[SignedCard, ...] = ()
 
 
 _KEPT = codec(_Kept)
@@ -36,7 +38,7 @@ _KEPT = codec(_Kept)
 
 def write_proposal(signed: Signed[Statement], draft: Draft) -> bytes:
     """Encode a signed proposal for storage, without the files of its draft."""
-    return encode(_KEPT.write(_Kept(signed, draft.payload)))
+    return encode(_KEPT.write(_Kept(signed, draft.payload, draft.cards)))
 
 
 def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draft]:
@@ -61,7 +63,7 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
         return stored.signed, Draft(core, candidate, b"", seal.attestations, proofs, masked, hidden)
     if not isinstance(candidate, ModelCandidate):
         file = b"" if seal.exhibit is None else blobs.get(seal.exhibit)
-        return stored.signed, Draft(core, candidate, file, seal.attestations)
+        return stored.signed, Draft(core, candidate, file, seal.attestations, cards=stored.cards)
     draft = Draft(
         core=core,
         candidate=candidate,

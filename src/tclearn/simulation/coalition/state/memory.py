@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.secure_aggregation.forwarding import Forwarding
 from tclearn.ledger.secure_aggregation.masking import MaskedContribution
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 
@@ -33,8 +34,18 @@ class UnmaskingProgress:
 
     opening: CollectionUnmasking
     """The seeds, shares and answers received so far."""
+    forwarding: Forwarding
+    """The way by which they reach `opening`, and are kept for others."""
     late: frozenset[NodeId] = frozenset()
     """Authors that missed a deadline."""
+    is_overdue: bool = False
+    """Whether a wait has ended without a proposal."""
+
+    @property
+    def obstructors(self) -> frozenset[NodeId]:
+        """The authors to suspect if the round is lost."""
+        # After two answers of one author, honest ones disagree on what is due, and seem late.
+        return self.opening.dispute.equivocators or self.late
 
     @property
     def owing(self) -> frozenset[NodeId]:
@@ -58,8 +69,3 @@ class Memory:
     """The recovery of the last masked sum."""
     unreliable_holders: set[NodeId] = field(default_factory=set)
     """Key-share holders that were silent, suspected or replaced; they are asked last."""
-
-    @property
-    def silent(self) -> frozenset[NodeId]:
-        """Authors whose silence blocked the last masked sum, or the dispute about it."""
-        return frozenset() if self.unmasking is None else self.unmasking.late & self.unmasking.owing

@@ -43,6 +43,9 @@ class Observer(Protocol):
     def received(self, leader: str, slot: int, updates: ReceivedUpdates) -> None:
         """A leader stopped waiting for updates. If they are too few, it reports each later one."""
 
+    def omitted(self, slot: int, author: NodeId) -> None:
+        """A leader left an author out of a masked sum, because it had blocked an earlier one."""
+
     def abandoned(self, slot: int) -> None:
         """A leader found that nothing follows from its updates."""
 

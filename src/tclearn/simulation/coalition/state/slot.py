@@ -18,6 +18,7 @@ from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.notice import MembershipNotice
 from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.seal_verification import build_seal_context, find_seal_violation
+from tclearn.ledger.secure_aggregation.key_exchange import SignedCard
 
 from ...engine.payload import Effects
 from ..learning.plain_updates import PlainUpdate, read_update
@@ -102,13 +103,16 @@ class Slot:
         total: bytes = b"",
         pledges: tuple[bytes, ...] = (),
         update_files: tuple[bytes, ...] = (),
+        cards: tuple[SignedCard, ...] = (),
     ) -> Effects:
         """Put a candidate to the vote. The arguments are the fields of its `Draft`."""
         self.proposed = True
         core = accepted_core(self.state, candidate, self.now(), self.node)
         values = core_hash(core), core_hash(rejected_core(core))
         proposal = Propose(self.number, candidate_digest(candidate), *values)
-        draft = Draft(core, candidate, file, attestations, proofs, total, pledges, update_files)
+        draft = Draft(
+            core, candidate, file, attestations, proofs, total, pledges, update_files, cards
+        )
         self.keep_draft(draft, proposal)
         return (proposal,)
 

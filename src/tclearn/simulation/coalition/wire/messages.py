@@ -43,6 +43,7 @@ from tclearn.ledger.format.model import ModelFile
 from tclearn.ledger.format.notice import EvidenceNotice, Notice
 from tclearn.ledger.format.seal import NodeSeal, Seal
 from tclearn.ledger.seal_verification import signature_count
+from tclearn.ledger.secure_aggregation.key_exchange import SignedCard
 from tclearn.ledger.wire import ONE_SIGNATURE, Checks, Disclosure, Purpose, WireMessage
 
 AHEAD: Final = 2
@@ -86,6 +87,8 @@ class Draft:
     update_files: tuple[bytes, ...] = ()
     """The file of each update that the candidate lists as submitted, so that every hospital can
     build the model again. They are not among the block's `files`."""
+    cards: tuple[SignedCard, ...] = ()
+    """The card of each member of an epoch with masks. The ledger does not store them."""
 
     @cached_property
     def block(self) -> Block:
@@ -119,7 +122,8 @@ class Draft:
         """Bytes on the wire."""
         seals = sum(len(seal.signature) + len(seal.node) for seal in self.attestations)
         updates = sum(map(len, self.update_files))
-        return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates
+        cards = sum(card.size_bytes for card in self.cards)
+        return len(core_bytes(self.core)) + sum(map(len, self.files)) + seals + updates + cards
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,11 +185,11 @@ class StatementMessage(WireMessage):
         return kind_of(self.signed.statement), self.signed.node
 
     def checks(self, height: int) -> Checks:
-        """Every statement, and the updates and proofs of a draft."""
+        """Every statement, and the updates, cards and proofs of a draft."""
         statements, draft = 1 + len(self.supporting), self.draft
         if draft is None:
             return Checks(statements) if self.supporting else ONE_SIGNATURE
-        return Checks(statements + len(draft.update_files), len(draft.proofs))
+        return Checks(statements + len(draft.update_files) + len(draft.cards), len(draft.proofs))
 
 
 @dataclass(frozen=True, slots=True)

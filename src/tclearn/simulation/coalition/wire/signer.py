@@ -162,7 +162,7 @@ class Signer:
 
     def sign_card(self, card: KeyCard) -> bytes:
         """Sign this node's card of a key exchange; it need not be stored."""
-        return sign_value(self._key, CARD_LABEL, card_fields(card, self._launch_id))
+        return sign_value(self._key, CARD_LABEL, card_fields(card.summary, self._launch_id))
 
     def sign_payload(self, slot: int, base: Digest, entry: UpdateEntry, payload: bytes) -> bytes:
         """Sign an encrypted update for the key-share holders.

@@ -13,6 +13,7 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import Signed, preimage
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey, verify
+from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.collection import ANSWER_LABEL, Answer, answer_fields
@@ -28,7 +29,7 @@ from tclearn.ledger.format.seal import NodeSeal
 from tclearn.ledger.format.statement import check_reason, check_recordable
 from tclearn.ledger.membership import Membership
 from tclearn.ledger.seal_verification import attesting_key
-from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, KeyCard, card_fields
+from tclearn.ledger.secure_aggregation.key_exchange import CARD_LABEL, CardSummary, card_fields
 from tclearn.ledger.state import ChainState
 
 from .restarts import NonceOf, no_nonce
@@ -142,12 +143,15 @@ class Verifier:
         key = key_of(answer.node, members)
         self.check_fields(key, ANSWER_LABEL, fields, signature)
 
-    def check_card(self, card: KeyCard, signature: bytes, members: Membership) -> None:
+    def check_card(self, card: CardSummary, signature: bytes, members: Membership) -> None:
         """Check the signature of a card.
 
         Raises:
             SignatureError: When its node is no member or did not sign this.
+            Violation: When it names others than members.
         """
+        if strangers := card.held.keys() - members.nodes.keys():
+            raise Violation("BAD_EPOCH", "a card about members", min(strangers))
         key = key_of(card.node, members)
         self.check_fields(key, CARD_LABEL, card_fields(card, self._launch_id), signature)
 

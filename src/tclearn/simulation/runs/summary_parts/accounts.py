@@ -1,4 +1,4 @@
-"""The part of a run's summary that says why rounds were lost."""
+"""The part of a run's summary that says why rounds were lost, and who was left out for it."""
 
 from typing import Final
 
@@ -33,7 +33,14 @@ def count_undecided(accounts: Accounts | None) -> int:
 
 
 def loss_rows(accounts: Accounts) -> Lines:
-    """Yield a line for each cause of lost rounds; the line on models counts plain rejections."""
+    """Yield a line for each cause of lost rounds but plain rejections, and one on suspects."""
     losses = (each for each in accounts.losses if each.rounds and each.cause is not Cause.REJECTED)
     for index, loss in enumerate(losses):
         yield "" if index else "lost", f"{plural(loss.rounds, 'round')}: {describe_loss(loss)}"
+    omissions = [
+        f"{name} from {plural(account.omitted, 'sum')}"
+        for name, account in accounts.hospitals.items()
+        if account.omitted
+    ]
+    if omissions:
+        yield "left out", f"{', '.join(omissions)}, on suspicion of blocking an earlier sum"

@@ -1,0 +1,100 @@
+"""The hospitals whose silence has lost masked rounds, as one hospital has seen it.
+
+Silence cannot be proven, so a suspicion is private and convicts nobody. It only guides this
+hospital when it leads. It is kept on disk, or every barrier would give a saboteur a fresh start.
+
+Source: docs/spec/secure-aggregation.md, progress.
+"""
+
+from collections.abc import Iterable, Iterator, Set
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.format.codec import codec
+from tclearn.ledger.state import ChainState, build_roster
+from tclearn.ledger.storage.sign_state import Guard
+from tclearn.ledger.storage.stores import MemoryJournal
+
+_FORMAT: Final = "tclearn/suspicions/v1"
+_FIRST_PERIOD: Final = 2
+"""The rounds for which an author is left out the first time; it may only have crashed."""
+_GROWTH: Final = 4
+"""The factor on each further period."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Suspicion:
+    """The rounds that one hospital has lost."""
+
+    node: NodeId
+    absence_count: int = 0
+    """The sums that were too small without its update."""
+    obstruction_count: int = 0
+    """The sums that could not be recovered without its messages."""
+    obstructed_round: int = 0
+    """The round of the last of these."""
+
+    @property
+    def until_round(self) -> int:
+        """The last round in which its update is left out."""
+        if not self.obstruction_count:
+            return 0
+        period: int = _FIRST_PERIOD * _GROWTH ** (self.obstruction_count - 1)
+        return self.obstructed_round + period
+
+
+_SUSPICION = codec(_Suspicion)
+
+
+class Suspicions(Guard):
+    """The file of one hospital."""
+
+    def __init__(self, path: Path | MemoryJournal, owner: NodeId) -> None:
+        """Open the file and read it.
+
+        Raises:
+            StoreError: Another guard has locked it, or it is damaged.
+        """
+        super().__init__(path, _FORMAT, durable=False)  # the barrier flushes its copy
+        stored: list[_Suspicion] = []
+        with self._journal.changing():
+            self._journal.replay(lambda value: stored.append(_SUSPICION.read(value)))
+        self._owner = owner
+        self._by_node = {suspicion.node: suspicion for suspicion in stored}
+
+    def note_absence(self, nodes: Set[NodeId], state: ChainState) -> None:
+        """Note the key holders without whose updates a sum was too small."""
+        for suspicion in self._find_blamed(nodes, state):
+            self._store(replace(suspicion, absence_count=suspicion.absence_count + 1))
+
+    def note_obstruction(self, nodes: Set[NodeId], state: ChainState) -> None:
+        """Note the authors that blocked the sum of the round that `state` has just ended."""
+        for suspicion in self._find_blamed(nodes, state):
+            count = suspicion.obstruction_count + 1
+            self._store(
+                replace(suspicion, obstruction_count=count, obstructed_round=state.round_count)
+            )
+
+    def list_suspects(self, round_number: int) -> list[NodeId]:
+        """The authors to leave out of a round, the longest suspected first."""
+        ends = {node: suspicion.until_round for node, suspicion in self._by_node.items()}
+        suspects = (node for node in ends if ends[node] >= round_number)
+        return sorted(suspects, key=lambda node: (-ends[node], node))
+
+    def count_losses(self, nodes: Iterable[NodeId]) -> int:
+        """The sum of the rounds that each of some hospitals has ever lost."""
+        known = (self._by_node[node] for node in nodes if node in self._by_node)
+        return sum(suspicion.absence_count + suspicion.obstruction_count for suspicion in known)
+
+    def _find_blamed(self, nodes: Set[NodeId], state: ChainState) -> Iterator[_Suspicion]:
+        if len(nodes) > build_roster(state).colluders:
+            return  # more than may be faulty, so the network is to blame
+        for node in sorted(nodes - {self._owner}):
+            yield self._by_node.get(node, _Suspicion(node))
+
+    def _store(self, suspicion: _Suspicion) -> None:
+        self._by_node[suspicion.node] = suspicion
+        with self._journal.changing():
+            self._journal.rewrite([*map(_SUSPICION.write, self._by_node.values())])
