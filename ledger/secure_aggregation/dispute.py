@@ -158,7 +158,7 @@ class Dispute:
             }
         culprits = self._assign_blame(outside)
         if first:
-            self.due = frozenset(culprits.closed if culprits.anybody else self._draw_pairs())
+            self.due = frozenset(culprits.closed if culprits.anybody else self.draw(self.responses))
             culprits = self._assign_blame(outside)  # some may have arrived before they were due
         return culprits
 
@@ -210,9 +210,13 @@ class Dispute:
         seeds = {pair: each.seed for pair, each in {**outside, **due_seeds}.items()}
         return blame(self._revealed, self._sum.masked, seeds)
 
-    def _draw_pairs(self) -> tuple[PairName, ...]:
-        """The pairs that reveal their seeds because no culprit was identified."""
-        responses = {str(each): self._vectors[each].response for each in self._sum.authors}
+    @property
+    def responses(self) -> Mapping[str, bytes]:
+        """The masked y of each author that has revealed it."""
+        return {str(author): vectors.response for author, vectors in self._vectors.items()}
+
+    def draw(self, responses: Mapping[str, bytes]) -> tuple[PairName, ...]:
+        """The pairs that reveal their seeds if the `responses` of all identify no culprit."""
         # Counting only key holders would let colluders prevent the draw by shrinking the epoch.
         sizes = self._sum.epoch.member_count, self._sum.epoch.threshold
         return draw_pairs(responses, self._sum.collection.value, *sizes)

@@ -58,7 +58,8 @@ def problems_in_features(scenario: Section) -> Iterator[Problem]:
         for key, need in fault.requires:
             value = getattr(fault, key)
             if value and (sentence := explain_unmet(need, used, "remove one of the two")):
-                yield (*path, key), f"'{key if value is True else value}' {sentence}"
+                name = key if isinstance(value, bool | tuple) else value
+                yield (*path, key), f"'{name}' {sentence}"
 
 
 def _subject(feature: Feature) -> str:

@@ -30,6 +30,7 @@ KINDS = {
     "slices": ("", "hospital: 4", "hospital: 4", DOWN),
     "mutate": ("", "hospital: 4, probability: 100 %", "hospital: 4, field: view", ""),
     "miscount": (MASKED, "hospital: 2", "hospital: 4", ""),
+    "sabotage": (MASKED, "hospital: 2", "hospital: 4", ""),
     "own": ("", "hospital: 2, file: LIE", "hospital: 4, file: LIE", ""),
     "silence": ("", "hospital: 4", "hospital: 4", DOWN),
     "twin": ("", "hospital: 4", "hospital: 4", DOWN),

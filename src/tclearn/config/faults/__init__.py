@@ -10,6 +10,7 @@ from .base import Delivery, hospital_of, twin_of
 from .byzantine import (
     EQUIVOCATION_TARGETS,
     LIARS,
+    TACTICS,
     Bias,
     Collude,
     Equivocate,
@@ -19,9 +20,11 @@ from .byzantine import (
     Miscount,
     Mutate,
     PluginLie,
+    Sabotage,
     Slices,
     Split,
     StatementKind,
+    Tactic,
     Twin,
 )
 from .consent import IgnoreConsent
@@ -55,6 +58,7 @@ __all__ = [
     "ALIE",
     "EQUIVOCATION_TARGETS",
     "LIARS",
+    "TACTICS",
     "AdaptiveAttack",
     "Attack",
     "Backdoor",
@@ -87,6 +91,7 @@ __all__ = [
     "PluginAttack",
     "PluginLie",
     "Poison",
+    "Sabotage",
     "Scaling",
     "Scanner",
     "SignFlip",
@@ -95,6 +100,7 @@ __all__ = [
     "Split",
     "StaleModel",
     "StatementKind",
+    "Tactic",
     "Twin",
     "WrongPreprocessing",
     "hospital_of",
@@ -126,6 +132,7 @@ Fault: TypeAlias = Annotated[
     | Hide
     | IgnoreConsent
     | Miscount
+    | Sabotage
     | LongRandomness
     | Mutate
     | PluginLie

@@ -279,6 +279,44 @@ class Miscount(BaseFault):
     """The last round of the fault; by default the last of the run."""
 
 
+Tactic: TypeAlias = Literal[
+    "false-update",
+    "two-answers",
+    "common-mask",
+    "false-shares",
+    "partial-seeds",
+    "false-keys",
+    "small-epoch",
+    "false-epoch",
+]
+TACTICS: Final[tuple[Tactic, ...]] = get_args(Tactic)
+"""The ways of a saboteur to lose masked rounds that others lead."""
+
+
+class Sabotage(BaseFault):
+    """A hospital tries to lose rounds of secure aggregation without being convicted."""
+
+    byzantine = once = True
+    requires = (("kind", "secure aggregation"), ("tactics", "masks"))
+
+    kind: Literal["sabotage"]
+    """With `masking`, the hospital loses the rounds that it leads, and withholds its update if the
+    others are then too few. With threshold encryption it encrypts another update than it proves.
+    Several saboteurs work together."""
+
+    hospital: FaultyHospital
+    """The faulty hospital, or several that each have this fault."""
+
+    tactics: Annotated[tuple[Tactic, ...], Listed] = ()
+    """What it does besides, with `masking`; the page on secure aggregation describes each."""
+
+    from_round: Round = 1
+    """The first round of the fault."""
+
+    until_round: Round | None = None
+    """The last round of the fault; by default the last of the run."""
+
+
 class LongRandomness(BaseFault):
     """A hospital commits with randomness that would spoil every sum."""
 

@@ -18,6 +18,7 @@ from tclearn.config.faults import (
     LongRandomness,
     Miscount,
     Poison,
+    Sabotage,
     Silence,
     Slices,
     hospital_of,
@@ -58,6 +59,7 @@ class Interposer:
     """Whether it hides updates in some rounds that it leads."""
     frames: tuple[Frame, ...] = ()
     miscounts: tuple[Miscount, ...] = ()
+    sabotage: Sabotage | None = None
     widenings: tuple[LongRandomness, ...] = ()
     round_of: Callable[[int], int] = int
     """The round of a slot; by default each slot is one."""
@@ -167,6 +169,7 @@ def build_interposer(
         hides_updates=any(isinstance(fault, Hide) for fault in own),
         frames=tuple(fault for fault in own if isinstance(fault, Frame)),
         miscounts=tuple(fault for fault in own if isinstance(fault, Miscount)),
+        sabotage=next((fault for fault in own if isinstance(fault, Sabotage)), None),
         widenings=tuple(fault for fault in own if isinstance(fault, LongRandomness)),
     )
     return None if interposer == idle else interposer

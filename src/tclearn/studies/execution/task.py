@@ -14,7 +14,7 @@ from ..faults.placement import Placement
 from ..faults.random_faults import RandomFaultModel, group_hospitals
 from ..measures import Fidelity
 
-FULL_RUN_FAULTS: Final = frozenset({"crash", "silence", "miscount", "long-randomness"})
+FULL_RUN_FAULTS: Final = frozenset({"crash", "silence", "miscount", "sabotage", "long-randomness"})
 """The kinds of fault for which a replication of the fidelity `learning` takes a full run."""
 
 

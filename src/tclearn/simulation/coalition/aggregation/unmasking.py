@@ -16,6 +16,7 @@ from tclearn.config.faults import hospital_of
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.fl.validation.candidate import Candidate
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import UnmaskingEvidence, evidence_subject
 from tclearn.ledger.secure_aggregation.forwarding import Forwarding, Revelation
@@ -143,12 +144,15 @@ class Unmasking:
             return () if motion is None else slot.propose(*motion)
         updates = self._collection.candidate.updates
         built = build_model(slot.plan, slot.state, slot.model, Total(total, len(updates)))
-        model = make_candidate(slot.plan, built.file)
+        model = self._make_model(built.file)
         base = slot.state.model.tensors
         scheme = slot.scenario.training.scheme
         candidate = model_candidate(model, base, scheme, updates, total, slot.state.genesis.norm)
         candidate = replace(candidate, collection=self._collection.value, guide=built.guided_step)
         return slot.propose(candidate, model.file, total=total)
+
+    def _make_model(self, file: bytes) -> Candidate:
+        return make_candidate(self._slot.plan, file)
 
     # Disputes
 

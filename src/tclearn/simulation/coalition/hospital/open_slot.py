@@ -4,6 +4,7 @@ from typing import Final
 
 from ...engine.payload import Effects, Wait
 from ..aggregation.epochs import EpochExchange, candidates_for_keys
+from ..aggregation.sabotage import SabotagedExchange, SabotagedUnmasking, is_sabotaging
 from ..aggregation.unmasking import Unmasking
 from ..governance.agenda import Agenda, is_training_over
 from ..governance.request_queue import RequestQueue
@@ -49,10 +50,12 @@ class OpenSlot:
         if state.needs_keys:
             if self.slot.node not in candidates_for_keys(state):
                 return ()  # a convicted hospital gets no new keys
-            return self._begin(EpochExchange(self.slot))
+            exchange = SabotagedExchange if is_sabotaging(self.slot) else EpochExchange
+            return self._begin(exchange(self.slot))
         if state.collection is not None:
             # The ledger has fixed whose masked updates count, so their sum may now be opened.
-            return self._begin(Unmasking(self.slot))
+            unmasking = SabotagedUnmasking if is_sabotaging(self.slot) else Unmasking
+            return self._begin(unmasking(self.slot))
         return self.training.begin()
 
     def _begin(self, exchange: EpochExchange | Unmasking) -> Effects:

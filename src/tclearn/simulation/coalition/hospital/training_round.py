@@ -22,6 +22,7 @@ from ..aggregation.clear import ClearAggregation
 from ..aggregation.encrypted import EncryptedAggregation
 from ..aggregation.framing import ByzantineAggregation
 from ..aggregation.masked import MaskedAggregation
+from ..aggregation.sabotage import SabotagedEncryption, SabotagedMasking, is_sabotaging
 from ..governance.agenda import Agenda
 from ..learning.building import building_us
 from ..learning.participation import sample_authors
@@ -41,10 +42,10 @@ _RANKED: Final = "ranked"
 def make_aggregation(slot: Slot) -> Aggregation:
     """The aggregation that the coalition uses."""
     if slot.state.genesis.masks:
-        return MaskedAggregation(slot)
+        return SabotagedMasking(slot) if is_sabotaging(slot) else MaskedAggregation(slot)
     norm = slot.rules.norm
     if norm is not None and norm.encrypted:
-        return EncryptedAggregation(slot)
+        return SabotagedEncryption(slot) if is_sabotaging(slot) else EncryptedAggregation(slot)
     return ClearAggregation(slot) if slot.config.interposer is None else ByzantineAggregation(slot)
 
 

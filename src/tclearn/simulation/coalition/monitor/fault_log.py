@@ -52,6 +52,7 @@ OCCASIONS: Final[Mapping[str, Occasion]] = {
     "slices": Occasion.LIE,
     "mutate": Occasion.LIE,
     "miscount": Occasion.LIE,
+    "sabotage": Occasion.LIE,
     "own": Occasion.LIE,
     "silence": Occasion.MUTED_MESSAGE,
     "twin": Occasion.MESSAGE,

@@ -160,6 +160,10 @@ class Signer:
         except ConflictError as error:
             raise self._conflict(error) from None
 
+    def sign_false_answer(self, answer: Answer) -> bytes:
+        """Sign a Byzantine answer; like `sign_lie`, this passes by the guard."""
+        return sign_value(self._key, ANSWER_LABEL, answer_fields(answer, self._launch_id))
+
     def sign_card(self, card: KeyCard) -> bytes:
         """Sign this node's card of a key exchange; it need not be stored."""
         return sign_value(self._key, CARD_LABEL, card_fields(card.summary, self._launch_id))

@@ -1,0 +1,61 @@
+"""A saboteur in the key exchange: it keeps keys from honest hospitals, so that sums need it."""
+
+from dataclasses import replace
+
+from tclearn.consensus.quorums.sets import greatest_quorum
+from tclearn.crypto.digest import sha256
+from tclearn.ledger.format.epoch import EpochCandidate
+from tclearn.ledger.secure_aggregation.key_exchange import KeyCard
+
+from ....engine.payload import Effects
+from ...state.slot import Slot
+from ..epochs import EpochExchange
+from .saboteur import Saboteur
+
+
+class SabotagedExchange(EpochExchange):
+    """The tactics `false-keys`, `small-epoch` and `false-epoch`."""
+
+    def __init__(self, slot: Slot) -> None:
+        super().__init__(slot)
+        self._saboteur = Saboteur(slot)
+
+    def _publish(self, card: KeyCard) -> Effects:
+        saboteur = self._saboteur
+        if "false-keys" in saboteur.tactics:
+            saboteur.note_act()
+            # With fewer victims than liars, the group without the victims is the largest.
+            victim_count = max(1, len(saboteur.find_saboteurs(self._awaited)))
+            victims = saboteur.find_honest(self._awaited - {self._slot.leader})[:victim_count]
+            held = tuple(
+                (node, sha256(pair) if node in victims else pair, part)
+                for node, pair, part in card.held
+            )
+            card = replace(card, held=held)
+        return super()._publish(card)
+
+    def _put_to_vote(self, candidate: EpochCandidate) -> Effects:
+        proposed = candidate
+        if "small-epoch" in self._saboteur.tactics:
+            proposed = self._shrink(proposed)
+        if "false-epoch" in self._saboteur.tactics:
+            proposed = self._falsify(proposed)
+        if proposed != candidate:
+            self._saboteur.note_act()
+        return super()._put_to_vote(proposed)
+
+    def _shrink(self, candidate: EpochCandidate) -> EpochCandidate:
+        """The epoch without as many honest members as a quorum can spare."""
+        members = frozenset(candidate.members)
+        for victim in self._saboteur.find_honest(members):
+            if greatest_quorum(members - {victim}, self._slot.state.members.quorum_sets):
+                members -= {victim}
+        return self._exchange.candidate(candidate.number, members)
+
+    def _falsify(self, candidate: EpochCandidate) -> EpochCandidate:
+        """The epoch with a false commitment of an honest pair, which would then have no keys."""
+        match self._saboteur.find_honest(candidate.members):
+            case [*_, one, other]:
+                true = candidate.commitment(one, other)
+                return replace(candidate, pairs=candidate.pairs.replace(true, sha256(true)))
+        return candidate

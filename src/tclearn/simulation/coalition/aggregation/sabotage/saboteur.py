@@ -1,0 +1,61 @@
+"""What a saboteur knows in a slot: its tactics and its accomplices."""
+
+from collections.abc import Iterable
+
+from tclearn.config.faults import Sabotage
+from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.state import build_roster
+
+from ...learning.sum_sizes import count_summed_min
+from ...state.slot import Slot
+
+
+def is_sabotaging(slot: Slot) -> bool:
+    """Whether this hospital has the fault `sabotage` in the round of a slot."""
+    interposer = slot.config.interposer
+    fault = None if interposer is None else interposer.sabotage
+    return fault is not None and fault.active(slot.state.round_count + 1)
+
+
+class Saboteur:
+    """A hospital in a slot for which `is_sabotaging` holds."""
+
+    def __init__(self, slot: Slot) -> None:
+        self._slot = slot
+        self._faults = {
+            fault.hospital: fault
+            for fault in slot.scenario.faults
+            if isinstance(fault, Sabotage) and fault.active(slot.state.round_count + 1)
+        }
+        self.tactics = frozenset(self._faults[slot.node].tactics)
+
+    def find_saboteurs(self, nodes: Iterable[NodeId]) -> list[NodeId]:
+        """The saboteurs among some hospitals, sorted."""
+        return sorted(self._faults.keys() & nodes)
+
+    def find_honest(self, nodes: Iterable[NodeId]) -> list[NodeId]:
+        """The hospitals among some that do not sabotage, sorted."""
+        return sorted(set(nodes) - self._faults.keys())
+
+    def is_first(self, nodes: Iterable[NodeId]) -> bool:
+        """Whether it is the first saboteur among some; one suffices, and spares the others."""
+        return self.find_saboteurs(nodes)[:1] == [self._slot.node]
+
+    @property
+    def is_needed(self) -> bool:
+        """Whether the honest key holders alone are too few for a sum."""
+        state = self._slot.state
+        honest = self.find_honest(filter(state.search.admits, build_roster(state).nodes))
+        return len(honest) < count_summed_min(self._slot.scenario, state)
+
+    @property
+    def keeps_epoch(self) -> bool:
+        """Whether saboteurs lose their own round by a bad model, so that a small epoch stays."""
+        is_own_round = self._slot.leader in self._faults
+        return "small-epoch" in self.tactics and is_own_round and self.is_needed
+
+    def note_act(self) -> None:
+        """Tell the observer that the fault has changed or withheld a message."""
+        interposer = self._slot.config.interposer
+        if interposer is not None and interposer.acted is not None:
+            interposer.acted(self._faults[self._slot.node])

@@ -1,0 +1,112 @@
+"""A saboteur in an unmasking: it keeps back or falsifies what would open the sum or convict it."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from tclearn.config.faults import hospital_of
+from tclearn.crypto.masking import pair_of
+from tclearn.fl.validation.candidate import Candidate
+from tclearn.ledger.evidence.files import UnmaskingEvidence
+from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
+from tclearn.ledger.state import build_roster
+
+from ....engine.payload import NO_COST, Cost, Effects, Post
+from ...learning.candidates import negate_weights
+from ...state.slot import Slot
+from ..colluding_answers import make_balancing_claim, replace_claim
+from ..unmasking import Unmasking
+from .saboteur import Saboteur
+
+
+class SabotagedUnmasking(Unmasking):
+    """Proposes no sound model, forwards nothing, reveals no shares and accuses nobody."""
+
+    def __init__(self, slot: Slot) -> None:
+        super().__init__(slot)
+        self._saboteur = Saboteur(slot)
+        self._tactics = self._saboteur.tactics
+        self._authors = self._opening.summed.authors
+        self._awaits_draw = False
+        """Whether it keeps its vectors until it has all others, and so knows the draw."""
+        if "common-mask" in self._tactics:
+            self._allies = self._saboteur.find_saboteurs(set(self._authors) - {slot.node})
+            self._earlier_allies = frozenset(ally for ally in self._allies if ally < slot.node)
+
+    def _propose(self) -> Effects:
+        if self._slot.leads:
+            self._saboteur.note_act()
+        return super()._propose() if self._saboteur.keeps_epoch else ()
+
+    def _make_model(self, file: bytes) -> Candidate:
+        return negate_weights(self._slot.plan, super()._make_model(file))
+
+    def _forward(self) -> Effects:
+        return ()
+
+    def _keep(self, pieces: Iterable[UnmaskingEvidence]) -> None:
+        """Drop the evidence."""
+
+    def _show(self, message: SeedMessage | None, cost: Cost = NO_COST) -> Effects:
+        slot = self._slot
+        if message is None or message.shares or (message.pairs and not message.own_seed):
+            return ()
+        effects = super()._show(message, cost)
+        if not message.own_seed or self._saboteur.keeps_epoch:
+            return effects
+        if "false-shares" in self._tactics and self._saboteur.is_first(self._authors):
+            return ()
+        if "partial-seeds" in self._tactics:
+            leaders = {slot.state.leader_at(self._collection.slot + step) for step in (1, 2)}
+            peers = tuple(peer for peer in slot.config.peers if hospital_of(peer) not in leaders)
+            return (Post(peers, replace(message, slot=slot.number), cost),)
+        return effects
+
+    # Disputes
+
+    @property
+    def _colludes(self) -> bool:
+        return "common-mask" in self._tactics and bool(self._allies)
+
+    def _answer(self) -> Effects:
+        if self._colludes:
+            return super()._answer()
+        if "two-answers" in self._tactics:
+            return tuple(self._answer_each())
+        return () if self._saboteur.is_first(self._authors) else super()._answer()
+
+    def _answer_each(self) -> Iterator[Post]:
+        """Lie to each hospital about the masks of others, who hear the truth and reveal no seed."""
+        slot, keys = self._slot, self._slot.mine.masks
+        honest = self._saboteur.find_honest(self._authors)
+        if self._hidden is None or keys is None or not honest:
+            return
+        truth = self._opening.dispute.answer()
+        for node in self._saboteur.find_honest(slot.state.members.nodes):
+            # So many then seem late that the receiver would blame the network.
+            following = sorted(honest, key=lambda author: author <= node)
+            partner, *others = following[: max(1, build_roster(slot.state).colluders)]
+            rule = self._opening.summed.norm
+            claim = make_balancing_claim(self._hidden, keys, truth, partner, rule)
+            answer = replace_claim(truth, "own", partner, claim)
+            for other in others:
+                answer = replace_claim(answer, "others", other, claim)
+            message = AnswerMessage(slot.number, answer, slot.signer.sign_false_answer(answer))
+            yield Post(slot.config.instances_of(node), message, slot.mine.signing)
+
+    def _show_vectors(self) -> Effects:
+        if not self._colludes:
+            return super()._show_vectors() if "two-answers" in self._tactics else ()
+        self._awaits_draw = self._slot.node > self._allies[-1]
+        return () if self._awaits_draw else super()._show_vectors()
+
+    def _find_cheats(self) -> Effects:
+        """As the last colluder, show the vectors only if the draw spares the false claims."""
+        node, dispute = self._slot.node, self._opening.dispute
+        if not self._awaits_draw or self._hidden is None or dispute.unseen != {node}:
+            return ()
+        self._awaits_draw = False
+        if node != self._saboteur.find_saboteurs(build_roster(self._slot.state).nodes)[-1]:
+            return ()  # it has forged too, and the colluder who would back it was left out
+        drawn = dispute.draw({**dispute.responses, node: self._hidden.response})
+        backed = map(pair_of, self._allies, [*self._allies[1:], node])
+        return super()._show_vectors() if set(backed).isdisjoint(drawn) else ()
