@@ -1,4 +1,4 @@
-# hospital-4 leads the second round and signs a sum of masked updates that is off by one unit. The dispute clears
+# hospital-2 leads the second round and signs a sum of masked updates that is off by one unit. The dispute clears
 # every author, and the leader's own signature convicts it.
 scenario: masked-false-sum
 description: A leader reports a masked sum that is off by one; its own signature proves it.
@@ -16,4 +16,4 @@ protection:
   aggregation: masking
 
 faults:
-  - {kind: miscount, hospital: last-1}
+  - {kind: miscount, hospital: 2}

@@ -265,7 +265,7 @@ BROKEN: list[tuple[dict[str, Any], str]] = [
         (
             "faults.0.kind: expected one of bias, collude, crash, delay, equivocate, firewall, "
             "frame, hide, ignore-consent, long-randomness, miscount, "
-            "mutate, partition, poison, silence, slices, split, twin, "
+            "mutate, partition, poison, sabotage, silence, slices, split, twin, "
             "or a Python file of your own, found 'poisn'; did you mean 'poison'?"
         ),
     ),

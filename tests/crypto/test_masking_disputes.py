@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from itertools import combinations
 
 import networkx as nx
 import numpy as np
@@ -164,30 +165,31 @@ def test_two_liars_who_back_one_false_claim_are_not_named_and_nobody_else_is() -
 
 
 def test_drawn_pairs_never_part_the_honest_authors_of_a_sum() -> None:
-    """However they fall; with one pair more they could."""
-    for members, threshold in ((4, 3), (5, 4), (7, 5), (10, 7), (13, 9)):
+    """Whoever the liars are; with one pair more they could."""
+    for members in range(4, 21):
+        threshold = 2 * members // 3 + 1
         liars = 2 * threshold - members - 1
-        for count in range(threshold, members + 1):
+        for count in range(2, members + 1):  # the groups of a search are smaller than a quorum
             responses = {f"h{number}": b"y" for number in range(count)}
-            drawn = draw_pairs(responses, b"sum", members, threshold)
-            assert (
-                len(drawn)
-                == max(0, count + members - 2 * threshold - 1)
-                <= 2 * (members - threshold)
-            )
-            parted = nx.edge_connectivity(nx.complete_graph(count - liars))
-            assert len(drawn) == parted - 1
+            secret = nx.complete_graph(responses)
+            secret.remove_edges_from(draw_pairs(responses, b"sum", members, threshold))
+            needed = min(liars + 1, count - 1)
+            assert nx.node_connectivity(secret) == needed
+            assert secret.number_of_edges() == (needed * count + 1) // 2
+            if members <= 10 and count > liars:
+                for authors in combinations(responses, count - liars):
+                    assert nx.is_connected(secret.subgraph(authors))
 
 
 def test_the_draw_follows_from_what_every_author_had_fixed() -> None:
     """Whoever knows all but one masked y knows nothing of it."""
     responses = {f"h{number}": bytes([number]) * 8 for number in range(20)}
     drawn = draw_pairs(responses, b"sum", 20, 14)
-    assert len(drawn) == len(set(drawn)) == 11
+    assert len(drawn) == len(set(drawn)) == 110
     assert drawn == draw_pairs(dict(reversed(responses.items())), b"sum", 20, 14)
     for name in responses:
         other = draw_pairs({**responses, name: b"another"}, b"sum", 20, 14)
-        assert len(set(drawn) & set(other)) < 6
+        assert len(set(drawn) & set(other)) < 80  # by chance, 64
     assert drawn != draw_pairs(responses, b"another sum", 20, 14)
 
 

@@ -9,22 +9,27 @@ import pytest
 from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import ChannelError
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger import chain
 from tclearn.ledger.epochs import Epoch, is_due
 from tclearn.ledger.errors import StoreError, Violation
+from tclearn.ledger.format.block import RecordType, core_hash
 from tclearn.ledger.format.epoch import EpochCandidate
 from tclearn.ledger.format.protection import EpochRule
+from tclearn.ledger.format.versions import FORMATS
 from tclearn.ledger.membership import founding_membership
 from tclearn.ledger.secure_aggregation.key_exchange import (
     KeyCard,
     KeyExchange,
     agreed_keys,
+    check_cards,
     next_secret,
 )
 from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
+from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.stores import MemoryJournal
+from tests.corpus.hidden import accepted, collection, hiding
 from tests.corpus.hidden import epoch as epoch_record
-from tests.corpus.hidden import hiding
 from tests.support.forge import Forge, grow, start
 
 NODES = tuple(NodeId(f"h{number}") for number in range(1, 6))
@@ -233,7 +238,7 @@ def test_when_new_keys_are_due() -> None:
     said = block.core.body
     assert isinstance(said, EpochCandidate)
     members, rule = founding_membership(state.genesis), EpochRule(3, masks=True)
-    epoch = Epoch(said, sha256(b""), round_count=2, threshold=3)
+    epoch = Epoch(said, sha256(b""), round_count=2, threshold=3, member_count=4)
     nobody: frozenset[NodeId] = frozenset()
 
     def due(
@@ -264,3 +269,79 @@ def test_an_epoch_has_a_commitment_of_every_pair() -> None:
 
 def test_a_coalition_without_secrets_makes_no_keys() -> None:
     assert not start(Forge().genesis()).needs_keys
+
+
+def test_an_epoch_must_have_the_commitments_on_the_cards_of_all_its_members(
+    sides: Mapping[NodeId, KeyExchange],
+) -> None:
+    epoch = sides[NODES[0]].candidate(1, NODES)
+    cards = [sides[node].card().summary for node in NODES]
+    check_cards(epoch, cards)
+    for claimed, shown in (
+        (replace(epoch, pairs=epoch.pairs[:-32] + bytes(32)), cards),
+        (replace(epoch, since=3), cards),
+        (epoch, cards[1:]),
+        (epoch, [side(NODES[0]).card().summary, *cards[1:]]),
+        (epoch, [replace(cards[0], part=CHAIN), *cards[1:]]),
+    ):
+        with pytest.raises(Violation, match="BAD_EPOCH"):
+            check_cards(claimed, shown)
+
+
+def test_a_replayed_early_card_undoes_no_agreement(sides: Mapping[NodeId, KeyExchange]) -> None:
+    assert not sides[NODES[0]].take(side(NODES[1]).card())
+    assert len(sides[NODES[0]].agreeing()) == 10
+
+
+def test_a_restarted_exchange_keeps_the_secrets_that_its_card_has_announced(
+    sides: Mapping[NodeId, KeyExchange],
+) -> None:
+    node = NODES[0]
+    with EpochKeyStore(MemoryJournal(), node, sha256(node.encode())) as store:
+        store.keep(sides[node].received)
+        store.keep(side(node).received)
+        assert store.agreed(sides[node].candidate(1, NODES)) is not None
+
+
+def follow(number: int, steps: str) -> list[ChainState]:
+    """The states of a masked chain of a format, after each of the named blocks."""
+    forge = hiding()
+    state = start(forge.genesis())
+    # Keys last long, so that only a loss can make new ones due.
+    genesis = replace(
+        state.genesis, format=FORMATS[number], epochs=EpochRule(9, masks=True), round_count=9
+    )
+    state = replace(state, genesis=genesis)
+    states = []
+    for step in steps.split():
+        match step:
+            case "keys":
+                block = epoch_record(forge, state, slot_count=22)
+            case "few-keys":
+                few = {"members": tuple(forge.nodes[:3]), "pairs": bytes(96)}
+                block = epoch_record(forge, state, slot_count=22, **few)
+            case "sum":
+                block = collection(forge, state)
+            case "model" if state.collection is not None:
+                block = accepted(collection=state.collection.value)(forge, state)
+            case _:
+                block = forge.seal(forge.core(state, RecordType.REJECTED, None), accepting=())
+        core = replace(block.core, format=FORMATS[number])
+        state = chain.extend(state, replace(block, core=core), core_hash(block.core))
+        states.append(state)
+    return states
+
+
+@pytest.mark.parametrize(("number", "leaders"), [(10, "112233344"), (9, "234123412")])
+def test_a_masked_round_uses_one_turn_even_if_the_next_leader_stands_in(
+    number: int, leaders: str
+) -> None:
+    states = follow(number, "keys sum model sum empty model sum empty empty")
+    assert [state.leader for state in states] == [f"h{digit}" for digit in leaders]
+
+
+@pytest.mark.parametrize("steps", ["few-keys empty", "keys empty sum model empty"])
+def test_a_lost_round_renews_keys_that_somebody_lacks_or_that_lost_one_before(steps: str) -> None:
+    *earlier, last = follow(10, steps)
+    assert last.needs_keys
+    assert not any(state.needs_keys for state in (*earlier, *follow(9, steps)))

@@ -31,7 +31,8 @@ from tclearn.ledger.format.collection import (
 )
 from tclearn.ledger.format.norm import check_total
 from tclearn.ledger.format.notice import Misconduct
-from tclearn.ledger.secure_aggregation.masking import holds_packets
+from tclearn.ledger.secure_aggregation.forwarding import Forwarding
+from tclearn.ledger.secure_aggregation.masking import read_packet
 from tclearn.ledger.secure_aggregation.messages import AnswerMessage, SeedMessage
 from tclearn.ledger.secure_aggregation.unmasking import CollectionUnmasking
 from tclearn.ledger.state import epoch_of
@@ -256,19 +257,19 @@ def test_no_mask_serves_twice() -> None:
     assert len(set(seeds)) == 2 * 3 * (2 + 4)
 
 
-def test_a_member_without_its_packet_does_not_vote_for_a_collection() -> None:
+def test_a_packet_counts_only_with_the_pledged_shares_of_its_slot() -> None:
     coalition = honest()
-    pledges = [each.pledge for each in coalition.hidden.values()]
-    keys = coalition.keys[NodeId("h1")]
-    assert holds_packets(coalition.candidate, pledges, keys, SLOT)
-    assert not holds_packets(coalition.candidate, pledges, keys, SLOT + 1)
-    pledge = decode_pledge(pledges[1])
+    author, keys = NodeId("h2"), coalition.keys[NodeId("h1")]
+    pledge = decode_pledge(coalition.hidden[author].pledge)
+    assert read_packet(pledge, author, keys, SLOT)
+    with pytest.raises(MaskingError):
+        read_packet(pledge, author, keys, SLOT + 1)
     others = tuple((node, packet) for node, packet in pledge.packets if node != "h1")
     other_shares = encrypt_packet(keys.pairs[NodeId("h2")], SLOT, "h2", bytes(5 * 33))
     for packet in (b"nothing", other_shares):
-        withheld = encode_pledge(replace(pledge, packets=((NodeId("h1"), packet), *others)))
-        pledges[1] = withheld
-        assert not holds_packets(coalition.candidate, pledges, keys, SLOT)
+        withheld = replace(pledge, packets=((NodeId("h1"), packet), *others))
+        with pytest.raises(MaskingError):
+            read_packet(withheld, author, keys, SLOT)
     assert coalition.opening("h1").shares() is not None
 
 
@@ -363,7 +364,7 @@ def backed(*, drawn: bool) -> tuple[Coalition, CollectionUnmasking, set[NodeId]]
     """A dispute in which another member backs what clears a cheat, and who the two are.
 
     Args:
-        drawn: Whether their pair is the one that has to show its seed.
+        drawn: Whether their pair is one that has to show its seed.
     """
     for more in count(1000):
         hidden = hand_in(founding().keys[CHEAT], np.full(RULE.length, more))
@@ -372,10 +373,11 @@ def backed(*, drawn: bool) -> tuple[Coalition, CollectionUnmasking, set[NodeId]]
         responses = {str(node): each.response for node, each in coalition.hidden.items()}
         value = core_hash(coalition.block.core)
         threshold = epoch_of(founding().state).threshold
-        ((one, other),) = draw_pairs(responses, value, len(MEMBERS), threshold)
-        if CHEAT not in (one, other):
+        pairs = draw_pairs(responses, value, len(MEMBERS), threshold)
+        partners = [node for node in MEMBERS if node != CHEAT and pair_of(node, CHEAT) in pairs]
+        if not partners:
             continue
-        partner = NodeId(other if one == CHEAT else one)
+        (partner,) = partners
         friend = partner if drawn else next(e for e in MEMBERS if e not in (CHEAT, partner))
         said = answers[CHEAT].answer
         lie = make_balancing_claim(hidden, coalition.keys[CHEAT], said, friend, RULE)
@@ -386,15 +388,20 @@ def backed(*, drawn: bool) -> tuple[Coalition, CollectionUnmasking, set[NodeId]]
     raise AssertionError
 
 
+def reveal_due(coalition: Coalition, opening: CollectionUnmasking) -> None:
+    for one, other in opening.dispute.due:
+        seed = coalition.keys[NodeId(one)].opening(NodeId(other), SLOT)
+        opening.take(SeedMessage(SLOT + 1, NodeId(one), pairs=((NodeId(other), seed),)))
+
+
 def test_two_who_back_one_false_claim_are_convicted_once_their_seed_is_drawn() -> None:
     coalition, opening, liars = backed(drawn=True)
     found = opening.find_culprits()
     assert found is not None
     assert not found.anybody
-    assert opening.closed == liars
-    ((one, other),) = opening.dispute.due
-    seed = coalition.keys[NodeId(one)].opening(NodeId(other), SLOT)
-    opening.take(SeedMessage(SLOT + 1, NodeId(one), pairs=((NodeId(other), seed),)))
+    assert pair_of(*liars) in opening.dispute.due
+    assert opening.closed == {node for pair in opening.dispute.due for node in pair}
+    reveal_due(coalition, opening)
     evidence = list(opening.evidence(opening.find_culprits()))
     assert [convicts(coalition, each) for each in evidence] == [
         (Misconduct.CLAIM, (liar,)) for liar in sorted(liars)
@@ -404,10 +411,8 @@ def test_two_who_back_one_false_claim_are_convicted_once_their_seed_is_drawn() -
 def test_where_another_pair_is_drawn_nobody_is_named() -> None:
     coalition, opening, liars = backed(drawn=False)
     opening.find_culprits()
-    ((one, other),) = opening.dispute.due
-    assert {one, other} != liars
-    seed = coalition.keys[NodeId(one)].opening(NodeId(other), SLOT)
-    opening.take(SeedMessage(SLOT + 1, NodeId(one), pairs=((NodeId(other), seed),)))
+    assert pair_of(*liars) not in opening.dispute.due
+    reveal_due(coalition, opening)
     assert not opening.closed
     assert not list(opening.evidence(opening.find_culprits()))
 
@@ -416,27 +421,59 @@ def test_the_seed_of_two_authors_counts_only_if_it_is_due() -> None:
     """And nobody shows another, or shares of another."""
     coalition, opening, _ = backed(drawn=False)
     opening.find_culprits()
-    (due,) = opening.dispute.due
-    one, other = next(each for each in combinations(MEMBERS, 2) if each != due)
+    due = opening.dispute.due
+    one, other = next(each for each in combinations(MEMBERS, 2) if each not in due)
     seed = coalition.keys[one].opening(other, SLOT)
     with pytest.raises(MaskingError, match="one that is due"):
         opening.take(SeedMessage(SLOT + 1, one, pairs=((other, seed),)))
     shown, shares = opening.due_seeds(), opening.shares()
-    assert {pair_of("h1", partner) for partner, _ in shown.pairs} <= {due} if shown else True
-    assert {author for author, _, _ in shares.shares} <= set(due) if shares else True
+    assert {pair_of("h1", partner) for partner, _ in shown.pairs} <= due if shown else True
+    assert {author for author, _, _ in shares.shares} <= set().union(*due) if shares else True
 
 
-def test_nobody_answers_who_may_know_the_draw() -> None:
-    """Else a third liar could say where the false claim is not looked for."""
+def test_a_late_answer_leads_to_the_same_due_seeds_as_a_timely_one() -> None:
+    """Else those who had it in time would take the liar's honest partner for silent."""
+    coalition, _ = cheated()
+    answers = {node: coalition.answer(node) for node in coalition.hidden}
+    lie = replace_claim(answers[CHEAT].answer, "own", NodeId("h1"), bytes(16))
+    answers[CHEAT] = coalition.signed(lie)
+    late = disputed(coalition, {node: answers[node] for node in answers.keys() - {CHEAT}})
+    late.dispute.hear(answers[CHEAT])
+    late.take(coalition.vectors(CHEAT))
+    late.find_culprits()
+    assert late.dispute.due == {pair_of("h1", CHEAT)}
+
+
+def test_only_checked_values_are_forwarded_and_each_once_in_a_slot() -> None:
+    coalition = honest()
+    forwarding = Forwarding(coalition.opening("h1"))
+    true = coalition.opening("h2").seeds()
+    assert true is not None
+    for false in (
+        replace(true, own_seed=bytes(32)),
+        replace(true, author=NodeId("nobody")),
+        replace(true, shares=((NodeId("h3"), 0, bytes(33)),)),  # its true seed counts
+    ):
+        with pytest.raises(MaskingError):
+            forwarding.take(false)
+    assert forwarding.take_unsent(SLOT + 1) == [true]
+    assert not forwarding.is_new(true)
+    forwarding.take(true)
+    forwarding.take(coalition.vectors(NodeId("h2")))  # no seed is due, so nobody needs them
+    assert forwarding.take_unsent(SLOT + 1) == []
+    assert forwarding.take_unsent(SLOT + 2) == [replace(true, slot=SLOT + 2)]
+
+
+def test_two_answers_of_an_author_are_forwarded_and_no_third() -> None:
     coalition, _ = cheated()
     opening = coalition.opening("h1")
-    for node in coalition.hidden:
-        if node != CHEAT:
-            opening.dispute.hear(coalition.answer(node))
-    opening.take(coalition.vectors(NodeId("h1")))
-    with pytest.raises(Violation, match="in time"):
-        opening.dispute.hear(coalition.answer(CHEAT))
-    opening.dispute.hear(coalition.answer(GONE))  # said again
+    forwarding, truth = Forwarding(opening), coalition.answer(CHEAT).answer
+    for number in (0, 0, 1, 2, 3):
+        lie = coalition.signed(replace_claim(truth, "own", NodeId("h1"), bytes([number]) * 16))
+        if forwarding.is_new(lie):
+            forwarding.take(lie)
+        assert opening.dispute.equivocators == ({CHEAT} if number else set())
+    assert len(forwarding.take_unsent(SLOT + 1)) == 2
 
 
 def test_an_author_cannot_show_another_vector_than_it_handed_in() -> None:

@@ -149,7 +149,7 @@ _SECRETS = (
     Defence(
         "an own seed that was not pledged",
         "ledger/secure_aggregation/unmasking.py",
-        "if sha256(message.own_seed) != self.summed.pledge(author).own_seed:",
+        "if not is_author or sha256(message.own_seed) != self.summed.pledge(author).own_seed:",
         "if False:",
         _OPENING + "a_seed_that_was_not_committed_to_is_refused[own seed]",
     ),
@@ -210,18 +210,11 @@ _SECRETS = (
         _SUMS + "a_packet_opens_for_its_holder_and_slot_and_holds_what_was_dealt",
     ),
     Defence(
-        "withheld packets, so that nobody could help a silent author",
-        "ledger/secure_aggregation/masking.py",
-        "except (MaskingError, Violation):\n        return False",
-        "except (MaskingError, Violation):\n        return True",
-        _OPENING + "a_member_without_its_packet_does_not_vote_for_a_collection",
-    ),
-    Defence(
         "packets with other shares than were pledged",
         "ledger/secure_aggregation/masking.py",
         "check_packet(body, pledge.shares, len(members), members.index(keys.node))",
         "pass",
-        _OPENING + "a_member_without_its_packet_does_not_vote_for_a_collection",
+        _OPENING + "a_packet_counts_only_with_the_pledged_shares_of_its_slot",
     ),
     Defence(
         "a pair of members without a seed, whose masks nobody checks",
@@ -443,16 +436,16 @@ _DRAWS = (
     Defence(
         "two members back one false claim, and nobody contradicts them",
         "ledger/secure_aggregation/dispute.py",
-        "culprits.closed if culprits.anybody else self._draw_pairs()",
+        "culprits.closed if culprits.anybody else self.draw(self.responses)",
         "culprits.closed",
         _OPENING + "two_who_back_one_false_claim_are_convicted_once_their_seed_is_drawn",
     ),
     Defence(
-        "a false claim where nobody will look: of who knows the draw",
+        "two answers, so that honest authors seem silent",
         "ledger/secure_aggregation/dispute.py",
-        "if has_revealed and author not in self._answers:",
+        "if first.answer != answer:",
         "if False:",
-        _OPENING + "nobody_answers_who_may_know_the_draw",
+        _OPENING + "two_answers_of_an_author_are_forwarded_and_no_third",
     ),
     Defence(
         "a draw that liars choose, for it follows from the sum alone",
@@ -464,8 +457,8 @@ _DRAWS = (
     Defence(
         "so many pairs are drawn that a smaller sum than that of all honest updates opens",
         "crypto/masking/dispute.py",
-        "pairs[: max(0, honest_min - 2)]",
-        "pairs[: max(0, honest_min - 1)]",
+        "max(2, 2 * threshold - member_count)",
+        "max(2, 2 * threshold - member_count - 1)",
         _DISPUTES + "drawn_pairs_never_part_the_honest_authors_of_a_sum",
     ),
     Defence(

@@ -350,7 +350,7 @@ def test_who_runs_twice_shows_in_a_dispute_what_counts_or_nothing(tmp_path: Path
     )
     found = run(tmp_path, HIDDEN, faults=faults(*lies), rounds=1)
     assert found.outcome.as_expected, found.outcome.findings
-    assert set(convicted(found)) == {"hospital-5"}
+    assert set(convicted(found)) == {"hospital-2", "hospital-5"}
 
 
 def test_a_cheat_with_a_new_key_is_named(tmp_path: Path) -> None:
@@ -367,19 +367,27 @@ def test_a_cheat_with_a_new_key_is_named(tmp_path: Path) -> None:
 
 
 def test_a_leader_that_adds_up_wrongly_is_named(tmp_path: Path) -> None:
-    false = faults("{kind: miscount, hospital: hospital-2}")
+    false = faults("{kind: miscount, hospital: hospital-1}")
     found = run(tmp_path, HIDDEN, faults=false, rounds=1)
     assert found.outcome.as_expected, found.outcome.findings
-    assert found.types == ["epoch", "collected", "evidence", "end"]
-    assert convicted(found) == {"hospital-2": Misconduct.SUM}
+    assert found.types == ["epoch", "collected", "rejected", "evidence", "end"]
+    assert convicted(found) == {"hospital-1": Misconduct.SUM}
 
 
 def test_a_leader_cannot_hide_a_false_sum_behind_a_cheat(tmp_path: Path) -> None:
-    lies = faults(FORGERY, "{kind: miscount, hospital: hospital-2}")
+    lies = faults(
+        FORGERY.replace("hospital-5", "hospital-3"), "{kind: miscount, hospital: hospital-1}"
+    )
     found = run(tmp_path, HIDDEN, faults=lies, rounds=1)
-    # The cheat leads what would be the last slot; nobody lets it end the ledger before it is named.
+    assert found.types == ["epoch", "collected", "evidence", "evidence", "end"]
+    assert convicted(found) == {"hospital-1": Misconduct.SUM, "hospital-3": Misconduct.OPENING}
+
+
+def test_a_cheat_cannot_end_the_ledger_before_it_is_named(tmp_path: Path) -> None:
+    """The first of two cheats is convicted, and the second leads what would be the last slot."""
+    lies = faults(FORGERY.replace("hospital-5", "[2, 3]"))
+    found = run(tmp_path, HIDDEN, faults=lies, rounds=1)
     assert found.types == ["epoch", "collected", "evidence", "rejected", "evidence", "end"]
-    assert convicted(found) == {"hospital-2": Misconduct.SUM, "hospital-5": Misconduct.OPENING}
 
 
 def test_a_crash_of_all_before_a_dispute_saves_no_cheat(tmp_path: Path) -> None:
@@ -429,7 +437,7 @@ def test_who_says_nothing_in_a_dispute_is_named_as_silent(tmp_path: Path) -> Non
 
 
 def test_who_answers_some_alone_makes_nobody_else_look_silent(tmp_path: Path) -> None:
-    """Who waits for that answer in vain shows its own update later, and the others wait for it."""
+    """The others forward that answer."""
 
     def lose(host: Host, sender: str, message: Any) -> list[Any]:
         lost = (host.instance, sender) == ("hospital-1", "hospital-5")
@@ -438,9 +446,7 @@ def test_who_answers_some_alone_makes_nobody_else_look_silent(tmp_path: Path) ->
     found = run(tmp_path, HIDDEN, faults=faults(FORGERY), change=lose, rounds=1)
     assert found.types == ["epoch", "collected", "evidence", "end"]
     assert convicted(found) == {"hospital-5": Misconduct.OPENING}
-    assert [(line["at"], line["from"]) for line in found.lines("refuse")] == [
-        ("hospital-1", "hospital-5")
-    ]
+    assert not found.lines("refuse")
 
 
 def test_who_lies_about_a_mask_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -562,7 +568,7 @@ def test_a_leader_that_crashes_between_the_two_slots_costs_no_round(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The next leader puts the same sum to the vote; nobody trains again."""
-    assert crash_after(monkeypatch, "hospital-3", "append", 30_000_000, number=1) == []
+    assert crash_after(monkeypatch, "hospital-1", "append", 30_000_000, number=1) == []
     found = run(tmp_path, HIDDEN, rounds=1)
     assert found.types[1:4] == ["collected", "rejected", "accepted"]
     assert found.outcome.rounds[3].authors == tuple(f"hospital-{n}" for n in range(1, 6))
@@ -584,7 +590,7 @@ def test_too_few_at_an_opening_open_nothing_and_the_next_round_is_whole(tmp_path
 
     def silent(_: Host, sender: str, message: Any) -> list[Any]:
         hushed = isinstance(message, SeedMessage) and message.slot <= 4
-        return [] if hushed and sender in ("hospital-1", "hospital-5") else [message]
+        return [] if hushed and sender in ("hospital-4", "hospital-5") else [message]
 
     found = run(tmp_path, HIDDEN, change=silent, rounds=2)
     lost = ["epoch", "collected", "rejected", "rejected"]
@@ -605,7 +611,7 @@ def test_who_can_fork_the_ledger_opens_an_honest_update(tmp_path: Path) -> None:
             handed[message.entry.author] = message
         return [message]
 
-    found = run(tmp_path, HIDDEN, change=listen, faults=faults("{kind: split}"), rounds=2)
+    found = run(tmp_path, HIDDEN, change=listen, faults=faults("{kind: split}"), rounds=3)
     assert (found.verdicts["agreement"], found.verdicts["confidentiality"]) == ("violated",) * 2
     victim, norm = NodeId("hospital-1"), found.coalition.plan.norm
     message = handed[victim]

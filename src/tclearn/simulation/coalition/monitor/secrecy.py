@@ -24,6 +24,7 @@ from tclearn.ledger.format.block import Block, RecordType, core_hash
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import OWN, CollectionCandidate
 from tclearn.ledger.secure_aggregation.messages import SeedMessage
+from tclearn.ledger.state import epoch_of
 from tclearn.ledger.storage.stores import Blobs
 
 from ...adversaries import lying_hospitals
@@ -52,7 +53,9 @@ class SecrecyChecker:
         Byzantine hospitals. `files` has the totals of accepted models.
         """
         self._norm, self._files = norm, files
-        self._chain = chain.start(genesis, core_hash(genesis.core))
+        first = chain.start(genesis, core_hash(genesis.core))
+        self._masks = first.genesis.masks
+        self._states = {first.head: first}
         self._epochs: list[Epoch] = []
         self._honest = frozenset(honest)
         self._liars = frozenset(members) - self._honest
@@ -71,11 +74,14 @@ class SecrecyChecker:
 
     def heard(self, message: object, time_us: int) -> None:
         """Note the seeds, and the shares of seeds, that a hospital reveals."""
-        if not isinstance(message, SeedMessage):
-            return
+        if not isinstance(message, SeedMessage) or message.author in self._liars:
+            return  # what liars hold counts as known in any case
         earlier = (slot for slot in self._collected if slot < message.slot)
         slot = max(earlier, default=message.slot - 1)
-        members = self._epoch(slot).candidate.members
+        epoch = self._find_epoch(slot, message.author)
+        if epoch is None:
+            return
+        members = epoch.candidate.members
         everybody = set(members)
         if message.own_seed:
             self._shown[slot, frozenset({message.author})] = everybody
@@ -83,9 +89,9 @@ class SecrecyChecker:
             self._shown[slot, frozenset({message.author, partner})] = everybody
         for author, number, _ in message.shares:
             partners = [each for each in members if each != author]
-            secret = {author} if number == OWN else {author, partners[number - 1]}
+            secret = {author} if number == OWN else {author, *partners[number - 1 : number]}
             self._shown.setdefault((slot, frozenset(secret)), set()).add(message.author)
-        self._check_masks(slot, time_us)
+        self._check_masks(epoch, slot, time_us)
 
     def unopened(self, node: NodeId, slot: int, why: str) -> None:
         """Note a hospital's reason why the sum of a slot was not recovered."""
@@ -118,7 +124,7 @@ class SecrecyChecker:
     def findings(self) -> Mapping[Invariant, Finding]:
         """The status of both invariants; secrecy only if it is claimed against insiders."""
         held = {Invariant.OPENING: "; ".join(self._report_sums())}
-        if self._chain.genesis.masks:
+        if self._masks:
             held[Invariant.CONFIDENTIALITY] = f"no honest update is exposed to {self._who}"
         return {
             invariant: self._violations.get(
@@ -128,17 +134,18 @@ class SecrecyChecker:
         }
 
     def _follow(self, block: Block) -> None:
-        """Follow the first chain, if the ledger has forked."""
-        if block.core.prev == self._chain.head and not self._chain.ended:
-            before = self._chain.epoch
-            self._chain = chain.extend(self._chain, block, core_hash(block.core))
-            epoch = self._chain.epoch
-            if epoch is not None and (before is None or epoch.value != before.value):
-                self._epochs.append(epoch)
+        """Follow every branch of the ledger, because each may have keys of its own."""
+        before, value = self._states.get(block.core.prev), core_hash(block.core)
+        if before is None or before.ended or value in self._states:
+            return
+        after = self._states[value] = chain.extend(before, block, value)
+        if block.core.type is RecordType.EPOCH:
+            self._epochs.append(epoch_of(after))
 
-    def _epoch(self, slot: int) -> Epoch:
-        """The keys that were valid in a slot."""
-        return next(each for each in reversed(self._epochs) if each.candidate.since <= slot)
+    def _find_epoch(self, slot: int, holder: NodeId) -> Epoch | None:
+        """The keys that a hospital held in a slot."""
+        earlier = (epoch for epoch in reversed(self._epochs) if epoch.candidate.since <= slot)
+        return next((epoch for epoch in earlier if holder in epoch.candidate.members), None)
 
     def _report_sums(self) -> Iterator[str]:
         """Report the recovered sums, and why the others failed."""
@@ -154,12 +161,12 @@ class SecrecyChecker:
     def _who(self) -> str:
         return ", ".join(sorted(self._liars, key=natural_sort_key)) or "an eavesdropper"
 
-    def _check_masks(self, slot: int, time_us: int) -> None:
+    def _check_masks(self, epoch: Epoch, slot: int, time_us: int) -> None:
         """Check that attackers can unmask only the sum of all honest updates."""
         groups = [
             group
-            for group in self._groups(slot)
-            if all(self._is_known(slot, frozenset({author})) for author in group)
+            for group in self._groups(epoch, slot)
+            if all(self._is_known(epoch, slot, frozenset({author})) for author in group)
         ]
         alone = next((group[0] for group in groups if len(group) == 1), None)
         if alone is not None:
@@ -170,21 +177,22 @@ class SecrecyChecker:
             reason = f"the sum of {names} alone, of slot {slot}, is exposed to {self._who}"
             self._violate(Invariant.CONFIDENTIALITY, reason, time_us)
 
-    def _groups(self, slot: int) -> Iterator[list[NodeId]]:
+    def _groups(self, epoch: Epoch, slot: int) -> Iterator[list[NodeId]]:
         """Yield the groups of honest hospitals that share secrets unknown to attackers."""
-        left = sorted(self._honest & set(self._epoch(slot).candidate.members))
+        left = sorted(self._honest & set(epoch.candidate.members))
         while left:
             group = [left.pop(0)]
             for each in group:  # which grows
-                joined = [one for one in left if not self._is_known(slot, frozenset({each, one}))]
+                joined = [
+                    one for one in left if not self._is_known(epoch, slot, frozenset({each, one}))
+                ]
                 left = [one for one in left if one not in joined]
                 group += joined
             yield group
 
-    def _is_known(self, slot: int, secret: frozenset[NodeId]) -> bool:
+    def _is_known(self, epoch: Epoch, slot: int, secret: frozenset[NodeId]) -> bool:
         """Whether the revealed shares and the attackers' own suffice to recover a secret."""
         shown = self._shown.get((slot, secret), set())
-        epoch = self._epoch(slot)
         liars = self._liars & set(epoch.candidate.members)
         return len(shown | liars) >= epoch.threshold
 

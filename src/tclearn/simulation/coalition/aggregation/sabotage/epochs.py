@@ -54,8 +54,8 @@ class SabotagedExchange(EpochExchange):
 
     def _falsify(self, candidate: EpochCandidate) -> EpochCandidate:
         """The epoch with a false commitment of an honest pair, which would then have no keys."""
-        match self._saboteur.find_honest(candidate.members):
-            case [*_, one, other]:
-                true = candidate.commitment(one, other)
-                return replace(candidate, pairs=candidate.pairs.replace(true, sha256(true)))
-        return candidate
+        honest = self._saboteur.find_honest(candidate.members)
+        if len(honest) <= 1:
+            return candidate
+        true = candidate.commitment(*honest[-2:])
+        return replace(candidate, pairs=candidate.pairs.replace(true, sha256(true)))
