@@ -95,3 +95,38 @@ def test_groups_that_are_too_many_to_search_are_named_as_the_largest(tmp_path, m
     monkeypatch.setattr("tclearn.studies.faults.harmful_groups._TRIED_MAX", 2)
     results = measure(tmp_path, NESTED, "tags.zone={west: [bruges, mons]}", "faulty.by=zone")
     assert "the largest groups" in describe_finding(results)
+
+
+@pytest.mark.parametrize("placement", ["targeted", "first"])
+def test_an_axis_that_drops_a_written_placement_gets_the_default(placement):
+    axis = "sweep.adversary={silent: {faulty: {fault: {kind: silence}}}}"
+    (family,) = planned(NESTED, axis, f"faulty.placement={placement}").families
+    assert family.task.placement == "targeted"
+
+
+def test_a_study_may_compare_the_default_with_targeted_hospitals():
+    axis = "sweep.who={default: {}, targeted: {faulty.placement: targeted}}"
+    assert len(planned(NESTED, axis).families) == 2
+
+
+@pytest.mark.parametrize(
+    ("protocol", "crashed", "broken"),
+    [((), "ghent", 1), ((), "liege", 1), (("protocol={name: pbft}",), "arlon", 2)],
+)
+def test_attackers_build_on_the_crashes_of_the_scenario(tmp_path, protocol, crashed, broken):
+    crash = f"faults=[{{kind: crash, hospital: {crashed}, at: 0 s}}]"
+    results = measure(tmp_path, NESTED, crash, *protocol)
+    assert results.thresholds[0].broken == broken
+    assert ("more harm" in describe_finding(results)) == (broken > 1)
+
+
+def test_of_equal_hospitals_the_first_leader_is_taken(tmp_path):
+    results = measure(tmp_path, NESTED, "protocol={name: pbft}", "time_limit=4 s")
+    assert results.thresholds[0].broken == 1
+
+
+def test_liars_that_should_halt_are_placed_where_they_block():
+    trust = "protocol.quorum_sets={default: {threshold: 2, validators: [mons, namur]}}"
+    own = "protocol.quorum_sets.liege={threshold: 1, validators: [arlon]}"
+    (family,) = planned(NESTED, trust, own, "faulty.fault={kind: equivocate}").families
+    assert build_scenario(family.cell(1).task, 0).faults[0].hospital == "mons"

@@ -316,7 +316,7 @@ def test_no_hospital_and_attack_clearly_exceeds_a_margin_that_is_called_tolerate
     faults = [role.faults[0] for role in keep_fitting(list_roles(()), task.scenario)]
     faults += [{"kind": "poison", "attack": name, "accepts": True} for name in ACCIDENTS]
     tasks = [
-        replace(task, fault=fault, faulty=1, placement=(hospital,), largest_first=False)
+        replace(task, fault=fault, faulty=1, placement=(hospital,))
         for fault in faults
         for hospital in task.scenario.hospitals
     ]

@@ -50,6 +50,12 @@ class Quorums:
         self.common = declared.pop() if len(declared) == 1 else None
         """The quorum set of all hospitals; None if they differ."""
 
+    @property
+    def has_equal_votes(self) -> bool:
+        """Whether only the number of hospitals makes a quorum."""
+        common = self.common
+        return common is not None and common == AtLeast(common.threshold, frozenset(self._trust))
+
     def can(self, power: Power, faulty: Set[str]) -> bool | None:
         """Whether the faulty hospitals can halt, outvote or split the coalition.
 

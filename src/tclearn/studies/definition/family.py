@@ -85,6 +85,8 @@ class Family:
     question: Question
     replications: Replications = 100
     """The number of replications of each cell, or the precision at which they stop."""
+    names_placement: bool = False
+    """Whether the study writes a placement, which it may compare with an equal default."""
 
     def cell(self, faulty: int | None) -> Cell:
         """Return the cell with a number of faulty hospitals."""

@@ -29,6 +29,7 @@ from ..estimation.theory import family_theory, verdicts_hide_forks
 from ..execution.cell import ROLES, SPLIT, build_scenario, fill_fault
 from ..execution.task import FULL_RUN_FAULTS, Task, replication_seed
 from ..faults.incentives import PRICED
+from ..faults.placement import Placement
 from ..faults.random_faults import RandomFaultModel
 from .axes import Point, Setting, matches, name_cell
 from .claims import Label
@@ -115,6 +116,7 @@ class Combination:
             None,
             question,
             _replications(self._file.study, self._labels),
+            names_placement=faulty is not None and faulty.placement is not None,
         )
         if faulty is None:
             return family
@@ -201,21 +203,23 @@ class Combination:
             corruption=None if faulty is None else faulty.corruption,
             incentives=None if faulty is None else faulty.incentives,
         )
-        if faulty is not None and faulty.placement is not None:
-            return replace(task, placement=faulty.placement)
-        return self._aim(task) if question.kind == "threshold" else task
+        task = replace(task, placement=self._choose_placement(task, faulty, question))
+        is_targeted = task.placement == "targeted"
+        return replace(task, attacks_termination=is_targeted and question.of == "termination")
 
-    def _aim(self, task: Task) -> Task:
-        """Make the most harmful hospitals faulty, in a threshold's cell without a placement."""
-        # Releases up to 0.6.0 stored a placement in every section `faulty`, but none in the axes
-        # that replace it. Those cells took the last hospitals, and a stored study must still do so.
-        section = self._file.study.faulty
-        if section is None or section.placement is not None or task.finds_own_hospitals:
-            return task
+    def _choose_placement(
+        self, task: Task, faulty: FaultySection | None, question: Question
+    ) -> Placement:
+        """The written placement; otherwise the most harmful hospitals, if a threshold is asked."""
+        if faulty is not None and faulty.placement is not None:
+            return faulty.placement
+        if question.kind != "threshold" or task.finds_own_hospitals:
+            return "last"
+        # The study's own `last` outlives an axis that replaces its section, as in every release.
+        if (self._file.study.faulty or FaultySection()).placement == "last":
+            return "last"
         kinds = [fault.get("kind") for fault in self._list_faults(task.fault or {})]
-        if "poison" in kinds and task.fidelity != "protocol":
-            return replace(task, largest_first=True)
-        return replace(task, placement="targeted")
+        return "largest" if "poison" in kinds and task.fidelity != "protocol" else "targeted"
 
     def _code(
         self, scenario: Scenario, faulty: FaultySection | None, question: Question
@@ -325,8 +329,10 @@ class Combination:
                 raise self._own_fault(path, str(error)) from None
 
     def _check_trial(self, family: Family, count: int) -> None:
-        # Any hospitals show whether the fault fits, so the data need not be divided yet.
-        task = replace(family.cell(count).task, largest_first=False)
+        task = family.cell(count).task
+        if task.placement == "largest":
+            # Any hospitals show whether the fault fits, so the data need not be divided yet.
+            task = replace(task, placement="last")
         scenario = build_scenario(task, replication_seed(task.seed, 0))
         self._check_learns(scenario)
         if task.fidelity == "protocol":

@@ -99,7 +99,7 @@ def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
     """Check that no two combinations of axes are one and the same run."""
     distinct: dict[str, Family] = {}
     for family in families:
-        content = f"{family.task}{family.question}{family.counts}"
+        content = f"{family.task}{family.question}{family.counts}{family.names_placement}"
         first = distinct.setdefault(content, family)
         if first is not family:
             place = file.document.place(("sweep",))
@@ -119,7 +119,7 @@ def _check_rivals(file: StudyFile, families: Sequence[Family]) -> None:
     for first, *others in group_rivals(with_margin):
         for other in others:
             control = replace(other.task, fault=first.task.fault, placement=first.task.placement)
-            control = replace(control, code=first.task.code, largest_first=first.task.largest_first)
+            control = replace(control, code=first.task.code)
             if control != first.task or other.question != first.question:
                 raise StudyError(
                     f"{place}: question.worst_over: with a margin, this axis may set only "

@@ -11,7 +11,7 @@ from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..execution.task import Task
 from ..faults.idle_faults import describe_idle
-from ..faults.placement import purpose_of, target_groups
+from ..faults.placement import target_groups
 from ..measures import MEASURES, UNTIMELY
 from ..presentation.captions import name_ties
 from ..results_schema import AxisValues, CellResult, QuestionAsked, StudyFacts, ThresholdResult
@@ -114,11 +114,10 @@ def _with_placement(threshold: ThresholdResult, task: Task) -> ThresholdResult:
     """Record which hospitals or groups were faulty."""
     if task.finds_own_hospitals:
         return threshold
-    written = list(task.placement) if isinstance(task.placement, tuple) else task.placement
-    takes_largest = task.largest_first
-    if task.by is not None and task.placement == "targeted":
-        takes_largest = target_groups(task.scenario, task.by, purpose_of(task.fault or {})) is None
-    placement = "largest" if takes_largest else written
+    placement = list(task.placement) if isinstance(task.placement, tuple) else task.placement
+    targets_groups = task.by is not None and placement == "targeted"
+    if targets_groups and target_groups(task.scenario, task.by, task.purpose) is None:
+        placement = "largest"
     return threshold.model_copy(update={"placement": placement, "by": task.by})
 
 

@@ -145,8 +145,7 @@ def _predict_task(task: Task, question: Question) -> _Rate | None:
             return None
 
         def of_groups(count: int) -> float | None:
-            purpose = purpose_of(task.fault or {})
-            faulty = frozenset(place_groups(count, scenario, by, task.placement, purpose))
+            faulty = frozenset(place_groups(count, scenario, by, task.placement, task.purpose))
             survives = _survives(rule, quorums_of(scenario), faulty)
             return None if survives is None else float(survives)
 

@@ -23,9 +23,8 @@ from tclearn.simulation.adversaries.splitting import has_disjoint_quorums
 
 from ..faults.corruption import corrupt_gradually
 from ..faults.incentives import price_fork
-from ..faults.placement import place, place_groups, purpose_of, sets_of
+from ..faults.placement import place, place_groups, sets_of
 from ..faults.random_faults import draw_faulty
-from ..faults.sizes import place_largest
 from ..measures import Fidelity
 from .task import Task, replication_seed
 
@@ -120,14 +119,10 @@ def build_scenario(task: Task, seed: int) -> Scenario:
         return _split_without_liars(scenario) if task.fault.get("kind") == SPLIT else scenario
     if task.chance is not None:
         chosen = draw_faulty(task.chance, scenario, seed)
-    elif task.largest_first and task.placement == "last":
-        chosen = place_largest(task.faulty, scenario, task.groups)
     elif task.by is not None:
-        chosen = place_groups(
-            task.faulty, scenario, task.by, task.placement, purpose_of(task.fault), seed
-        )
+        chosen = place_groups(task.faulty, scenario, task.by, task.placement, task.purpose, seed)
     else:
-        chosen = place(task.faulty, scenario, task.placement, purpose_of(task.fault), seed)
+        chosen = place(task.faulty, scenario, task.placement, task.purpose, seed)
     added_faults = fill_fault(
         task.fault, chosen, these=task.chance is not None or task.by is not None
     )

@@ -10,7 +10,7 @@ from tclearn.crypto.keys.identity import NodeId
 
 from ..faults.corruption import CorruptionSection
 from ..faults.incentives import IncentivesSection
-from ..faults.placement import Placement
+from ..faults.placement import Placement, Purpose, purpose_of
 from ..faults.random_faults import RandomFaultModel, group_hospitals
 from ..measures import Fidelity
 
@@ -56,8 +56,14 @@ class Task:
     """The utilities by which a fork is priced."""
     budget: int = 0
     """The number of attacks of the adversaries, which sizes the guided search."""
-    largest_first: bool = False
-    """Whether the placement `last` takes the hospitals with the most training rows first."""
+    attacks_termination: bool = False
+    """Whether the study asks for a halt, so that even liars do most harm where they block."""
+
+    @property
+    def purpose(self) -> Purpose:
+        """What the placement `targeted` aims at."""
+        purpose = purpose_of(self.fault or {})
+        return "stop" if self.attacks_termination and purpose != "cut" else purpose
 
     @property
     def finds_own_hospitals(self) -> bool:

@@ -7,7 +7,6 @@ from typing import Final, TypeAlias
 
 from tclearn.crypto.keys.identity import NodeId
 
-from ..bounds.formula import AtLeast
 from ..bounds.quorums import Power, Quorums
 
 Groups: TypeAlias = tuple[tuple[NodeId, ...], ...]
@@ -17,20 +16,24 @@ _TRIED_MAX: Final = 2**16
 
 
 @lru_cache(maxsize=16)  # every batch of a cell asks again
-def find_harmful_groups(groups: Groups, quorums: Quorums, power: Power) -> Groups | None:
+def find_harmful_groups(
+    groups: Groups, quorums: Quorums, power: Power, stopped: frozenset[NodeId]
+) -> Groups | None:
     """Return a smallest set of groups with a power; empty if none has it, None if out of reach.
 
-    Among equally small sets, that with the largest groups is taken.
+    Among equally small sets, that with the largest groups is taken, and then the first. Hospitals
+    that have `stopped` anyway help to halt the others, and cannot help with anything else.
     """
-    by_size = sorted(groups, key=len, reverse=True)
+    by_size = sorted(groups, key=lambda group: len(set(group) - stopped), reverse=True)
     counts = range(len(groups) + 1)
     teams: Iterable[Groups] = chain.from_iterable(combinations(by_size, count) for count in counts)
-    common, everybody = quorums.common, frozenset(chain(*groups))
-    if power != "cut" and common is not None and common == AtLeast(common.threshold, everybody):
+    if power != "cut" and quorums.has_equal_votes:
         # All votes are equal, so no groups do more harm than the largest.
         teams = (tuple(by_size[:count]) for count in counts)
     for tried, team in enumerate(teams):
-        has_power = quorums.can(power, set(chain(*team)))
+        members = set(chain(*team))
+        acting = members | stopped if power in ("halt", "cut") else members - stopped
+        has_power = quorums.can(power, acting)
         if has_power is None or tried == _TRIED_MAX:
             return None
         if has_power:

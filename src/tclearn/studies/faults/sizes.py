@@ -6,10 +6,10 @@ from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 
 
-def place_largest(
-    count: int, scenario: Scenario, groups: Sequence[tuple[NodeId, ...]]
-) -> tuple[NodeId, ...]:
-    """Return the members of the `count` groups with the most training rows; of equals, the last.
+def sort_by_rows(
+    groups: Sequence[tuple[NodeId, ...]], scenario: Scenario
+) -> list[tuple[NodeId, ...]]:
+    """Sort groups of hospitals by their training rows: the most first and, of equals, the last.
 
     Raises:
         DataError: The data cannot be read.
@@ -22,5 +22,4 @@ def place_largest(
     if max(sizes) - min(sizes) <= 1:
         sizes = [1] * len(sizes)
     rows = dict(zip(scenario.hospitals, sizes, strict=True))
-    ordered = sorted(groups, key=lambda group: sum(rows[name] for name in group))[::-1]
-    return tuple(name for group in ordered[:count] for name in group)
+    return sorted(groups, key=lambda group: sum(rows[name] for name in group))[::-1]

@@ -12,9 +12,10 @@ _WORDS: Final = {
     "first": "the first {}s",
     "random": "random {}s",
     "leaders": "the leaders",
+    "targeted": "the {}s that quorums need most",
     "largest": "the largest {}s",
 }
-"""The faulty hospitals or groups of each placement that may miss the most harmful ones."""
+"""The faulty hospitals or groups of each placement."""
 
 
 def describe_placements(results: StudyFacts) -> str:
@@ -34,6 +35,10 @@ def describe_placements(results: StudyFacts) -> str:
 
 
 def _name_placement(threshold: ThresholdResult) -> str:
+    if threshold.placement in ("targeted", "largest") and threshold.broken in (0, 1):
+        return ""  # no others could be fewer
     if isinstance(threshold.placement, list):
         return f"{abbreviate_names(threshold.placement, NAMED_MAX)} first"
+    if threshold.placement == "targeted" and threshold.theory_interval is not None:
+        return ""  # where theory applies, the quorums alone decide who does most harm
     return _WORDS.get(threshold.placement or "", "").format(threshold.unit)

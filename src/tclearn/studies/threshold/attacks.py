@@ -203,7 +203,6 @@ class Attack:
             fault=self.fault,
             faulty=len(self.hospitals),
             placement=self.hospitals,
-            largest_first=False,
             code={**control.code, **read_sources(files)},
         )
 
