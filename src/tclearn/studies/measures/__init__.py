@@ -1,4 +1,4 @@
-"""The measures of a replication. `table` defines each once, and `notation` writes its values."""
+"""The measures of a replication. `table` lists each once, and `notation` writes its values."""
 
 from .definition import NUMBER, RATE, SCORE, Fidelity, Measure, Quantity
 from .rows import (

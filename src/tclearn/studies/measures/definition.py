@@ -1,6 +1,6 @@
 """What defines a measure: its computation, unit, range, direction, patients and words."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
@@ -105,3 +105,27 @@ class Measure:
             "full": self.learning or self.full,
         }
         return frozenset(name for name, compute in computations.items() if compute)
+
+
+def define_status(name: str, condition: str, *fidelities: Fidelity) -> dict[str, Measure]:
+    """Define the measure of a property that holds under a condition, by its name."""
+
+    def read(run: "RunReadings | TrialReadings") -> str:
+        return run.statuses[name]
+
+    measure = Measure(
+        name,
+        RATE,
+        "higher",
+        kind="status",
+        detail=f"{name.capitalize()} holds if {condition}.",
+        protocol=read if "protocol" in fidelities else None,
+        learning=read if "learning" in fidelities else None,
+        full=read if "full" in fidelities else None,
+    )
+    return {name: measure}
+
+
+def floor_mean(numbers: Sequence[int]) -> int | None:
+    """The mean, rounded down; None without numbers."""
+    return sum(numbers) // len(numbers) if numbers else None

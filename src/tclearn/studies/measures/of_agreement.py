@@ -1,0 +1,118 @@
+"""The measures of agreement: its properties, its latency and its messages."""
+
+from typing import Final
+
+from .definition import (
+    NUMBER,
+    SIZE,
+    TIME,
+    Measure,
+    define_status,
+)
+
+AGREEMENT: Final = {
+    **define_status(
+        "agreement", "no two non-Byzantine hospitals decide differently", "protocol", "full"
+    ),
+    **define_status(
+        "validity", "every decision is justified at a non-Byzantine hospital", "protocol", "full"
+    ),
+    **define_status(
+        "termination",
+        "every correct hospital that is not stranded decides every slot in time",
+        "protocol",
+        "full",
+    ),
+    **define_status(
+        "judgement", "decisions follow the unanimous verdict of the correct hospitals", "protocol"
+    ),
+    **define_status(
+        "consistency", "no honest hospital contradicts itself or decides a slot twice", "protocol"
+    ),
+    **define_status(
+        "accountability", "evidence incriminates only Byzantine hospitals", "protocol", "full"
+    ),
+    "latency_us": Measure(
+        "latency",
+        TIME,
+        "lower",
+        detail="The latency is the mean time per slot until the last correct hospital decides.",
+        missing="a correct hospital did not decide",
+        missing_is_failure=True,
+        protocol=lambda run: run.last_us,
+    ),
+    "first_us": Measure(
+        "latency of the first decision",
+        TIME,
+        "lower",
+        detail="It is the mean time per slot until one correct hospital decides.",
+        missing="a slot was never decided",
+        missing_is_failure=True,
+        protocol=lambda run: run.first_us,
+    ),
+    "two_thirds_us": Measure(
+        "latency of two thirds of the hospitals",
+        TIME,
+        "lower",
+        detail="It is the mean time per slot until more than two thirds have decided.",
+        missing="too few hospitals decided",
+        missing_is_failure=True,
+        protocol=lambda run: run.two_thirds_us,
+    ),
+    "messages": Measure(
+        "messages sent",
+        NUMBER,
+        "lower",
+        protocol=lambda run: run.outcome.message_count,
+        full=lambda run: sum(each.message_count for each in run.outcome.traffic.values()),
+    ),
+    "bytes": Measure(
+        "data sent",
+        SIZE,
+        "lower",
+        protocol=lambda run: run.outcome.size_bytes,
+        full=lambda run: sum(each.size_bytes for each in run.outcome.traffic.values()),
+    ),
+    "lost": Measure(
+        "messages lost at random",
+        NUMBER,
+        "lower",
+        protocol=lambda run: run.outcome.lost_count,
+        full=lambda run: sum(each.lost_count for each in run.outcome.traffic.values()),
+    ),
+    "events": Measure(
+        "messages and timers handled", NUMBER, "lower", protocol=lambda run: run.outcome.event_count
+    ),
+    "end_us": Measure(
+        "simulated duration of the run", TIME, "lower", protocol=lambda run: run.outcome.end_us
+    ),
+    "culprits": Measure(
+        "hospitals convicted of equivocation",
+        NUMBER,
+        None,
+        protocol=lambda run: len(run.outcome.culprits),
+    ),
+    "wrongly_convicted": Measure(
+        "honest hospitals convicted of equivocation",
+        NUMBER,
+        "lower",
+        protocol=lambda run: len(run.outcome.wrongly_convicted),
+    ),
+    # A run knows no prices; `incentives.price_fork` fills these two in for a cell that has some.
+    "attack_cost": Measure(
+        "attacker's cost of a fork",
+        NUMBER,
+        "higher",
+        detail="It has the unit of the study's incentives, and no value without a fork.",
+        missing="the ledger did not fork",
+        protocol=lambda _: None,
+    ),
+    "least_deposit": Measure(
+        "smallest deposit that deters a fork",
+        NUMBER,
+        "lower",
+        detail="It has the unit of the study's incentives.",
+        protocol=lambda _: None,
+    ),
+    **define_status("chain", "every non-Byzantine hospital's ledger is one unbroken chain", "full"),
+}

@@ -1,0 +1,170 @@
+"""The measures of the defences: which updates and models they keep out."""
+
+from typing import TYPE_CHECKING, Final
+
+from .definition import (
+    NUMBER,
+    RATE,
+    Measure,
+)
+
+if TYPE_CHECKING:
+    from .run_readings import RunReadings
+
+
+def _compute_detection(run: "RunReadings") -> float | None:
+    missed = run.poisoned.share(run.poisoned.accepted)
+    return None if missed is None else 1 - missed
+
+
+def _share(count: int, total: int) -> float | None:
+    return count / total if total else None
+
+
+UPDATES: Final = {
+    "honest_count": Measure(
+        "honest updates submitted", NUMBER, None, learning=lambda run: run.honest.submitted
+    ),
+    "honest_rejected": Measure(
+        "honest updates in rejected candidates",
+        NUMBER,
+        "lower",
+        learning=lambda run: run.honest.rejected,
+    ),
+    "false_alarm_rate": Measure(
+        "share of honest updates in rejected candidates",
+        RATE,
+        "lower",
+        detail="Updates that were refused or left out are in no candidate.",
+        missing="no honest update was submitted",
+        learning=lambda run: run.honest.share(run.honest.rejected),
+    ),
+    "honest_left_out": Measure(
+        "honest updates left out of every candidate",
+        NUMBER,
+        "lower",
+        learning=lambda run: run.honest.left_out,
+    ),
+    "honest_over_bound": Measure(
+        "honest updates clipped to the norm bound",
+        NUMBER,
+        "lower",
+        full=lambda run: run.honest.over_bound,
+    ),
+    "honest_over_rate": Measure(
+        "share of honest updates above the norm bound",
+        RATE,
+        "lower",
+        detail="A filter by norm would lose them.",
+        missing="no honest update was submitted",
+        full=lambda run: run.honest.share(run.honest.over_bound),
+    ),
+    "poisoned_count": Measure(
+        "poisoned updates submitted", NUMBER, None, learning=lambda run: run.poisoned.submitted
+    ),
+    "poisoned_accepted": Measure(
+        "poisoned updates in accepted models",
+        NUMBER,
+        "lower",
+        learning=lambda run: run.poisoned.accepted,
+    ),
+    "detection_rate": Measure(
+        "share of poisoned updates kept out of the model",
+        RATE,
+        "higher",
+        detail="An update that a rule such as the median only outweighs is not kept out.",
+        missing="no update was poisoned",
+        learning=_compute_detection,
+    ),
+    "poisoned_over_bound": Measure(
+        "poisoned updates above the norm bound",
+        NUMBER,
+        None,
+        full=lambda run: run.poisoned.over_bound,
+    ),
+    "poisoned_over_rate": Measure(
+        "share of poisoned updates above the norm bound",
+        RATE,
+        "higher",
+        detail="A filter by norm would catch them.",
+        missing="no update was poisoned",
+        full=lambda run: run.poisoned.share(run.poisoned.over_bound),
+    ),
+    "forged_updates": Measure(
+        "updates with a forged norm proof", NUMBER, None, full=lambda run: len(run.forged)
+    ),
+    "forged_refused": Measure(
+        "updates refused for a forged norm proof",
+        NUMBER,
+        None,
+        full=lambda run: sum(bool(row.refused_by) for row in run.forged),
+    ),
+    "longest_honest": Measure(
+        "largest norm of an honest update", NUMBER, None, learning=lambda run: run.honest.longest
+    ),
+    "accused": Measure(
+        "hospitals convicted by their own signatures",
+        NUMBER,
+        None,
+        full=lambda run: len(run.outcome.accused),
+    ),
+    "quarantined_honest": Measure(
+        "honest hospitals that were quarantined",
+        NUMBER,
+        "lower",
+        learning=lambda run: len(run.outcome.quarantined_honest),
+    ),
+}
+
+VOTES: Final = {
+    "honest_models": Measure(
+        "honest models",
+        NUMBER,
+        None,
+        detail="They are the rounds with updates, none of which is poisoned.",
+        learning=lambda run: run.votes.honest,
+    ),
+    "lost_models": Measure(
+        "honest models lost",
+        NUMBER,
+        "lower",
+        detail="They were rejected, split the vote, or never came to a vote.",
+        learning=lambda run: run.votes.lost,
+    ),
+    "lost_rate": Measure(
+        "share of honest models lost",
+        RATE,
+        "lower",
+        missing="no model was honest",
+        learning=lambda run: _share(run.votes.lost, run.votes.honest),
+    ),
+    "poisoned_models": Measure(
+        "poisoned models",
+        NUMBER,
+        None,
+        detail="They are the rounds with a poisoned update.",
+        learning=lambda run: run.votes.poisoned,
+    ),
+    "adopted_models": Measure(
+        "poisoned models adopted",
+        NUMBER,
+        "lower",
+        detail="A poisoned update counts even if a rule such as the median outweighs it.",
+        learning=lambda run: run.votes.adopted,
+    ),
+    "adopted_rate": Measure(
+        "share of poisoned models adopted",
+        RATE,
+        "lower",
+        missing="no update was poisoned",
+        learning=lambda run: _share(run.votes.adopted, run.votes.poisoned),
+    ),
+    "accepted_rate": Measure(
+        "share of accepted models",
+        RATE,
+        None,
+        detail="Each round counts, also one without a candidate or a decision.",
+        missing="nobody was asked for a verdict",
+        protocol=lambda run: run.accepted_share,
+    ),
+}

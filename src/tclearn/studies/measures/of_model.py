@@ -1,0 +1,155 @@
+"""The measures of the model: its scores and losses, and those of the baselines."""
+
+from dataclasses import replace
+from math import isfinite
+from typing import TYPE_CHECKING, Final
+
+from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES
+
+from .definition import (
+    NUMBER,
+    SCORE,
+    Measure,
+    OfRun,
+    define_status,
+    floor_mean,
+)
+
+if TYPE_CHECKING:
+    from .run_readings import RunReadings
+
+
+def _score_on_g(what: str, compute: OfRun, detail: str = "") -> Measure:
+    heading = f"{what} on the validation set G"
+    return Measure(heading, SCORE, "higher", detail=detail, measured_on="G", learning=compute)
+
+
+def _loss_on_g(model: str, compute: OfRun) -> Measure:
+    heading = f"loss of the {model} model on the validation set G"
+    return Measure(
+        heading,
+        NUMBER,
+        "lower",
+        missing="the loss was not finite",
+        missing_is_failure=True,
+        measured_on="G",
+        learning=compute,
+    )
+
+
+def _score_on_t(what: str, compute: OfRun, detail: str = "") -> Measure:
+    return Measure(
+        f"{what} on the test set T",
+        SCORE,
+        "higher",
+        detail=detail,
+        measured_on="T",
+        missing="it was not measured on T",
+        has_jackknife=True,
+        learning=compute,
+    )
+
+
+def _baseline(name: str, detail: str) -> dict[str, Measure]:
+    key = f"test_{name}"
+    what = f"score of the baseline '{BASELINE_NAMES[name]}'"
+    return {
+        key: _score_on_t(
+            what, lambda run: run.on_test.without.get(name) if run.on_test else None, detail
+        )
+    }
+
+
+def _compute_gain(run: "RunReadings") -> int | None:
+    if run.on_test is None or "local_with_global" not in run.on_test.without:
+        return None
+    return run.on_test.coalition - run.on_test.without["local_with_global"]
+
+
+def _compute_epsilon(run: "RunReadings") -> float | None:
+    loss = run.outcome.privacy_loss
+    return None if loss is None else max(loss.epsilon.values(), default=0.0)
+
+
+def _finite(number: float | None) -> float | None:
+    return number if number is not None and isfinite(number) else None
+
+
+MODEL: Final = {
+    **define_status("containment", "no poisoned update is part of an accepted model", "learning"),
+    "first_score": _score_on_g("score of the first model", lambda run: run.outcome.first_score),
+    "final_score": _score_on_g("score of the final model", lambda run: run.outcome.final_score),
+    "best_score": _score_on_g(
+        "score of the best model",
+        lambda run: max([run.outcome.first_score, *(score for _, score in run.scores)]),
+        "The first model and all accepted models count.",
+    ),
+    "first_loss": _loss_on_g("first", lambda run: _finite(run.outcome.first_loss)),
+    "final_loss": _loss_on_g("final", lambda run: _finite(run.outcome.final_loss)),
+    "accepted": Measure(
+        "accepted models", NUMBER, None, learning=lambda run: run.outcome.accepted_count
+    ),
+    "rejected": Measure(
+        "rounds without a new model",
+        NUMBER,
+        None,
+        detail="Their candidate was rejected, or never came.",
+        learning=lambda run: run.outcome.rejected_count,
+    ),
+    "test_score": _score_on_t(
+        "score of the final model", lambda run: run.on_test.coalition if run.on_test else None
+    ),
+    "test_auroc": _score_on_t("AUROC of the final model", lambda run: run.score_auroc()),
+    "test_recall": _score_on_t(
+        "recall of the worst class",
+        lambda run: min(run.on_test.recalls.values(), default=None) if run.on_test else None,
+    ),
+    "trigger_rate": Measure(
+        "success of the backdoor on the test set T",
+        SCORE,
+        "lower",
+        detail="It is the share of the targeted patients who get the attacker's class.",
+        measured_on="T",
+        missing="no backdoor was tested",
+        learning=lambda run: run.on_test.triggered if run.on_test else None,
+    ),
+    **_baseline(
+        "global", "Its model is trained on the validation set G. A guide adds the root set."
+    ),
+    **_baseline("local", "It is the mean of hospitals that train on their own patients."),
+    **_baseline(
+        "local_with_global",
+        "It is the mean of hospitals that train on their own patients and on G. A guide adds the "
+        "root set.",
+    ),
+    **_baseline(
+        "pooled",
+        "Its model is trained on the patients of all hospitals. A guide adds the root set.",
+    ),
+    "test_gain": replace(
+        _score_on_t("gain of the coalition", _compute_gain),
+        quantity=SCORE.difference,
+        detail="It is the final model's score minus that of the baseline 'hospital with G'.",
+    ),
+    "epsilon": Measure(
+        "privacy loss ε",
+        NUMBER,
+        "lower",
+        detail="It is the largest loss of any record or hospital.",
+        missing="training was not private",
+        learning=_compute_epsilon,
+    ),
+    "mean_score": _score_on_g(
+        "average score of all rounds",
+        lambda run: floor_mean([score for _, score in run.scores]),
+        "Each round counts the model that was accepted last.",
+    ),
+    "lowest_score": replace(
+        _score_on_g(
+            "lowest score under attack",
+            lambda run: min(run.list_attacked_scores(), default=None),
+            "The rounds from the first poisoned update on count.",
+        ),
+        missing="no update was poisoned",
+    ),
+}
