@@ -1,5 +1,6 @@
 """From a replication of a study to a run: the scenario that repeats it, with all its faults."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from tclearn.analysis.history.steps import History
@@ -15,6 +16,7 @@ from .definition.source import parse
 from .errors import StudyError
 from .execution.cell import build_scenario, trial_at
 from .execution.task import replication_seed
+from .storage.restoring import restore_task
 from .storage.store import STUDY_FILE
 
 
@@ -25,7 +27,7 @@ def replication_yaml(directory: Path, cell_id: str, index: int) -> str:
         StudyError: The directory holds no study, or the study has no such cell or replication.
         ScenarioError: The stored study file cannot be read.
     """
-    cell = _find_cell(directory, cell_id)
+    cell = read_cell(directory, cell_id)
     if index < 0:
         raise StudyError(f"--show {cell_id}: expected a replication from 0, found {index}")
     scenario, repeat = _repeated(cell, index)
@@ -43,26 +45,23 @@ def record_replication(cell: Cell, index: int) -> tuple[History | None, dict[str
     return record_trial(trial_at(task, build_scenario(task, replication_seed(task.seed, index))))
 
 
-def read_cells(directory: Path) -> dict[str, Cell]:
-    """Plan the study of a directory again, and return its cells by id.
+def read_cell(directory: Path, cell_id: str) -> Cell:
+    """Plan the study of a directory again, and return one of its cells as it ran.
 
     Raises:
-        StudyError: The directory holds no study.
+        StudyError: The directory holds no study, or the study has no such cell.
         ScenarioError: The stored study file cannot be read.
     """
     path = directory / STUDY_FILE
     if not path.is_file():
         raise StudyError(f"{directory} contains no study; give the directory of one before --show")
     planned = plan(parse(path.read_text("utf-8"), str(path), directory))
-    return {cell.id: cell for family in planned.families for cell in family.cells()}
-
-
-def _find_cell(directory: Path, cell_id: str) -> Cell:
-    cells = read_cells(directory)
+    cells = {cell.id: cell for family in planned.families for cell in family.cells()}
     if cell_id not in cells:
         ids = list(cells)
         raise StudyError(f"--show {cell_id}: no such cell; they are called {ids[0]} to {ids[-1]}")
-    return cells[cell_id]
+    cell = cells[cell_id]
+    return replace(cell, task=restore_task(cell.task, directory))
 
 
 def _repeated(cell: Cell, index: int) -> tuple[Scenario, str]:

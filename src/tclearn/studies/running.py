@@ -15,6 +15,7 @@ from tclearn.config.errors import sanitise_input
 from tclearn.config.permission import code_is_allowed
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.errors import is_out_of_memory, raise_if_out_of_memory
+from tclearn.fl.semantics import CURRENT_SEMANTICS
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.ledger.errors import StoreError
 from tclearn.osutil.directories import iter_numbered_paths
@@ -72,6 +73,8 @@ class StudyRecord:
     """The command that reproduces the study."""
     tasks: list[str] = field(default_factory=list)
     """A digest for each family of cells, by which a corrected study finds those it can keep."""
+    semantics: int = CURRENT_SEMANTICS.number
+    """The default of `data.semantics` when the study ran; releases up to 0.6.0 stored none."""
 
     def write(self, directory: StudyDirectory, status: str, **more: str) -> None:
         """Replace ``study.json``."""

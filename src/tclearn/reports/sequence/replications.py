@@ -8,7 +8,7 @@ from tclearn.config.errors import ScenarioError, SimulationError
 from tclearn.formatting.shell import command_line
 from tclearn.simulation.runs.errors import ReportError
 from tclearn.studies.presentation.captions import name_point
-from tclearn.studies.reproducing import read_cells, record_replication
+from tclearn.studies.reproducing import read_cell, record_replication
 from tclearn.studies.results import StudyResults
 from tclearn.studies.results_schema import CellResult, StudyFacts
 
@@ -71,8 +71,8 @@ def _measure_size(cell: CellResult) -> list[int]:
 def _draw_failure(study: StudyResults, of: str, result: CellResult) -> Diagram:
     rows = [row for row in study.read_rows(result) if row.get(of) in _list_failures(of, result)]
     row = min(rows, key=_is_search, default={})
-    cell, index = read_cells(study.path).get(result.id), row.get("replication")
-    if cell is None or type(index) is not int or index < 0:
+    cell, index = read_cell(study.path, result.id), row.get("replication")
+    if type(index) is not int or index < 0:
         raise ReportError(f"the files of cell {result.id} disagree with the study's results")
     history, violations = record_replication(cell, index)
     if history is None or of not in violations:

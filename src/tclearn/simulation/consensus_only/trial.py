@@ -121,8 +121,11 @@ def _in_order(nodes: tuple[NodeId, ...]) -> tuple[NodeId, ...]:
     return tuple(sorted(nodes, key=natural_sort_key))
 
 
-def build_trial(scenario: Scenario) -> Trial:
+def build_trial(scenario: Scenario, *, has_early_network: bool = False) -> Trial:
     """The part of a scenario that agreement alone needs; verdicts are random.
+
+    `has_early_network` repeats a trial of the releases up to 0.6.0. They linked the hospitals in
+    the order of their names, and did not fit the timeouts to the latency.
 
     Raises:
         SimulationError: A split cannot be computed, or members change.
@@ -134,10 +137,13 @@ def build_trial(scenario: Scenario) -> Trial:
         )
     check_code(scenario)
     scenario = expand_faults(scenario)
-    section = fit_to_latency(scenario)
+    section = scenario.protocol if has_early_network else fit_to_latency(scenario)
+    quorum_sets = declared_quorum_sets(section, scenario.hospitals)
+    if has_early_network:
+        quorum_sets = {name: quorum_sets[name] for name in _in_order(scenario.hospitals)}
     wait_us = section.round_timeout_us
     return Trial(
-        declared_quorum_sets(section, scenario.hospitals),
+        quorum_sets,
         section.name,
         scenario.network,
         scenario.faults,

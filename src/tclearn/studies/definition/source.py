@@ -43,6 +43,7 @@ from tclearn.loading.scenario import FILES, read_base
 
 from .axes import Axis, read_axes
 from .defaults import spell_defaults
+from .earlier_releases import spell_early_placements
 from .schema import SCENARIO_KEYS, Study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
@@ -98,6 +99,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     folder = document.folder
     expand_short_forms(document.tree.get("scenario"))
     _nest_dotted_keys(document)
+    spell_early_placements(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it

@@ -151,7 +151,8 @@ def trial_at(task: Task, scenario: Scenario) -> "Trial":
 
     verdicts = Verdicts(task.good_ppm, task.poisoned_ppm)
     mode: Literal["judged", "bare"] = "judged" if task.judged else "bare"
-    trial = replace(build_trial(scenario), verdicts=verdicts, mode=mode)
+    trial = build_trial(scenario, has_early_network=task.has_early_network)
+    trial = replace(trial, verdicts=verdicts, mode=mode)
     if task.spare_timeouts is None:
         return trial
     return replace(trial, time_limit_us=deadline_us(trial, task.spare_timeouts))

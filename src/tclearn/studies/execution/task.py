@@ -58,6 +58,8 @@ class Task:
     """The number of attacks of the adversaries, which sizes the guided search."""
     attacks_termination: bool = False
     """Whether the study asks for a halt, so that even liars do most harm where they block."""
+    has_early_network: bool = False
+    """Whether trials have the network and the timeouts of the releases up to 0.6.0."""
 
     @property
     def purpose(self) -> Purpose:
