@@ -1,14 +1,21 @@
 """The ledger's rows on networks that are late, slow, or depend on relays."""
 
+from contextlib import nullcontext
+
 import pytest
 
+from tclearn.formatting.terminal import plain
 from tclearn.loading.scenario import load
+from tclearn.reports.threshold.summary import tolerance_parts
 from tclearn.reports.threshold.text import tolerance_table
+from tclearn.simulation.coalition.accounts import LATE as ALWAYS_LATE
 from tclearn.simulation.consensus_only.text import from_text, to_text
 from tclearn.simulation.consensus_only.trial import build_trial
 from tclearn.studies.execution.replication import full_outcome
+from tclearn.studies.threshold import measuring
 from tclearn.studies.threshold.break_scenarios import run_ledger_break
 from tclearn.studies.threshold.memberships import list_memberships
+from tclearn.studies.threshold.result import FAILURES, FaultTolerance, Tolerance
 from tests.support.studies import Here, planned, run
 from tests.support.thresholds import CASES, measure_ledger
 
@@ -96,3 +103,24 @@ def test_one_liar_halts_a_single_vote_of_seven_for_good_after_a_partition(tmp_pa
     shown = show(scenario, "halt", halt)
     without_liar = shown.model_copy(update={"faults": shown.faults[-1:]})
     assert all(row.ended for row in full_outcome(without_liar).instances)
+
+
+def test_a_timeout_that_lets_no_proposal_through_ends_the_runs_and_the_search(
+    tmp_path, monkeypatch
+):
+    monkeypatch.setattr("tclearn.simulation.coalition.monitor.vetoes.LATE_SLOTS_MAX", 2)
+    monkeypatch.setattr(measuring, "open_engine", lambda *_: nullcontext(Here()))
+    settings = ["network={}", "rounds=1", "protocol.proposal_timeout=1 ms", "time_limit=20 s"]
+    scenario = load(STAR, settings)
+    assert full_outcome(scenario).reason == ALWAYS_LATE
+
+    result = measuring.measure_tolerance(scenario, tmp_path, margin="3 %")
+    assert (result.weakest, result.scores, result.quorum_change) == (("reject",), None, None)
+    assert "accept, fork" in plain(tolerance_parts(result))
+
+
+def test_a_livelock_without_a_scenario_is_printed_with_its_replay(tmp_path):
+    rows = dict.fromkeys(FAILURES, Tolerance(tolerated=1, breaks=2))
+    rows["halt"] = Tolerance(tolerated=0, breaks=1, case="a-livelock")
+    result = FaultTolerance(scenario=load(STAR), path=tmp_path, thresholds=rows)
+    assert "--case a-livelock" in plain(tolerance_parts(result))

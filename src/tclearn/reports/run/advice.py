@@ -18,7 +18,7 @@ from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.formatting.humanize import abbreviate_names
 from tclearn.formatting.shell import command_line
-from tclearn.simulation.coalition.accounts import BLOCKED, SPLIT, Accounts, Cause, LossAccount
+from tclearn.simulation.coalition.accounts import BLOCKED, LATE, SPLIT, Accounts, Cause, LossAccount
 from tclearn.simulation.engine.directory import SCENARIO_FILE
 from tclearn.simulation.engine.findings import Ending, Invariant, Status
 from tclearn.simulation.runs.reading.results import RunResult
@@ -92,7 +92,7 @@ def _explain_stop(run: RunResult, origins: Sequence[int]) -> list[Advice]:
         *_lasting_network_faults(run, origins),
     ]:
         return outages
-    if run.status == Ending.TIME_LIMIT:
+    if run.status == Ending.TIME_LIMIT or run.facts.reason == LATE:
         accounts = run.facts.accounts
         losses = [] if accounts is None else accounts.losses
         empty = [each for each in losses if each.cause is not Cause.REJECTED]

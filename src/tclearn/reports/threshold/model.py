@@ -18,10 +18,17 @@ _TEST_SETS: Final = {
 }
 
 
+def explain_unmeasured(scores: ModelScores | None) -> str:
+    """Why the row `model` has no numbers."""
+    if scores is None:
+        return "a run without attackers accepts no model"
+    return "the scenario has no score on T"
+
+
 def describe_model(scores: ModelScores | None) -> Iterator[tuple[str, str]]:
     """Yield named lines on the model's scores; a line without a name continues the one before."""
     if scores is None or scores.honest is None:
-        yield "model", "not measured: the scenario has no score on T"
+        yield "model", f"not measured: {explain_unmeasured(scores)}"
         return
     seeds = plural(scores.seeds, "seed")
     if (test_set := scores.test_set) is not None:

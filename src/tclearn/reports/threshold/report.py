@@ -39,7 +39,7 @@ from ..drawing import PAPER_PX, svg
 from ..page.document import render
 from ..page.parts import Absent, Listing, Page, PageSection, Part, Verdict
 from ..sequence.slots import draw_slots, link_slots
-from .model import describe_attack, list_plans
+from .model import describe_attack, explain_unmeasured, list_plans
 from .summary import state_answer
 from .text import (
     PAGE_FILE,
@@ -262,7 +262,7 @@ def _describe_bar(tolerance: Tolerance) -> str:
 def _chart_scores(facts: ToleranceFacts) -> Part:
     scores = facts.scores
     if scores is None or scores.honest is None:
-        return Absent("The scores", "the scenario has no score on T")
+        return Absent("The scores", explain_unmeasured(scores))
     lines = _draw_worst(scores.honest, scores.drops) or _draw_each_attack(scores.honest, scores)
     least = scores.honest - scores.margin
     most = max((each.x[-1] for each in lines), default=1)

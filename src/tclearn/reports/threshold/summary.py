@@ -19,6 +19,7 @@ from .text import (
     describe_evidence,
     describe_fork,
     describe_repeat,
+    describe_replay,
     describe_weakest,
     list_caveats,
     tolerance_table,
@@ -78,6 +79,8 @@ def _summarise(result: FaultTolerance) -> Iterator[tuple[str, str]]:
     yield from list_caveats(result)
     if (run := result.fork_run) is not None and not (run.forked and run.culprits):
         yield "fork", describe_fork(run, result.path)
+    if result.thresholds["halt"].scenario_file is None:
+        yield from describe_replay(result.thresholds["halt"])
     yield from describe_repeat(result.thresholds, result.path)
     yield from (("next", line) for line in advise(result, is_brief=True).splitlines())
     page = explain_address_limit() or f"See {result.path / PAGE_FILE}, or use --verbose."

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
+from tclearn.config.permission import code_is_allowed
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line
@@ -93,13 +94,21 @@ def describe_evidence(
     """Yield the scores, the limits of each threshold and the forking run, each with a name."""
     yield from describe_model(result.scores)
     yield from list_caveats(result)
-    halt = result.thresholds.get("halt")
-    if halt is not None and halt.case is not None and not halt.members:
-        replay = command_line(["--termination", "--case", halt.case])
-        yield "replay", f"tclearn explore SCENARIO {replay}"
+    yield from describe_replay(result.thresholds["halt"])
     if (run := result.fork_run) is not None:
         yield "fork", describe_fork(run, folder)
     yield from describe_repeat(result.thresholds, folder)
+
+
+def describe_replay(halt: Tolerance) -> Iterator[tuple[str, str]]:
+    """Yield the command that repeats the exact order of messages in a halt by liars."""
+    if halt.case is not None and not halt.members:
+        options = command_line(["--termination", "--case", halt.case, *_permission()])
+        yield "replay", f"tclearn explore SCENARIO {options}"
+
+
+def _permission() -> list[str]:
+    return ["--allow-code"] if code_is_allowed() else []
 
 
 def describe_repeat(thresholds: Mapping[str, Tolerance], folder: Path) -> Iterator[tuple[str, str]]:
@@ -108,19 +117,18 @@ def describe_repeat(thresholds: Mapping[str, Tolerance], folder: Path) -> Iterat
     if not files:
         return
     weakest = min(files, key=lambda name: thresholds[name].breaks or 0)
-    command = command_line(["tclearn", "run", str(folder / files.pop(weakest))])
+    command = command_line(["tclearn", "run", str(folder / files.pop(weakest)), *_permission()])
     yield "see", f"{command} (also {', '.join(files)})" if files else command
 
 
 def list_caveats(result: FaultTolerance | ToleranceFacts) -> Iterator[tuple[str, str]]:
     """Yield what limits the thresholds; a note that several rows share stands once."""
-    notes = [each.note for each in result.thresholds.values()]
-    named = {
-        each.note: name if notes.count(each.note) == 1 else "ledger"
-        for name in FAILURES
-        if (each := result.thresholds[name]).note
-    }
-    yield from ((name, note) for note, name in named.items())
+    rows_by_note: dict[str, list[str]] = {}
+    for name in FAILURES:
+        if note := result.thresholds[name].note:
+            rows_by_note.setdefault(note, []).append(name)
+    for note, names in rows_by_note.items():
+        yield "ledger" if len(names) > 2 else ", ".join(names), note
     yield from _describe_members(result.thresholds)
     if (count := result.revealing_colluders) is not None:
         yield "masks", f"{plural(count, 'colluding member')} can reveal a masked update, in theory"
@@ -202,6 +210,8 @@ def describe_weakest(result: FaultTolerance) -> str:
 
 def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     """The changes that help against the weakest point, with their effects, as lines."""
+    if result.thresholds["reject"].breaks == 0:
+        return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
     lines = []
     if "model" in result.weakest:
         lines.append(_describe_defence(result.defence, is_brief=is_brief))

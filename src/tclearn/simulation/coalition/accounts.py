@@ -14,6 +14,8 @@ BLOCKED: Final = "stalled: Byzantine hospitals reject every proposal"
 """The reason that a run gives for stopping if its last proposal was rejected."""
 SPLIT: Final = "stalled: the verdicts on every proposal are split"
 """The reason that a run gives for stopping if its last proposal was not decided."""
+LATE: Final = "stalled: every proposal or its verdicts come too late"
+"""The reason that a run gives for stopping if its timeouts let no proposal through."""
 
 
 @unique

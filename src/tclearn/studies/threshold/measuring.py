@@ -25,6 +25,7 @@ from ..definition.family import Cell
 from ..definition.plan import StudyPlan
 from ..errors import StudyError
 from ..execution.engine import open_engine
+from ..execution.replication import full_outcome
 from ..execution.scheduler import Progress
 from ..execution.stopping import choose_stopping_rule
 from ..results import StudyResults
@@ -169,10 +170,16 @@ def measure_tolerance(
         revealing = min(map(count_revealing, memberships)) if scenario.hides_updates else None
         result = replace(result, thresholds=thresholds, revealing_colluders=revealing)
         progress.measured(result)
-        scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
-        result = _add_model(result, folder, scorer, margin, seeds, progress)
-        result = replace(result, votes=_count_votes(result, folder, scorer, seeds))
-    if of_ledger := [each for each in result.weakest if each != "model"]:
+        if thresholds["reject"].breaks == 0 and not full_outcome(honest).accepted_count:
+            # Nothing is learned even without attackers, so none of them could do harm.
+            untested = Tolerance(tolerated=None, breaks=None, decided=False, provisional=True)
+            result = replace(result, thresholds={**thresholds, "model": untested})
+        else:
+            scorer = Scorer(control, RememberingEngine(engine, stopped, meter))
+            result = _add_model(result, folder, scorer, margin, seeds, progress)
+            result = replace(result, votes=_count_votes(result, folder, scorer, seeds))
+    of_ledger = [name for name in result.weakest if name != "model"]
+    if of_ledger and measured["reject"].breaks != 0:  # no quorums help against late candidates
         progress.working("other quorums")
         change = find_quorum_change(scenario, result.thresholds[of_ledger[0]])
         result = replace(result, quorum_change=change)

@@ -1,8 +1,9 @@
-"""Detects that verdicts keep a ledger from ending.
+"""Detects that verdicts or timeouts keep a ledger from ending.
 
 A lost model uses up a round, but an end or a notice is proposed again. A blocking set that rejects
 everything would therefore make a run append blocks for ever. So would a single rejecter without
-which the running hospitals are no quorum, because the verdicts then stay split.
+which the running hospitals are no quorum, because the verdicts then stay split. So would a
+timeout that is shorter than a message takes.
 """
 
 from collections.abc import Set
@@ -10,11 +11,13 @@ from typing import Final
 
 from tclearn.ledger.format.recall import POSTPONING_REASONS
 
-from ..accounts import BLOCKED, SPLIT, Cause
+from ..accounts import BLOCKED, LATE, SPLIT, Cause
 from ..outcome import RoundRow
 
 VETOES_PER_FOUNDER: Final = 3
 """The run stops after so many vetoes in a row per founder, so that every leader has tried."""
+LATE_SLOTS_MAX: Final = 100
+"""The further slots that may time out in a row, since a lucky delay may still let one through."""
 
 
 class VetoCounter:
@@ -25,21 +28,31 @@ class VetoCounter:
         self._limit = VETOES_PER_FOUNDER * founder_count
         self._settled_us = settled_us
         self._count = 0
+        self._late_count = 0
         self.reason = BLOCKED
         """Why the run stops, once it `is_blocked`."""
 
     @property
     def is_blocked(self) -> bool:
-        """Whether so many proposals in a row were vetoed that the run should stop."""
-        return self._count >= self._limit
+        """Whether so many proposals in a row have failed that the run should stop."""
+        return self._count >= self._limit or self._late_count >= self._limit + LATE_SLOTS_MAX
 
     def recorded(self, row: RoundRow, byzantine: Set[str]) -> None:
         """Take in the row of the next height."""
         if reason := self._name_veto(row, byzantine):
             self._count += 1
             self.reason = reason
+        elif self._is_late(row):
+            self._late_count += 1
+            self.reason = LATE
         elif row.ends_round or not row.is_empty:  # an absent leader's slot is no progress
             self._count = 0
+            self._late_count = 0
+
+    def _is_late(self, row: RoundRow) -> bool:
+        if row.loss is None or row.ends_round or row.decided_us < self._settled_us:
+            return False
+        return row.loss.cause in (Cause.LATE_CANDIDATE, Cause.LATE_VERDICTS)
 
     def _name_veto(self, row: RoundRow, byzantine: Set[str]) -> str | None:
         loss = row.loss
