@@ -239,6 +239,10 @@ class ThresholdResult(_Shape):
     """How the faulty hospitals were chosen; None if the attack chose, and in earlier releases."""
     by: str | None = None
     """The tag whose groups all numbers count, also `hospitals`; None if they count hospitals."""
+    stranding: list[str] = []
+    """A tolerated set whose silence leaves a hospital no quorum, which termination excuses."""
+    leaders_matter: bool = False
+    """Whether the time limit is so short that leaders may do more harm than targeted hospitals."""
 
     @property
     def unit(self) -> str:
@@ -271,6 +275,8 @@ class ExpectationResult(_Shape):
     """Whether the expectation is unmet only because the runs were too few to decide it."""
     skipped: bool = False
     """Whether the expectation is unmet only because the study lacks the cells that it names."""
+    despite: str = ""
+    """The runs that failed or have no value, if the expectation is met all the same."""
 
 
 class QuestionAsked(_Shape):

@@ -130,3 +130,14 @@ def test_liars_that_should_halt_are_placed_where_they_block():
     own = "protocol.quorum_sets.liege={threshold: 1, validators: [arlon]}"
     (family,) = planned(NESTED, trust, own, "faulty.fault={kind: equivocate}").families
     assert build_scenario(family.cell(1).task, 0).faults[0].hospital == "mons"
+
+
+def test_a_time_limit_that_an_untried_leader_may_exceed_limits_the_finding(tmp_path):
+    assert "more harm" in describe_finding(measure(tmp_path, NESTED, "time_limit=4 s"))
+
+
+def test_the_finding_names_fewer_hospitals_that_strand_one(tmp_path):
+    own = "protocol.quorum_sets.mons={threshold: 1, validators: [namur]}"
+    results = measure(tmp_path, NESTED, own)
+    assert (results.thresholds[0].broken, results.thresholds[0].stranding) == (2, ["namur"])
+    assert "namur" in describe_finding(results, is_short=True)

@@ -8,6 +8,11 @@ import pytest
 
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.loading.scenario import parse
+from tclearn.simulation.consensus_only.properties import Property
+from tclearn.simulation.consensus_only.run import run_trial
+from tclearn.simulation.consensus_only.trial import build_trial
+from tclearn.simulation.engine.findings import Status
+from tclearn.studies.execution.task import replication_seed
 from tclearn.studies.threshold.break_scenarios import run_ledger_break
 from tclearn.studies.threshold.memberships import list_memberships
 from tests.support.campaign import tries
@@ -130,7 +135,7 @@ def study_threshold(coalition, fault, of, folder):
     }
     (threshold,) = run(planned(as_yaml(study)), Here(), folder / of)["thresholds"]
     assert threshold["decided"]
-    return threshold["interval"][1]
+    return threshold
 
 
 @pytest.mark.campaign
@@ -146,14 +151,20 @@ def test_all_ways_to_ask_give_one_threshold_and_a_run_shows_it(seed, tmp_path):
 
     forking = brute.fewest(brute.forks)
     halting = study_threshold(coalition, {"kind": "crash", "at": "0 s"}, "termination", tmp_path)
-    expected = brute.fewest(brute.breaks_termination)
-    # Where quorums are disjoint, SCP promises no decision, and an unlucky run halts sooner.
-    assert halting == expected or (forking == 0 and halting < expected)
+    broken = halting["interval"][1]
+    assert (len(halting.get("stranding", ())) or broken) == brute.fewest(brute.find_stuck)
     assert rows["halt"].breaks == brute.fewest(brute.find_stuck)
+    # Only where quorums are disjoint can SCP leave a hospital behind; the last test shows how.
+    is_left_behind = forking == 0 and halting["agrees"] is False
+    expected = brute.fewest(brute.breaks_termination)
+    assert broken == expected or (is_left_behind and broken < expected)
     assert rows["halt"].stops_all == brute.fewest(brute.blocks)
     assert smallest["blocking"]["upper"] == (rows["halt"].stops_all or len(brute.names))
 
-    assert study_threshold(coalition, {"kind": "split"}, "agreement", tmp_path) == forking
+    assert (
+        study_threshold(coalition, {"kind": "split"}, "agreement", tmp_path)["interval"][1]
+        == forking
+    )
     assert rows["fork"].breaks == forking
     assert smallest["splitting_whole"]["upper"] == forking
 
@@ -165,3 +176,15 @@ def test_all_ways_to_ask_give_one_threshold_and_a_run_shows_it(seed, tmp_path):
         if attacker_count is not None:
             shown = run_ledger_break(scenario, members, failure, rows[failure])
             assert (shown.has_failed, shown.attacker_count) == (True, attacker_count)
+
+
+def test_scp_leaves_a_hospital_behind_whose_quorum_decides_without_blocking_it():
+    # Bruges is a quorum alone. Ghent follows it, and stops nominating before it accepts a value.
+    # Arlon needs that acceptance to begin a ballot, and the two are too few for it to follow them.
+    coalition = draw_coalition(96)
+    crash = {"kind": "crash", "hospital": "site-2", "at": "0 s"}
+    keys = {"scenario": "drawn", "seed": replication_seed(42, 0), "faults": [crash]}
+    outcome = run_trial(build_trial(parse(as_yaml({**keys, **coalition}), "drawn")))
+    assert "arlon" not in BruteForce(coalition).find_stuck({"site-2"})
+    assert {name for name, decided in outcome.decisions.items() if decided} == {"bruges", "ghent"}
+    assert outcome.findings[Property.COMMIT_AFTER_PREPARE].status is Status.HELD

@@ -9,7 +9,7 @@ from tclearn.config.yaml_loader import as_yaml
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.loading.scenario import parse
 from tclearn.studies.faults.placement import sets_of
-from tclearn.studies.threshold.stranding import find_stranding_set
+from tclearn.studies.faults.stranding_sets import find_stranding_set
 from tests.support.thresholds import measure_ledger
 
 

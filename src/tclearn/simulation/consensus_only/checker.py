@@ -195,7 +195,8 @@ class Checker:
     ) -> None:
         ballot = statement.ballot if isinstance(statement, Confirm) else statement.commit
         if instance in self._alone:
-            return  # a quorum of one prepares and commits at once, without a word between
+            # A quorum of one prepares and commits at once, without a word between.
+            self._prepared.add((statement.slot, ballot.value))
         if (statement.slot, ballot.value) not in self._prepared:
             reason = (
                 f"{instance} accepted commit of {short(ballot.value)}, which no hospital prepared"

@@ -26,8 +26,6 @@ SHOWN_MAX: Final = 3
 """The most cells that a sentence names."""
 PARTLY_CHECKED: Final = "; not checked"
 """The words with which a met expectation goes on to name the cells that the study lacks."""
-DESPITE: Final = "despite "
-"""The word with which a met expectation begins if runs failed or have no value."""
 
 
 _Where = Mapping[str, Label | tuple[Label, ...]]
@@ -61,6 +59,8 @@ def _judge_expectation(
     if is_met and (absent := _find_absent(expected, results)):
         finding += PARTLY_CHECKED + _describe_where(absent, results)
     result = ExpectationResult(expects=sentence, met=is_met, found=finding)
+    if is_met and expected.thresholds is None and (lost := _describe_lost_runs(expected, results)):
+        return result.model_copy(update={"despite": lost, "found": f"despite {lost}: {finding}"})
     return result.model_copy(update={status: True}) if status in _UNSETTLED else result
 
 
@@ -263,18 +263,19 @@ def _judge_cells(expected: Expectation, results: StudyFacts, paired: Paired) -> 
         return sentence, "not met", f"fails in {len(apart)} of {len(outcomes)}: {shown}"
     if not all(by_test):
         return sentence, "skipped", "the study has no cell to compare with" if chosen else _NO_CELLS
-    summary = _summarise_met([finding for _, finding in outcomes])
-    return sentence, "met", _qualify_met(chosen, expected.of) + summary
+    return sentence, "met", _summarise_met([finding for _, finding in outcomes])
 
 
-def _qualify_met(cells: Sequence[CellResult], of: str | None) -> str:
-    """The words that put missing or failed runs before a met expectation; empty without any."""
+def _describe_lost_runs(expected: Expectation, results: StudyFacts) -> str:
+    """Count the failed or missing runs behind an expectation of cells; empty without any."""
+    of = expected.of
+    cells = [cell for cell in results.cells if matches(cell.axes, expected.where)]
     for name in dict.fromkeys(of or cell.estimate.of for cell in cells):
         measured = [cell for cell in cells if name == (of or cell.estimate.of)]
         if omitted := describe_omitted(measured, name):
-            return f"{DESPITE}no value in {omitted}: "
+            return f"no value in {omitted}"
         if failed := sum(count_failed(cell, name) for cell in measured):
-            return f"{DESPITE}{plural(failed, 'run')} that did not terminate: "
+            return f"{plural(failed, 'run')} that did not terminate"
     return ""
 
 

@@ -21,6 +21,7 @@ from .comparisons import Comparisons
 from .estimates import Rows, cell_result
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
+from .lower_halts import add_lower_halts
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
 from .ranking import find_outranked
@@ -73,6 +74,7 @@ def summarise_rows(
         elif plan.searches:
             counts = {each: count_probe(family, probes[each]) for each in probes}
             threshold = threshold_result(family, counts, tentative=runs_max is not None)
+            threshold = add_lower_halts(threshold, family.task)
             thresholds.append(_with_placement(threshold, family.task))
     question = _describe_question(plan)
     measured = StudyFacts(

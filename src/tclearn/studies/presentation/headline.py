@@ -16,7 +16,7 @@ from ..measures.notation import format_estimate, format_value
 from ..results_schema import CellResult, StudyFacts, ThresholdResult
 from .captions import NAMED_MAX, capitalise, find_quantity, name_method, name_statistic, name_ties
 from .omissions import compute_failed_share, describe_failures
-from .placements import describe_placements
+from .placements import describe_placements, describe_stranding
 
 
 def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
@@ -25,7 +25,11 @@ def describe_finding(results: StudyFacts, *, is_short: bool = False) -> str:
     With `is_short`, the thresholds of several properties share one sentence.
     """
     if results.thresholds:
-        sentences = [_describe_thresholds(results, is_short=is_short), describe_placements(results)]
+        sentences = [
+            _describe_thresholds(results, is_short=is_short),
+            describe_stranding(results),
+            describe_placements(results),
+        ]
     elif methods := rank_methods(results):
         sentences = [_name_best(results, methods), _describe_leaders(results, methods[:2])]
     else:

@@ -34,11 +34,27 @@ def describe_placements(results: StudyFacts) -> str:
     return f"The placement takes {join_names(clauses)}; others may do more harm."
 
 
+def describe_stranding(results: StudyFacts) -> str:
+    """Name the fewest hospitals that cut one off below a threshold; empty if none do."""
+    lowered = [threshold for threshold in results.thresholds if threshold.stranding]
+    if not lowered:
+        return ""
+    silent = min((threshold.stranding for threshold in lowered), key=len)
+    tied = [threshold.axes for threshold in lowered if threshold.stranding == silent]
+    where = name_ties(tied, [threshold.axes for threshold in results.thresholds])
+    subject = f"For {where}, the" if where else "The"
+    return (
+        f"{subject} silence of {abbreviate_names(silent, NAMED_MAX)} already leaves a hospital "
+        "without a quorum, which 'tclearn threshold' counts as a halt."
+    )
+
+
 def _name_placement(threshold: ThresholdResult) -> str:
     if threshold.placement in ("targeted", "largest") and threshold.broken in (0, 1):
         return ""  # no others could be fewer
     if isinstance(threshold.placement, list):
         return f"{abbreviate_names(threshold.placement, NAMED_MAX)} first"
-    if threshold.placement == "targeted" and threshold.theory_interval is not None:
-        return ""  # where theory applies, the quorums alone decide who does most harm
+    follows_quorums = threshold.theory_interval is not None and not threshold.leaders_matter
+    if threshold.placement == "targeted" and follows_quorums:
+        return ""
     return _WORDS.get(threshold.placement or "", "").format(threshold.unit)

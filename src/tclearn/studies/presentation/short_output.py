@@ -9,7 +9,7 @@ from tclearn.formatting.humanize import plural
 from tclearn.formatting.parts import Part, Text, bad, dim, unsure
 from tclearn.formatting.shell import command_line
 
-from ..estimation.findings import DESPITE, PARTLY_CHECKED
+from ..estimation.findings import PARTLY_CHECKED
 from ..measures import SAFETY, SCORE
 from ..measures.notation import format_interval, format_value
 from ..results_schema import StudyFacts
@@ -113,7 +113,7 @@ def _show_expectations(results: StudyFacts) -> Iterator[Text]:
     checked = results.checked_expectations
     has_named_failures = bool(describe_failures(results))
     for each in checked:
-        has_new_caveat = each.found.startswith(DESPITE) and not has_named_failures
+        has_new_caveat = each.despite and not has_named_failures
         # After an early pass, the line on provisional results gives the reason once.
         if has_new_caveat or not (each.met or (each.undecided and results.provisional)):
             yield show_expectation(each)

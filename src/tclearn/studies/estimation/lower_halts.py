@@ -1,0 +1,40 @@
+"""Finds the halts that may take fewer hospitals than a study's threshold of termination."""
+
+from dataclasses import replace
+
+from ..execution.cell import build_scenario, trial_at
+from ..execution.task import Task
+from ..faults.placement import sets_of
+from ..faults.stranding_sets import find_stranding_set
+from ..results_schema import ThresholdResult
+
+
+def add_lower_halts(threshold: ThresholdResult, task: Task) -> ThresholdResult:
+    """Add who strands a hospital, and whether leaders may do more harm than the targeted ones."""
+    if not task.attacks_termination or task.finds_own_hospitals:
+        return threshold
+    if silent := _find_fewer_stranding(threshold, task):
+        threshold = threshold.model_copy(update={"stranding": silent})
+    if threshold.held and _may_leaders_outlast(replace(task, faulty=threshold.held)):
+        threshold = threshold.model_copy(update={"leaders_matter": True})
+    return threshold
+
+
+def _find_fewer_stranding(threshold: ThresholdResult, task: Task) -> list[str]:
+    """The hospitals whose silence strands another; empty unless the threshold tolerates them."""
+    silent = find_stranding_set(sets_of(task.scenario)) or ()
+    count = sum(not set(silent).isdisjoint(group) for group in task.groups)
+    is_tolerated = count <= (threshold.held or 0)
+    is_silence = (task.fault or {}).get("kind") in ("silence", "crash")
+    return list(silent) if is_tolerated and is_silence else []
+
+
+def _may_leaders_outlast(task: Task) -> bool:
+    """Whether as many faulty leaders might use up the time limit, and were not tried."""
+    if task.fidelity != "protocol" or task.spare_timeouts is not None:
+        return False
+    targeted = build_scenario(task, task.seed)
+    if targeted == build_scenario(replace(task, placement="leaders"), task.seed):
+        return False
+    deadline_us = trial_at(replace(task, spare_timeouts=0), targeted).time_limit_us
+    return deadline_us > targeted.time_limit_us
