@@ -150,8 +150,9 @@ def find_agreeing_members(
 ) -> frozenset[NodeId]:
     """The largest set of members with pairwise agreeing cards that contains a node and a quorum.
 
-    It is empty if there is none. With nested quorum sets, a larger set may lack a quorum. Each round
-    that a member has lost counts as one member less, or two liars always displace one victim.
+    It is empty if there is none. With nested quorum sets, a larger set may lack a quorum.
+    Each round that a member has lost counts as one member less. Otherwise two liars could always
+    displace one victim.
     """
     import networkx as nx  # heavy, and only asked for where somebody is silent or lies
 
