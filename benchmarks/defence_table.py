@@ -3,7 +3,7 @@
     python -m benchmarks.defence_table [--defences ...] [--attackers 2 3] [--set KEY=VALUE ...]
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
-attackers, and would also attack the ledger.
+attackers, and would also attack the ledger. `--only` searches either poison or sabotage.
 """
 
 import argparse
@@ -15,13 +15,15 @@ from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
 from tclearn.reports.threshold.model import describe_attack, describe_points
 from tclearn.studies.execution.engine import open_engine
+from tclearn.studies.threshold.attacks import Attack
 from tclearn.studies.threshold.designs import plan_control
 from tclearn.studies.threshold.drops import measure_drop
+from tclearn.studies.threshold.population import low_score, rank
 from tclearn.studies.threshold.progress import ToleranceProgress, WorkMeter
 from tclearn.studies.threshold.remembering import RememberingEngine
 from tclearn.studies.threshold.result import ScoreDrop
-from tclearn.studies.threshold.scoring import Scorer, mean_score
-from tclearn.studies.threshold.search import WorstAttackSearch
+from tclearn.studies.threshold.scoring import Scorer, mean_score, search_seeds
+from tclearn.studies.threshold.search import Choice, WorstAttackSearch
 
 SCENARIO: Final = """
 scenario: defences
@@ -55,9 +57,29 @@ DEFENCES: Final = {
     "encryption+bound": (_ENCRYPTION, _BOUND),
     "encryption+tight": (_ENCRYPTION, "proof.norm_bound=0.3"),
     "encryption+guide": (_ENCRYPTION, "proof.guide=root"),
+    "masks+guide": ("protection.aggregation=masking", "proof.guide=root"),
     "masks+adaptive": (*_MASKS, "proof.adaptive.floor=0.1"),
     "masks+search": (*_MASKS, "protection.search={}"),
 }
+
+
+class _PoisonSearch(WorstAttackSearch):
+    """A search whose attackers follow the protocol of the sum."""
+
+    def list_withholdings(self, count: int) -> list[Attack]:
+        return []
+
+
+def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None) -> Choice:
+    """The worst plan of `count` attackers, or `only` their worst poison or sabotage."""
+    search = (_PoisonSearch if only == "poison" else WorstAttackSearch)(scorer, seed_count)
+    if only != "sabotage":
+        return search.choose(count)
+    plans = [plan for plan in search.list_withholdings(count) if plan.name == "sabotage"]
+    if not plans:
+        raise SystemExit("sabotage needs a defence with masks or encryption")
+    worst = rank(scorer, plans, search_seeds(seed_count), low_score)[0]
+    return Choice(worst, worst, len(plans))
 
 
 def make_scorer(scenario: Scenario, engine: Engine) -> Scorer:
@@ -85,6 +107,7 @@ def main() -> None:
     parser.add_argument("--attackers", nargs="+", type=int, default=[2, 3])
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
+    parser.add_argument("--only", choices=("poison", "sabotage"))
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--faults", action="store_true", help="also print each plan")
     parser.add_argument("--workers", type=int)
@@ -95,7 +118,7 @@ def main() -> None:
         for defence in options.defences:
             for count in options.attackers:
                 scorer = make_scorer(build_scenario(defence, count, options.set), engine)
-                choice = WorstAttackSearch(scorer, options.search_seeds).choose(count)
+                choice = choose_attack(scorer, count, options.search_seeds, options.only)
                 drop = measure_drop(scorer, choice, options.seeds)
                 honest = mean_score(scorer.honest(range(options.seeds)))
                 row = f"|{defence}|{count} of {3 * count + 1}|{honest * 100:.1f}|"

@@ -90,7 +90,7 @@ class WorstAttackSearch:
         effort = choose_effort(self._task, count)
         population = self._make_population(self._scorer, effort)
         space = self._make_space(count)
-        withhold = cache(partial(self._try_withholding, population, space))
+        withhold = cache(partial(self._try_withholding, population, count))
         may_end_early = count not in self._best
         is_complete = True
         early_winners = []
@@ -117,9 +117,13 @@ class WorstAttackSearch:
         self.tried |= population.tried
         return Choice(attack, next(iter(framing), attack), len(population.tried), is_complete)
 
-    def _try_withholding(self, population: Population, space: PlanSpace) -> Attack | None:
+    def list_withholdings(self, count: int) -> list[Attack]:
+        """The plans without poison that `count` hospitals try."""
+        return list(list_withholdings(self._make_space(count), self._list_by_harm(count)))
+
+    def _try_withholding(self, population: Population, count: int) -> Attack | None:
         """The worst plan without poison; None unless it breaks the margin."""
-        plans = list(list_withholdings(space, self._list_by_harm(space.count)))
+        plans = self.list_withholdings(count)
         population.tried.update(plans)
         return choose_withholding(self._scorer, plans, self._seeds(SECOND_LOOK_SEEDS))
 
