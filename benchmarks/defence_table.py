@@ -3,13 +3,15 @@
     python -m benchmarks.defence_table [--defences ...] [--attackers 2 3] [--set KEY=VALUE ...]
 
 f attackers meet a coalition of 3f + 1 hospitals. The command itself would first try fewer
-attackers, and would also attack the ledger. `--only` searches either poison or sabotage.
+attackers, and would also attack the ledger. `--only` limits the search to poison, to sabotage,
+or to one of its tactics.
 """
 
 import argparse
 from collections.abc import Sequence
 from typing import Final
 
+from tclearn.config.faults import TACTICS
 from tclearn.config.scenario import Scenario
 from tclearn.loading.scenario import parse
 from tclearn.osutil.engines.engine import Engine
@@ -71,13 +73,15 @@ class _PoisonSearch(WorstAttackSearch):
 
 
 def choose_attack(scorer: Scorer, count: int, seed_count: int, only: str | None) -> Choice:
-    """The worst plan of `count` attackers, or `only` their worst poison or sabotage."""
+    """The worst plan of `count` attackers, or `only` their worst poison, sabotage or one tactic."""
     search = (_PoisonSearch if only == "poison" else WorstAttackSearch)(scorer, seed_count)
-    if only != "sabotage":
+    if only in (None, "poison"):
         return search.choose(count)
     plans = [plan for plan in search.list_withholdings(count) if plan.name == "sabotage"]
+    if only in TACTICS:
+        plans = [plan for plan in plans if only in plan.fault.get("tactics", ())]
     if not plans:
-        raise SystemExit("sabotage needs a defence with masks or encryption")
+        raise SystemExit(f"--only {only} does not fit this defence")
     worst = rank(scorer, plans, search_seeds(seed_count), low_score)[0]
     return Choice(worst, worst, len(plans))
 
@@ -107,7 +111,7 @@ def main() -> None:
     parser.add_argument("--attackers", nargs="+", type=int, default=[2, 3])
     parser.add_argument("--seeds", type=int, default=10, help="those that measure the attack")
     parser.add_argument("--search-seeds", type=int, default=4, help="those that choose it")
-    parser.add_argument("--only", choices=("poison", "sabotage"))
+    parser.add_argument("--only", choices=("poison", "sabotage", *TACTICS))
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
     parser.add_argument("--faults", action="store_true", help="also print each plan")
     parser.add_argument("--workers", type=int)

@@ -115,6 +115,10 @@ def as_yaml(tree: Mapping[str, Any], *, width: int = 2**22, compact: bool = Fals
 class _Representer(SafeRepresenter):
     """Writes values so that YAML 1.1 and 1.2 read them identically."""
 
+    def ignore_aliases(self, data: object) -> bool:
+        """Write a shared value out each time, because our files may have no aliases."""
+        return True
+
     def represent_str(self, data: str) -> ScalarNode:
         """Quote what version 1.1 would read as another type; ruamel handles 1.2."""
         tag = _YAML_1_1.resolve(ScalarNode, data, (True, False))

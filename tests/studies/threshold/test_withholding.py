@@ -2,13 +2,18 @@
 
 import pytest
 
+from tclearn.config.faults import TACTICS
+from tclearn.config.yaml_loader import as_yaml
 from tclearn.loading.scenario import load, parse, resolved_yaml
+from tclearn.reports.threshold.text import advise
 from tclearn.studies.execution.replication import full_outcome
 from tclearn.studies.threshold import search
-from tclearn.studies.threshold.attacks import Role
+from tclearn.studies.threshold.attacks import Attack, Role
 from tclearn.studies.threshold.break_scenarios import design_model_break
+from tclearn.studies.threshold.defences import find_masking_settings, try_defences
 from tclearn.studies.threshold.designs import design_model_study, plan_study
 from tclearn.studies.threshold.model_threshold import find_model_threshold
+from tclearn.studies.threshold.result import FaultTolerance, Tolerance
 from tests.support.thresholds import CASES, scorer_for, scorer_of, shorten_search
 
 pytestmark = pytest.mark.slow
@@ -37,7 +42,7 @@ def test_one_silent_hospital_leaves_multi_krum_untrained_as_in_a_full_run(rounds
         (
             ["proof.norm_bound=3", "protection.aggregation=he-threshold"],
             1,
-            {"silence", "miscount", "long-randomness"},
+            {"silence", "miscount", "long-randomness", "sabotage"},
         ),
     ],
 )
@@ -48,3 +53,43 @@ def test_the_faults_of_the_scenarios_own_sum_are_tried(settings, count, kinds, m
     searching = search.WorstAttackSearch(scorer_of(*small, *settings, margin="99 %"), 1)
     searching.choose(count)
     assert {plan.name for plan in searching.tried if plan.withholds} == kinds
+
+
+GUIDED = "training={scheme: fedavg, steps: 2}", "hospitals=4", "proof.guide=root"
+
+
+def test_each_tactic_of_sabotage_is_tried_under_masks():
+    scorer = scorer_of(*GUIDED, "rounds=1", "protection.aggregation=masking")
+    plans = search.WorstAttackSearch(scorer, 1).list_withholdings(1)
+    assert {tactic for plan in plans for tactic in plan.fault.get("tactics", ())} == set(TACTICS)
+    # A study file may have no alias, although two plans share their list of tactics.
+    (role,) = next(plan.roles for plan in plans if "tactics" in plan.fault)
+    teams = [Attack.alike(role, scorer.scenario.hospitals[:count]) for count in (1, 2)]
+    assert len(plan_study(design_model_study(scorer.scenario, teams, "3 %", 1)).families) == 2
+    assert "&" not in as_yaml({"faults": list(teams[1].faults)}, compact=True)
+
+
+def test_one_author_stops_encrypted_training_and_the_advice_is_masks(tmp_path, monkeypatch):
+    shorten_search(monkeypatch)
+    monkeypatch.setattr(search, "list_roles", lambda _: (Role("sign-flip"),))
+    scorer = scorer_of(*GUIDED, "rounds=2", "protection.aggregation=he-threshold")
+    model = find_model_threshold(scorer, 1)
+    assert (model.tolerance.breaks, model.tolerance.attack) == (1, "sabotage")
+    assert "false ciphertexts" not in model.scores.not_tried
+    assert try_defences(scorer, model.attacks[0], 1) is None
+    rows = {"model": model.tolerance, "reject": Tolerance(tolerated=1, breaks=2)}
+    result = FaultTolerance(scenario=scorer.scenario, path=tmp_path, thresholds=rows)
+    assert "--set protection.aggregation=masking" in advise(result)
+
+
+@pytest.mark.parametrize(
+    ("setting", "fits"),
+    [
+        ("protection.openers=3", True),
+        ("protection={aggregation: he-single-key, holder: hospital-1}", True),
+        ("protocol.rule=majority", False),
+    ],
+)
+def test_settings_for_masks_are_advised_only_if_the_scenario_takes_them(setting, fits):
+    scenario = scorer_of(*GUIDED, "protection.aggregation=he-threshold", setting).scenario
+    assert (find_masking_settings(scenario) is not None) == fits

@@ -5,9 +5,11 @@ from pathlib import Path
 from typing import Final
 
 from tclearn.config.permission import code_is_allowed
+from tclearn.config.scenario import Scenario
 from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.formatting.parts import Table, Text, bad, unsure
 from tclearn.formatting.shell import command_line
+from tclearn.studies.threshold.defences import find_masking_settings, needs_masks
 from tclearn.studies.threshold.ledger_thresholds import ATTACKS, OF_UNANIMOUS_VOTES
 from tclearn.studies.threshold.result import (
     FAILURES,
@@ -214,7 +216,10 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
         return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
     lines = []
     if "model" in result.weakest:
-        lines.append(_describe_defence(result.defence, is_brief=is_brief))
+        if needs_masks(result.scenario, result.thresholds["model"].attack):
+            lines.append(_advise_masks(result.scenario))
+        else:
+            lines.append(_describe_defence(result.defence, is_brief=is_brief))
     if (change := result.quorum_change) is not None:
         effect = f"with which the ledger tolerates {change.breaks - 1} in theory"
         lines.append(f"Try {change.purpose}, {effect}: {_as_options(change.settings)}")
@@ -223,6 +228,14 @@ def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
             return "Add links to network.graph, so that routes lead around these relays."
         lines.append(f"Two-thirds quorums need {3 * count + 1} members to tolerate {count}.")
     return "\n".join(lines)
+
+
+def _advise_masks(scenario: Scenario) -> str:
+    cause = "One author who encrypts another update than it proves stops all training."
+    settings = find_masking_settings(scenario)
+    if settings is None:
+        return f"{cause} Masks limit that, but need quorums of more than two thirds."
+    return f"{cause} Try masks, which are not measured here: {_as_options(settings)}"
 
 
 def _describe_defence(trial: DefenceTrial | None, *, is_brief: bool) -> str:

@@ -49,7 +49,8 @@ Left out are those that aim at one class or trigger, and the accidents that are 
 these: a noisy scanner, flipped bits and features of the wrong scale.
 """
 
-WITHHOLDINGS: Final = ("silence", "miscount", "long-randomness")
+SABOTAGE: Final = "sabotage"
+WITHHOLDINGS: Final = ("silence", "miscount", "long-randomness", SABOTAGE)
 """The kinds of fault that keep updates from the model, instead of poisoning it."""
 
 STRENGTH_KEYS: Final = {
@@ -101,7 +102,7 @@ class Role:
     last_round: int | None = None
     """The last round in which the attacker poisons its update; None for the last of the run."""
     settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """Further keys of the fault, such as a layer or a file."""
+    """Further keys of the fault, such as a layer, a file or a tactic."""
 
     @property
     def adapts(self) -> bool:
@@ -112,7 +113,7 @@ class Role:
     def faults(self) -> list[dict[str, Any]]:
         """The attacker's faults as in a scenario file, without its name."""
         if self.name in WITHHOLDINGS:
-            return [{"kind": self.name}]
+            return [{"kind": self.name, **self.settings}]
         poison = {"kind": "poison", **POISONINGS.get(self.name, {}), **self.settings}
         faults = [poison]
         if self.strength is not None:

@@ -121,7 +121,7 @@ def design_ledger_study(
     timing = timing or RunTiming()
 
     def keys_of(members: Members) -> dict[str, Any]:
-        # A copy, because YAML would write what they share as an alias, which study files refuse.
+        # A copy, because the timeouts are added to it.
         keys = deepcopy(dict(members.keys))
         keys["protocol"].update(timing.timeouts)
         # A slot before GST may have no candidate, so attackers of candidates wait for a later one.

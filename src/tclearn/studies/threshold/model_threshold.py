@@ -19,7 +19,7 @@ from ..estimation.means import Rows, describe_set
 from ..execution.task import Task
 from ..measures import METRIC
 from .attack_runs import CONSTANT, score_full_run
-from .attacks import NO_ATTACK, POISONINGS, Attack
+from .attacks import NO_ATTACK, POISONINGS, SABOTAGE, Attack
 from .drops import TOLERATED_SEEDS_MIN, measure_drop
 from .effort import choose_effort, skips_encryption
 from .remembering import overhead_of
@@ -209,7 +209,8 @@ def _list_untried(task: Task, tried: Set[str]) -> tuple[str, ...]:
         "false row counts",
     )
     if skips_encryption(task):
-        return (*untried, "false ciphertexts", "a wide search")
+        of_sums = () if SABOTAGE in tried else ("false ciphertexts",)
+        return (*untried, *of_sums, "a wide search")
     if task.fidelity == "learning":
         return untried
     return (*untried, "a wide search in full runs")

@@ -8,22 +8,27 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from typing import Final
 
+from tclearn.config.faults import TACTICS
 from tclearn.config.quorum_sets import declared_quorum_sets
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
-from .attacks import WITHHOLDINGS, Attack, Role, keep_fitting
+from .attacks import SABOTAGE, WITHHOLDINGS, Attack, Role, keep_fitting
 from .plan_space import PlanSpace
 from .scoring import Scorer, list_drops, search_seeds
 
 SECOND_LOOK_SEEDS: Final = 3
 """The seeds of a plan that has broken the margin on the first one."""
+_ROLES: Final = (
+    *(Role(kind) for kind in WITHHOLDINGS),
+    *(Role(SABOTAGE, settings={"tactics": [tactic]}) for tactic in TACTICS),
+)
 
 
 def list_withholdings(space: PlanSpace, by_harm: Sequence[NodeId]) -> Iterator[Attack]:
     """Yield each fitting fault by the first leaders, and the silence of the most harmful."""
     if leaders := _take_team(space, space.leaders):
-        for role in keep_fitting([Role(kind) for kind in WITHHOLDINGS], space.scenario):
+        for role in keep_fitting(_ROLES, space.scenario):
             yield Attack.alike(role, leaders)
     if harmful := _take_team(space, by_harm):
         yield Attack.alike(Role("silence"), harmful)
