@@ -876,7 +876,8 @@ def outcome(defence: Defence | Check) -> str:
 
 def main(numbers: Sequence[int]) -> None:
     """Try defences; see the module."""
-    import numpy as np  # noqa: F401 (shared by the processes)
+    import pytest  # noqa: F401 (shared by the processes)
+    import torch  # noqa: F401
 
     for number in numbers or range(len(DEFENCES)):
         print(number, in_a_process(partial(outcome, DEFENCES[number])), flush=True)  # noqa: T201

@@ -21,6 +21,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+import yaml
 from packaging.version import Version
 
 from benchmarks.checkout import import_path
@@ -36,7 +37,7 @@ from tclearn.studies.definition import source
 from tclearn.studies.definition.plan import plan
 from tests.releases import probe
 from tests.releases.record import HERE, REFUSED, write_inputs
-from tests.support.campaign import CAMPAIGN, stride
+from tests.support.campaign import CAMPAIGN
 from tests.support.places import ROOT
 from tests.support.program import called, environment, tclearn
 from tests.vectors import make
@@ -366,11 +367,19 @@ def test_the_library_of_a_release_is_accepted_as_stored_and_by_name(whole):
                 assert plan(found).families
 
 
+def has_changed(scenario_file):
+    """Whether today's library, which other tests run, has other settings under this name."""
+    paths = scenario_file, ROOT / "scenarios" / scenario_file.name
+    then, today = (yaml.safe_load(path.read_bytes()) | {"description": ""} for path in paths)
+    return then != today
+
+
 @pytest.mark.campaign
 def test_the_scenarios_of_a_release_come_out_as_expected(whole, tmp_path):
-    files = sorted(whole.glob(f"library/scenarios/{'*' if CAMPAIGN else 'majority-twin'}.yaml"))
+    library = whole / "library" / "scenarios"
+    files = {library / "majority-twin.yaml", *filter(has_changed, library.glob("*.yaml"))}
     ends = {}
-    for path in files[:: stride(1, 4)]:
+    for path in sorted(files):
         changed = EXPECTED_TODAY.get((whole.name, path.stem))
         words = ("--set", f"expect.{changed}") if changed else ()
         ends[path.stem] = tclearn("run", path, *words, "--quiet", cwd=tmp_path).returncode
