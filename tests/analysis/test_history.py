@@ -153,6 +153,7 @@ def test_only_rounds_without_news_are_folded():
     assert len(fold_lines([["a decides A"]] * 9, ["a"])) == 9
 
 
+@pytest.mark.slow
 def test_a_deadlock_is_short_and_ends_with_the_lock_that_causes_it(tmp_path):
     shutil.copy(ROOT / "examples" / "tendermint.py", tmp_path)
     scenario = "scenario: x\nhospitals: 4\nprotocol: {name: 'tendermint.py:Stubborn'}\n"

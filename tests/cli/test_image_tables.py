@@ -33,6 +33,7 @@ def propose(folder, columns, *settings):
     return load(str(folder / "mine.yaml")), json.loads(out)["remarks"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("columns", "settings", "task", "expected"),
     [

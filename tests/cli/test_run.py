@@ -123,6 +123,7 @@ def test_what_is_not_expected_has_status_1_and_what_is_undecided_3(tmp_path: Pat
     assert (done.returncode, done.stdout, done.stderr) == (3, "", "")
 
 
+@pytest.mark.slow
 def test_runs_are_numbered_and_a_resolved_scenario_gives_the_same_chain(tmp_path: Path) -> None:
     overrides = ("--set", "rounds=2", "--set", "faults=[]", "--seed", "7")
     first = tclearn("run", "quickstart", *overrides, "--verbose", cwd=tmp_path)
@@ -144,6 +145,7 @@ def test_runs_are_numbered_and_a_resolved_scenario_gives_the_same_chain(tmp_path
     assert YAML(typ="safe").load(stored)["rounds"] == 2
 
 
+@pytest.mark.slow
 @needs_path("/dev/full")
 def test_one_hospital_without_messages_leaves_whole_tables(tmp_path: Path) -> None:
     words = ("run", "quickstart", *SHORT, "--set", "hospitals=1", "--out", "r", "-q")
@@ -262,6 +264,7 @@ def check_refused(done: subprocess.CompletedProcess[str], sentence: str, folder:
     assert not (folder / "runs").exists()
 
 
+@pytest.mark.slow
 def test_three_hospitals_that_reject_one_poisoned_model_end_as_expected(tmp_path):
     smaller = ("--set", "hospitals=3", "--set", "rounds=6")
     done = tclearn("run", "quickstart", *smaller, "--verbose", cwd=tmp_path)

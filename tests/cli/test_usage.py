@@ -152,6 +152,7 @@ def commands(group: Any = None, words: tuple[str, ...] = ()) -> Iterator[tuple[s
         yield from commands(command, (*words, name))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", list(commands()), ids=lambda words: " ".join(words) or "tclearn")
 def test_every_command_has_an_example_in_its_help(words: tuple[str, ...]) -> None:
     shown = CliRunner().invoke(app, [*words, "--help"]).stdout
@@ -185,6 +186,7 @@ def test_the_version_is_printed() -> None:
     assert (shown.exit_code, shown.stdout) == (0, f"tclearn {__version__}\n")
 
 
+@pytest.mark.slow
 @needs_posix_shell
 def test_a_working_directory_that_is_gone_is_a_sentence(tmp_path: Path) -> None:
     gone = tmp_path / "gone"
@@ -240,6 +242,7 @@ def test_closed_streams_are_no_error(tmp_path: Path) -> None:
     assert done.returncode == 0
 
 
+@pytest.mark.slow
 @needs_path("/dev/full")
 @needs_posix_shell
 def test_an_error_without_a_stderr_keeps_its_status(tmp_path: Path) -> None:

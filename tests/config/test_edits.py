@@ -34,6 +34,7 @@ def loaded(*settings: str, text: str | None = None, name: str = "x") -> tuple[Sc
     return found, [str(each.message) for each in said]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entry", library(), ids=lambda entry: str(entry.name))
 def test_a_scenario_of_the_library_can_be_shorter_and_smaller(entry: Any) -> None:
     shorter, _ = loaded("rounds=3", name=entry.name)

@@ -51,6 +51,7 @@ def test_its_scenarios_are_accepted_and_have_the_features_that_their_settings_st
         assert find_features(check(names, tmp_path)).keys() == stated - {"batch norm"}, names
 
 
+@pytest.mark.slow
 def test_every_other_pair_is_refused(tmp_path):
     refused = {*all_pairs()} - {*allowed_pairs()} - {("batch-norm", "dp-sgd")}  # it needs the model
     for first, second in sorted(refused):

@@ -185,6 +185,7 @@ def test_what_counts_together_is_what_one_view_or_counter_has(said: Said) -> Non
     assert all(any(each <= whole for whole in found) for each in together if each)
 
 
+@pytest.mark.slow
 @given(certificates(), quorum_sets(), st.sampled_from(NODES), st.data())
 def test_a_statement_more_undecides_nothing(
     said: Said, sets: QuorumSets, node: NodeId, data: st.DataObject

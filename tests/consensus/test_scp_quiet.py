@@ -55,6 +55,7 @@ class Both(ScpNode):
         return outputs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", SETTINGS)
 @pytest.mark.parametrize("seed", range(6))
 def test_in_any_network_it_does_the_same(setting: str, seed: int) -> None:

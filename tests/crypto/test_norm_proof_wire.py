@@ -111,6 +111,7 @@ KINDS: dict[str, Callable[[bytes, np.random.Generator], bytes]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("name", TOYS)

@@ -421,6 +421,7 @@ def test_a_note_reads_back(note: Note) -> None:
     assert parse_note(format_note(note)) == note
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=300) | st.text(max_size=100).map(str.encode))
 def test_random_bytes_raise_nothing_but_our_error(data: bytes) -> None:
     try:

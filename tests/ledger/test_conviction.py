@@ -97,6 +97,7 @@ def test_a_run_with_false_verdicts_can_be_anchored_unless_it_is_damaged(run, tmp
     assert "BLOB_MISSING" in done.stderr
 
 
+@pytest.mark.slow
 def test_every_command_still_takes_a_run_with_false_verdicts(run, tmp_path):
     assert tclearn("pack", run, "--out", tmp_path / "run.tar.zst").returncode == 0
     assert tclearn("compare", run, run).returncode == 0

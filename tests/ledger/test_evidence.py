@@ -388,6 +388,7 @@ def test_a_view_change_with_half_a_claim_is_no_second_statement() -> None:
             decode_evidence(encode_evidence(relabelled))
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=200)
 @given(st.data())
 def test_one_signature_never_convicts(data: st.DataObject) -> None:
@@ -774,6 +775,7 @@ def convicted(content: bytes) -> Conviction | None:
         return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pair",
     [

@@ -321,6 +321,7 @@ def test_a_proof_file_reads_back(size: int, data: st.DataObject) -> None:
     assert parse_proof(format_proof(file)) == file
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=300)
 @given(st.data())
 def test_a_changed_proof_file_shows_the_same_or_nothing(data: st.DataObject) -> None:

@@ -16,6 +16,7 @@ from tests.support.places import ROOT
 TAKEN = range(len(DEFENCES)) if CAMPAIGN else (4, 14)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defence", DEFENCES, ids=lambda defence: defence.against)
 def test_a_defence_and_its_test_stand_where_the_list_says(defence: Defence) -> None:
     assert defence.code()

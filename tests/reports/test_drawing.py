@@ -63,6 +63,7 @@ CHARTS: tuple[Chart, ...] = (
 BEGINNINGS = {"svg": b"<svg", "pdf": b"%PDF", "png": b"\x89PNG"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["\x1b[2J", "\\x1b[2J", "\0", "\ud800", "\uffff", "\\u0000"])
 def test_a_name_that_no_drawing_can_hold_does_not_end_the_program(name: str) -> None:
     bars = (Bars(name, (1,), "global"),) * 2

@@ -17,6 +17,7 @@ from tests.support.image_files import (
 IMAGES, MASKS = scans()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image_name", "mask_name"),
     [

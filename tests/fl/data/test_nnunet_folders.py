@@ -65,6 +65,7 @@ def standardised(images):
     return (flat - flat.mean(axis=1, keepdims=True)) / flat.std(axis=1, keepdims=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["channel_names", "modality"])
 def test_each_channel_is_scaled_as_its_name_says_in_training_and_afterwards(tmp_path, key):
     names = {"0": "CT", "1": "PET", "2": "noNorm"}

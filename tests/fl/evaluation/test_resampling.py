@@ -50,6 +50,7 @@ def test_the_dice_of_one_label_counts_the_masks_that_have_it():
         np.testing.assert_allclose(task.score_resamples(name, tallies, counts), one_by_one, atol=1)
 
 
+@pytest.mark.slow
 def test_the_interval_of_an_auroc_is_that_of_scipy():
     rng = np.random.default_rng(0)
     labels = rng.integers(2, size=150)

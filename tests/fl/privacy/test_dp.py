@@ -38,6 +38,7 @@ pin()
 pytest.importorskip("dp_accounting")
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=25)
 @given(
     count=st.integers(0, 12),
@@ -119,6 +120,7 @@ def test_the_accountant_gives_what_theory_gives_for_one_noised_sum() -> None:
         assert delta <= 0.001
 
 
+@pytest.mark.slow
 def test_noise_keeps_a_promise_and_not_much_more() -> None:
     noise = calibrate_noise(4.0, 0.25, 20, 0.001)  # the next smaller thousandth breaks this one
     assert 3.95 <= compute_epsilon(noise, 0.25, 20, 0.001) <= 4.0

@@ -25,6 +25,7 @@ ROUND_4 = "from_round: 4, until_round: 4"
 LAST = "hospital-4"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "rounds"),
     [

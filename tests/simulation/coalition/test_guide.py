@@ -176,6 +176,7 @@ def test_the_model_survives_two_attackers_who_ruin_it_under_a_loose_bound():
     assert learned(flip, "proof={norm_bound: 3}").on_test.coalition < 700_000
 
 
+@pytest.mark.slow
 def test_attackers_who_know_the_guide_do_the_same_harm_in_any_unit():
     attack = "faults=[{kind: poison, hospital: [1, 2], attack: just-kept}]"
     final_loss = learned(attack).final_loss

@@ -38,6 +38,7 @@ def test_a_rule_follows_built_in_ones_and_gives_one_step() -> None:
     assert found.abs().max() < 3, "the one that is far from the median has no say"
 
 
+@pytest.mark.slow
 def test_in_front_of_another_rule_a_file_mixes(tmp_path: Path) -> None:
     file = written(tmp_path, "mine.py", "def mix(updates, faulty):\n    return updates[:2]\n")
     chain = (load_rule(file, last=False), "mean")

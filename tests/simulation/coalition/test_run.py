@@ -61,6 +61,7 @@ def test_an_honest_run_holds_everything_and_its_ledger_is_valid(tmp_path: Path) 
     assert report.counters.cosignatures > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

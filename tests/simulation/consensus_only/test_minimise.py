@@ -31,6 +31,7 @@ def test_ddmin_finds_exactly_what_is_needed(needed: set[int]) -> None:
     assert len(tried) < 70
 
 
+@pytest.mark.slow
 def test_a_fork_is_reduced_to_one_twin_one_cut_and_three_hospitals() -> None:
     sets = coalition(9, majority_of)
     noise = faults(

@@ -283,6 +283,7 @@ def test_a_hospital_that_nobody_trusts_waits_for_nobody_and_needs_nobody() -> No
     assert heights(outcome) == {1}
 
 
+@pytest.mark.slow
 def test_a_trial_needs_no_torch() -> None:
     script = "import sys, tclearn.simulation.consensus_only.run; sys.exit('torch' in sys.modules)"
     subprocess.run([sys.executable, "-c", script], check=True)

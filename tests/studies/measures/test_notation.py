@@ -75,6 +75,7 @@ def test_the_interval_of_a_count_is_not_negative():
     assert estimate_mean("rejected", [{"rejected": 0}, {"rejected": 1}], 0.95).interval.low == 0
 
 
+@pytest.mark.slow
 def test_a_table_of_rates_has_a_heading_that_stands_alone(false_alarms):
     assert false_alarms.title == "Share of honest updates in rejected candidates"
 

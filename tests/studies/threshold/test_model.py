@@ -354,6 +354,7 @@ def test_the_table_names_every_attack_of_the_plan_that_breaks_the_model():
     assert "'within', 'scaling'" in tolerance_table(rows, 7, scores).rows[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bound", [0.00032, 3, 32_000])
 def test_every_defence_fits_some_scenario(bound):
     clear = "hospitals=7", "training.scheme=fedavg", f"proof.norm_bound={bound}"
