@@ -8,6 +8,7 @@ from tclearn.config.errors import ScenarioError
 from tclearn.config.grammar import list_keys
 from tclearn.config.vocabulary import KEY_SYNONYMS, SECTION_EXAMPLES, TOPICS
 from tclearn.loading.scenario import grammar, parse
+from tclearn.studies.definition.source import grammar as study_grammar
 
 SEVEN = "scenario: guess\nhospitals: 7\n"
 
@@ -164,4 +165,5 @@ def test_every_example_of_a_message_loads(line):
 
 
 def test_synonyms_lead_to_keys_that_exist():
-    assert set(KEY_SYNONYMS) <= set(list_keys([grammar(), *grammar()["$defs"].values()]))
+    sections = [grammar(), study_grammar(), *study_grammar()["$defs"].values()]
+    assert set(KEY_SYNONYMS) <= set(list_keys(sections))

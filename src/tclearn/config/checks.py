@@ -28,6 +28,7 @@ from .sections import (
     ProtocolSection,
     QuorumSetSection,
 )
+from .site_names import hospital_name
 
 Path: TypeAlias = tuple[str | int, ...]
 """The keys and indices that lead to a value of a scenario file."""
@@ -241,6 +242,8 @@ def unknown_hospital(path: Path, name: str, hospitals: Collection[str]) -> Itera
     if re.fullmatch(r"-?[0-9]+", name):
         count = sum("/" not in each for each in hospitals)  # a twin has no number of its own
         advice = f"the hospitals have the numbers 1 to {count}"
+        if hospital_name(name) in hospitals:
+            advice += f"; for the site {name}, write {hospital_name(name)}"
     elif re.search(r",|^[0-9]+(-|\.\.)[0-9]+$", name):
         advice = "several hospitals are a list, such as [1, 2, 3]"
     else:

@@ -20,7 +20,7 @@ from .guesses import (
     advise_on_list,
     advise_on_section,
     advise_on_tag,
-    name_prerequisites,
+    advise_on_word,
     show_example,
 )
 
@@ -59,7 +59,7 @@ def describe_errors(error: ValidationError, grammar: Grammar) -> Iterator[Proble
         elif kind == "tuple_type":
             yield path, _PHRASES[kind](details) + advise_on_list(loc, details["input"])
         elif kind == "literal_error":
-            yield path, _PHRASES[kind](details) + name_prerequisites(path, details["input"])
+            yield path, _PHRASES[kind](details) + advise_on_word(path, details["input"])
         elif kind == "string_type":
             yield path, _PHRASES[kind](details) + show_example(loc)
         else:

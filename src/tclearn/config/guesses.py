@@ -15,9 +15,11 @@ from .grammar import Grammar, follow, list_choices, list_keys, list_paths, list_
 from .vocabulary import (
     COUNT_WORDS,
     FAULT_EXAMPLES,
+    FAULTY_ADVICE,
     KEY_SYNONYMS,
     NESTED_EXAMPLES,
     PREREQUISITES,
+    QUESTION_EXAMPLES,
     QUORUM_SET_EXAMPLE,
     SECTION_EXAMPLES,
     TOPICS,
@@ -49,6 +51,8 @@ def advise_on_key(loc: Path, value: object, grammar: Grammar) -> KeyAdvice:
         return KeyAdvice(f"; did you mean '{meant}'?{show_example(loc, ' For')}", meant)
     if key in COUNT_WORDS and "hospital" in allowed:  # `hospital: 2` would be the second one
         return KeyAdvice("; name the hospitals instead, such as 'hospital: [1, 2]'", "hospital")
+    if key in COUNT_WORDS and not {"chance", "sweep"}.isdisjoint(allowed):
+        return KeyAdvice(f"; {FAULTY_ADVICE}")
     in_list = any(isinstance(step, int) for step in section)
     of_other_kind = not set(meanings).isdisjoint(list_keys(list_schemas(section, grammar)))
     is_typo = get_close_matches(key, allowed, cutoff=_TYPO_SIMILARITY)
@@ -65,6 +69,8 @@ def advise_on_section(path: Path, value: object, grammar: Grammar) -> str:
     if path[:1] == ("faults",):
         example = FAULT_EXAMPLES.get(standard_value(str(value)), FAULT_EXAMPLES["poison"])
         return f"; for example: {example}"
+    if advice := advise_on_word(path, value):
+        return advice
     if value is False or value in ("no", "none", "off"):
         return "; leave the key out to get its default"
     below = [each for each in list_paths(grammar) if each[:-1] == path]
@@ -87,8 +93,10 @@ def advise_on_list(loc: Path, value: object) -> str:
     return show_example(loc) or f"; write [{_write_value(value)}]"
 
 
-def name_prerequisites(path: Path, value: object) -> str:
-    """Say which other lines the value needs that a refused word stands for; may be empty."""
+def advise_on_word(path: Path, value: object) -> str:
+    """Name the question that a refused word stands for, or the lines it needs; may be empty."""
+    if path[:1] == ("question",) and str(value) in QUESTION_EXAMPLES:
+        return f"; write question: {QUESTION_EXAMPLES[str(value)]}"
     needs = PREREQUISITES.get(_write_line(path, standard_value(str(value))))
     return "" if needs is None else f" That also needs {needs}"
 

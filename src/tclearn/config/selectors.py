@@ -16,6 +16,7 @@ from .checks import Path as YamlPath
 from .document import Document, at, matches, remap_entries
 from .errors import ScenarioError, sanitise_input
 from .scenario import FAULTS_MAX, expand_hospital_count
+from .site_names import hospital_name
 from .yaml_loader import Tree
 
 _SIGN: Final = "="
@@ -60,7 +61,7 @@ _LISTS: Final = (
 """The lists of hospitals, in which a tag stands for all its hospitals."""
 
 _KEYED: Final = ("network.regions.places", "network.uplinks", "review.conflicts", *_QUORUM_SETS)
-"""The mappings whose keys are hospitals."""
+"""The mappings whose keys are hospitals or tags."""
 
 
 def resolve_selectors(document: Document) -> None:
@@ -74,6 +75,8 @@ def resolve_selectors(document: Document) -> None:
     of_file = read_hospitals(document.replaced.get("hospitals", []))
 
     def name(selector: Any) -> Any:
+        if isinstance(selector, str):
+            selector = document.sites.get(selector, selector)
         return select_hospital(select_hospital(selector, hospitals), of_file)
 
     for path, selector in _find(document, (*_SINGLE, *(f"{each}.*" for each in _LISTS))):
@@ -85,7 +88,7 @@ def resolve_selectors(document: Document) -> None:
 
 
 def select_hospital(selector: Any, hospitals: Sequence[str]) -> Any:
-    """Return the hospital, or its twin, that a number or `last` selects.
+    """Return the hospital, or its twin, that a number, `last` or the spelling of a site selects.
 
     A number that selects none is returned as text, and any other value as it is.
     """
@@ -97,6 +100,9 @@ def select_hospital(selector: Any, hospitals: Sequence[str]) -> Any:
         number = int(position)
     elif (match := _FROM_END.fullmatch(position)) and not any(map(_FROM_END.fullmatch, hospitals)):
         number = len(hospitals) - int(match[1] or 0)
+    elif _SIGN not in position and not position.lstrip("-").isdigit():
+        spellings = (hospital_name(position), slash + twin), (hospital_name(str(selector)), "")
+        return next((name + end for name, end in spellings if name in hospitals), selector)
     return hospitals[number - 1] + slash + twin if 1 <= number <= len(hospitals) else str(selector)
 
 
@@ -167,7 +173,29 @@ def _resolve_tags(document: Document) -> None:
         if isinstance(entries, list):
             groups = [tagged(each, (*path, index)) or [each] for index, each in enumerate(entries)]
             entries[:] = [name for group in groups for name in group]
+    for path, mapping in _find(document, _KEYED):
+        if isinstance(mapping, dict):
+            _repeat_entries(document, path, tagged)
     _repeat_faults(document, tagged)
+
+
+def _repeat_entries(
+    document: Document, path: YamlPath, tagged: Callable[[Any, YamlPath], Sequence[Tree] | None]
+) -> None:
+    """Give the entry of each tag in a mapping to its hospitals, unless they have their own."""
+    written = at(document.tree, path)
+    entries: dict[str, Tree] = {}
+    for key, value in written.items():
+        names = tagged(key, (*path, key))
+        if names is None:
+            entries[key] = value
+            continue
+        for name in (str(name) for name in names if name not in written):
+            if entries.setdefault(name, deepcopy(value)) != value:
+                problem = f"'{sanitise_input(name)}' has another of these tags too"
+                where = document.where((*path, key))
+                raise ScenarioError(f"{where}: {problem}; give it an entry of its own")
+    at(document.tree, path[:-1])[path[-1]] = entries
 
 
 def _group_by_tag(tags: Any) -> Mapping[str, list[str]]:

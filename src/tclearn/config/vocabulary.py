@@ -40,6 +40,8 @@ KEY_SYNONYMS: Final[Mapping[str, str]] = {
     "recover": "end until restart duration until_round",
     "from_round": "round rounds at_round start_round start from",
     "until_round": "end_round to_round end until",
+    "replications": "seeds runs repeats repetitions trials",
+    "of": "measure metric",
 }
 """The other words for each key."""
 
@@ -54,6 +56,7 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "equivocate": "byzantine",
     "crash": "offline down dropout failure outage",
     "partition": "network-partition netsplit",
+    "split": "fork",
     "delay": "slow straggler",
     "label-flip": "label-flipping flip-labels",
     "sign-flip": "sign-flipping",
@@ -63,6 +66,9 @@ VALUE_SYNONYMS: Final[Mapping[str, str]] = {
     "ML-DSA-65": "dilithium ml-dsa",
     "he-threshold": "he fhe bfv ckks homomorphic encryption encrypted homomorphic-encryption",
     "complete": "full mesh fully-connected",
+    "test_score": "accuracy acc test-accuracy score",
+    "test_auroc": "auc auroc roc-auc",
+    "final_loss": "loss",
 }
 """The other words for each value."""
 
@@ -99,8 +105,21 @@ PREREQUISITES: Final[Mapping[str, str]] = {
 }
 """The other lines that an advised line needs."""
 
-COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share"})
+QUESTION_EXAMPLES: Final[Mapping[str, str]] = {
+    "accuracy": "{kind: mean, of: test_score}",
+    "fork": "{kind: threshold, of: agreement, adversaries: portfolio}",
+    "halt": "{kind: threshold, of: termination}",
+}
+"""The question of a study that a single word stands for."""
+
+COUNT_WORDS: Final = frozenset({"count", "number", "n", "fraction", "share", "percent"})
 """Keys by which people say how many hospitals have a fault, instead of naming them."""
+
+FAULTY_ADVICE: Final = (
+    "write numbers of hospitals as faulty: {count: [1, 2]}, or the probability that each is faulty "
+    "as faulty: {chance: 30 %}"
+)
+"""What a study writes instead of one of these keys."""
 
 SECTION_EXAMPLES: Final[Mapping[str, str]] = {
     "admission": "{}",
@@ -122,6 +141,7 @@ TOPICS: Final[Mapping[str, str]] = {
     f"faults: [{FAULT_EXAMPLES['crash']}]": "crash crashes failure dropout offline outage",
     f"faults: [{FAULT_EXAMPLES['partition']}]": "partition",
     f"faults: [{FAULT_EXAMPLES['delay']}]": "straggler",
+    "validation: {score: accuracy}": "accuracy",
     "protocol: scp": "consensus fba scp",
     f"protocol: {{quorum_sets: {_QUORUM_SETS}}}": "slice",
     f"network: {{regions: {_REGIONS}}}": "region location",

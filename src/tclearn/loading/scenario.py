@@ -48,7 +48,7 @@ from tclearn.config.plugins import (
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
 from tclearn.config.selectors import resolve_selectors
 from tclearn.config.short_forms import expand_short_forms
-from tclearn.config.site_names import name_hospitals_by_site
+from tclearn.config.site_names import hospital_name, name_hospitals_by_site
 from tclearn.config.source import open_document
 from tclearn.config.task_checks import problems_in_targets
 from tclearn.config.withdrawals import LIST_SUFFIXES
@@ -127,6 +127,7 @@ def read_base(document: Document) -> dict[str, Any]:
     with checked.locating():
         check(checked)
     document.tree.update({key: value for key, value in checked.tree.items() if key != "faults"})
+    document.sites.update(checked.sites)
     resolve_selectors(document)
     return document.tree
 
@@ -139,6 +140,7 @@ def check(document: Document) -> Scenario:
     """
     if document.tree.get("hospitals") == BY_SITE:
         _name_hospitals(document)
+    _rename_listed_sites(document)
     try:
         scenario = prune_and_check(document, grammar())
     except ValidationError as error:
@@ -185,12 +187,27 @@ def _name_hospitals(document: Document) -> None:
             "under data.site, or give a file for each site"
         )
     try:
-        document.tree["hospitals"] = list(name_hospitals_by_site(sites, data.wards))
+        names = name_hospitals_by_site(sites, data.wards)
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('hospitals',))}: hospitals: {error}") from None
+    document.tree["hospitals"] = list(names)
+    if data.wards == 1:  # a number stays a position in that list
+        pairs = zip(sites, names, strict=True)
+        document.sites.update({site: name for site, name in pairs if not site.isdigit()})
     section = document.tree.setdefault("data", {})
     if isinstance(section, dict):
         section.setdefault("partition", BY_SITE)
+
+
+def _rename_listed_sites(document: Document) -> None:
+    """Read a list of hospitals that are the sites of the data, and are spelled as there."""
+    match document.tree:
+        case {"hospitals": list(names), "data": {"partition": "by-site"}}:
+            for index, name in enumerate(names):
+                if isinstance(name, str) and not re.match(NAME_PATTERN, name):
+                    names[index] = hospital_name(name) or name
+        case _:
+            pass
 
 
 def _check_data(document: Document, scenario: Scenario) -> None:

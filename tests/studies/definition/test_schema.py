@@ -154,7 +154,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
     (
         HEAD + "question: {of: final_score}\n",
         (),
-        "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; known names:",
+        "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; write 'fidelity",
     ),
     (
         HEAD

@@ -94,6 +94,11 @@ def _list_points(
             yield Point(label, (Setting(axis, value, ("sweep", axis, index)),))
 
 
+def list_settings(axes: Sequence[Axis]) -> list[Setting]:
+    """Return the settings of all values of all axes."""
+    return [setting for axis in axes for point in axis.points for setting in point.settings]
+
+
 def combinations(axes: Sequence[Axis]) -> Iterator[tuple[Point, ...]]:
     """Yield every combination of the axes' values; the last axis varies fastest."""
     yield from product(*(axis.points for axis in axes))

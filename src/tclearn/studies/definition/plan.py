@@ -4,16 +4,17 @@ Nothing runs before everything is checked. A combination of all axes but the num
 hospitals is a *family*; its cells differ in that number only.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from tclearn.config.checks import suggest_known
+from tclearn.config.vocabulary import KEY_SYNONYMS
 from tclearn.config.yaml_loader import dotted
 
 from ..errors import StudyError
 from ..estimation.margins import group_rivals
-from .axes import FAULTY_AXIS, Axis, Setting, combinations, count_of, name_cell
+from .axes import FAULTY_AXIS, combinations, count_of, list_settings, name_cell
 from .claims import Label
 from .expectations import check_expectations
 from .family import Family
@@ -138,14 +139,11 @@ def _check_size(file: StudyFile, count: int, what: str) -> None:
 
 def _check_roots(file: StudyFile) -> None:
     roots = (*SCENARIO_KEYS, *OWN_KEYS)
-    for setting in _settings(file.axes):
+    for setting in list_settings(file.axes):
         first = setting.path.partition(".")[0]
         if first not in roots:
             where = f"{file.document.place(setting.origin)}: {dotted(setting.origin)}"
-            raise StudyError(f"{where}: unknown key '{first}'; {suggest_known(first, roots)}")
-
-
-def _settings(axes: Sequence[Axis]) -> Iterator[Setting]:
-    for axis in axes:
-        for point in axis.points:
-            yield from point.settings
+            advice = suggest_known(first, roots)
+            if first in KEY_SYNONYMS["replications"].split():
+                advice = "write a line such as 'replications: 20' beside 'sweep'"
+            raise StudyError(f"{where}: unknown key '{first}'; {advice}")

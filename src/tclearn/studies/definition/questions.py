@@ -1,12 +1,13 @@
 """Resolves and checks the question of a study file."""
 
-from typing import Final
+from typing import Final, get_args
 
 from tclearn.config.checks import Path as YamlPath
 from tclearn.config.checks import suggest_known
-from tclearn.config.errors import MisfitError
+from tclearn.config.errors import MisfitError, standard_value, suggestion
+from tclearn.config.guesses import advise_on_word
 
-from ..measures import MEASURES, SAFETY, measures_of
+from ..measures import MEASURES, SAFETY, Fidelity, measures_of
 from .axes import FAULTY_AXIS
 from .family import Question
 from .schema import PrecisionSection, QuestionSection
@@ -28,10 +29,12 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         raise MisfitError(("question", "of"), f"missing; name a measure: {measure_names}")
     measure = MEASURES.get(section.of)
     of: YamlPath = ("question", "of")
-    if measure is None or fidelity not in measure.fidelities:
-        what = "unknown measure" if measure is None else f"no measure of fidelity '{fidelity}'"
-        near = suggest_known(section.of, measures_of(fidelity))
-        raise MisfitError(of, f"{what}: '{section.of}'; {near}")
+    if measure is None:
+        raise MisfitError(of, f"unknown measure: '{section.of}'{_advise_on(section.of, fidelity)}")
+    if fidelity not in measure.fidelities:
+        cheapest = next(name for name in get_args(Fidelity) if name in measure.fidelities)
+        problem = f"no measure of fidelity '{fidelity}': '{section.of}'"
+        raise MisfitError(of, f"{problem}; write 'fidelity: {cheapest}'")
     wanted = "status" if section.kind in ("rate", "threshold") else "number"
     is_score = measure.unit == "ppm" and measure.better == "higher"
     if section.margin_ppm is not None or (section.kind == "threshold" and is_score):
@@ -66,6 +69,14 @@ def build_question(section: QuestionSection, file: StudyFile) -> Question:
         section.worst_over,
         section.margin_ppm,
     )
+
+
+def _advise_on(typed: str, fidelity: Fidelity) -> str:
+    """The end of the message on an unknown measure."""
+    if standard_value(typed) in MEASURES:
+        return suggestion(typed, MEASURES)
+    question = advise_on_word(("question",), typed)
+    return question or f"; {suggest_known(typed, measures_of(fidelity))}"
 
 
 def _check_margin(section: QuestionSection, *, is_score: bool) -> None:

@@ -334,7 +334,8 @@ class Study(Section):
 
     fidelity: Fidelity = "protocol"
     """The simulated parts: consensus only (`protocol`); training, aggregation, validation and the
-    vote (`learning`); or everything, including cryptography and the ledger (`full`)."""
+    vote (`learning`); or everything, including cryptography and the ledger (`full`). Without this
+    key, a question that needs training, such as one of `test_score`, gets `learning`."""
 
     seed: Annotated[int, Field(ge=0, le=SEED_MAX)] = 42
     """The seed from which those of the replications are derived."""

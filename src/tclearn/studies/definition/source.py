@@ -41,7 +41,8 @@ from tclearn.config.source import open_document
 from tclearn.config.yaml_loader import DEPTH_MAX, Tree, as_yaml, dotted
 from tclearn.loading.scenario import FILES, read_base
 
-from .axes import Axis, read_axes
+from ..measures import measures_of
+from .axes import Axis, list_settings, read_axes
 from .defaults import spell_defaults
 from .earlier_releases import spell_early_placements
 from .schema import SCENARIO_KEYS, Study
@@ -114,6 +115,8 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
         raise ScenarioError(report(document, error, grammar())) from None
     _refuse_owned(document, study)
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
+    if _implies_learning(study, axes):
+        study = study.model_copy(update={"fidelity": "learning"})
     return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
 
 
@@ -140,6 +143,19 @@ def resolved_yaml(file: StudyFile) -> str:
 def grammar() -> dict[str, Any]:
     """Return the shipped JSON Schema, which guides error messages and overrides."""
     return read_schema(STUDY_SCHEMA)
+
+
+def _implies_learning(study: Study, axes: Sequence[Axis]) -> bool:
+    """Whether a study names no fidelity, and asks for a measure that needs training."""
+    if "fidelity" in study.model_fields_set or study.verdicts or study.calibration:
+        return False
+    asked = [study.question.of]
+    for setting in list_settings(axes):
+        if setting.path == "question.of":
+            asked.append(setting.value)
+        elif setting.path == "question" and isinstance(setting.value, dict):
+            asked.append(setting.value.get("of"))
+    return any(of in measures_of("learning") and of not in measures_of("protocol") for of in asked)
 
 
 def _nest_dotted_keys(document: Document) -> None:

@@ -1,0 +1,48 @@
+"""What people write in a first study works, or is answered with the line to write."""
+
+import pytest
+
+from tclearn.config.errors import ScenarioError
+from tclearn.studies.definition.source import parse, resolved
+from tests.support.studies import planned
+
+RATE = "question: {of: termination}\n"
+
+
+@pytest.mark.parametrize(
+    ("lines", "fidelity"),
+    [
+        ("question: {kind: mean, of: test_score}", "learning"),
+        ("sweep: {question.of: [test_score, final_loss]}", "learning"),
+        ("sweep: {asked: {score: {question: {kind: mean, of: test_score}}}}", "learning"),
+        ("question: {kind: mean, of: test_score}\nfidelity: full", "full"),
+        ("question: {kind: mean, of: messages}", "protocol"),
+        (RATE, "protocol"),
+    ],
+)
+def test_a_question_that_needs_training_gets_it(lines, fidelity):
+    assert resolved(parse(f"study: x\n{lines}", "x.yaml"))["fidelity"] == fidelity
+
+
+@pytest.mark.parametrize(
+    ("lines", "advice"),
+    [
+        (RATE + "seeds: 5", "'replications'"),
+        (RATE + "seeds: [1, 2, 3]", "'replications'"),
+        (RATE + "sweep: {seeds: [1, 2]}", "replications: 20"),
+        ("question: {kind: mean, of: accuracy}", "'test_score'"),
+        ("question: {kind: accuracy}", "of: test_score"),
+        ("question: accuracy", "of: test_score"),
+        ("question: {kind: fork}", "of: agreement"),
+        ("question: {kind: threshold, of: fork}\nfaulty: {}", "of: agreement"),
+        ("question: {kind: mean, of: test_score}\nfidelity: protocol", "fidelity: learning"),
+        (RATE + "faulty: {share: 30 %}", "chance: 30 %"),
+        (RATE + "faulty.share: 30 %", "chance: 30 %"),
+        (RATE + "sweep: {faulty.share: [0.1, 0.3]}", "chance: 30 %"),
+        (RATE + "faulty: {fault: {kind: fork}}", "'split'"),
+        (RATE + "scenario: {faults: [{kind: fork}]}", "'split'"),
+    ],
+)
+def test_a_guess_leads_to_the_right_key(lines, advice):
+    with pytest.raises(ScenarioError, match=advice):
+        planned(f"study: x\n{lines}")
