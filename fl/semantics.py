@@ -91,6 +91,8 @@ class Semantics:
     """Whether a larger model takes more simulated time."""
     fits_timeouts: bool = True
     """Whether default timeouts grow to fit the largest hospital and the slowest route."""
+    holds_written_timeouts: bool = True
+    """Whether only timeouts that are `auto` grow; otherwise all that have their default length."""
     dates_by_shorter_timeout: bool = True
     """Whether an empty block is dated by `vote_timeout` if that is below `proposal_timeout`."""
     hashes_sibling_modules: bool = True
@@ -102,6 +104,7 @@ CURRENT_SEMANTICS: Final = Semantics(number=6)
 _RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
     number=5,
+    holds_written_timeouts=False,
     shortens_partial_sums=False,
     forgives_near_misses=False,
 )

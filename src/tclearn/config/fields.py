@@ -54,7 +54,7 @@ NEVER: Final = "never"
 """The keyword for a partition that does not heal."""
 
 AUTO: Final = "auto"
-"""The keyword for a tolerance that follows the sampling error."""
+"""The keyword for a tolerance that follows the sampling error, and a timeout that may grow."""
 
 UNLIMITED: Final = "unlimited"
 """The keyword for a bandwidth without a limit."""
@@ -177,7 +177,7 @@ def _text_schema(pattern: str, *examples: str) -> dict[str, Any]:
     return {"type": "string", "pattern": pattern, "examples": list(examples)}
 
 
-_DURATION_SCHEMA: Final = _text_schema(r"^[0-9]+(\.[0-9]+)? ?(us|ms|s|min|h)$", "50 ms", "2 min")
+DURATION_SCHEMA: Final = _text_schema(r"^[0-9]+(\.[0-9]+)? ?(us|ms|s|min|h)$", "50 ms", "2 min")
 _BANDWIDTH_SCHEMA: Final = _text_schema(r"^[0-9]+(\.[0-9]+)? ?[kMG]?bit/s$", "20 Mbit/s")
 _FRACTION_SCHEMA: Final = {
     "anyOf": [
@@ -190,7 +190,7 @@ DurationUs: TypeAlias = Annotated[
     int,
     _quantity(units.parse_duration, "duration", "50 ms"),
     PlainSerializer(units.format_duration, return_type=str, when_used="json"),
-    WithJsonSchema(_DURATION_SCHEMA),
+    WithJsonSchema(DURATION_SCHEMA),
 ]
 PositiveDurationUs: TypeAlias = Annotated[DurationUs, AfterValidator(_check_above_zero)]
 
@@ -230,7 +230,7 @@ HealUs: TypeAlias = Annotated[
         return_type=str,
         when_used="json",
     ),
-    WithJsonSchema({"anyOf": [{"const": NEVER}, _DURATION_SCHEMA]}),
+    WithJsonSchema({"anyOf": [{"const": NEVER}, DURATION_SCHEMA]}),
 ]
 Bandwidth: TypeAlias = Annotated[
     BandwidthBitsPerS | None,

@@ -29,8 +29,6 @@ from .fields import (
     HospitalRef,
     Line,
     Listed,
-    PositiveDurationUs,
-    Section,
     describe_value,
     refusal,
     yaml_default,
@@ -71,6 +69,7 @@ from .task_checks import (
     problems_in_targets,
     with_task_defaults,
 )
+from .timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
 from .withdrawals import Withdrawals
 from .yaml_loader import REMOVABLE
 
@@ -145,7 +144,7 @@ Tags: TypeAlias = Mapping[
 """The hospitals of each value of each tag."""
 
 
-class Scenario(Section):
+class Scenario(SectionWithTimeouts):
     """One experiment."""
 
     name: Annotated[str, Field(pattern=NAME_PATTERN, alias="scenario")]
@@ -239,8 +238,9 @@ class Scenario(Section):
     costs: Annotated[Line, Field(min_length=1, max_length=PATH_MAX)] = "default"
     """The simulated duration of computations: a cost profile's name or path."""
 
-    time_limit_us: PositiveDurationUs = Field(default=yaml_default("1 h"), alias="time_limit")
-    """The simulated time after which an unfinished run is undecided."""
+    time_limit_us: TimeoutUs = timeout_field("time_limit")
+    """The simulated time after which an unfinished run is undecided. `auto` is 1 h, and grows with
+    the timeouts."""
 
     expect: Expectations = Field(default_factory=Expectations)
     """The expected status of each invariant."""

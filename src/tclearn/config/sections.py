@@ -24,6 +24,7 @@ from .fields import (
 )
 from .models import Argument
 from .plugin_refs import or_plugin
+from .timeouts import SectionWithTimeouts, TimeoutUs, timeout_field
 
 
 class QuorumSetSection(Section):
@@ -84,7 +85,7 @@ Rule: TypeAlias = Annotated[
 """The quorum rule, as a name or a share."""
 
 
-class ProtocolSection(Section):
+class ProtocolSection(SectionWithTimeouts):
     """The agreement protocol and its quorums."""
 
     name: Protocol = "scp"
@@ -110,20 +111,21 @@ class ProtocolSection(Section):
     """The number of rejected candidates of one hospital that leads to its quarantine; 0 disables
     quarantine."""
 
-    proposal_timeout_us: PositiveDurationUs = Field(
-        default=yaml_default("5 s"), alias="proposal_timeout"
-    )
-    """The wait for a round's candidate. A `fedavg` leader waits half as long for updates."""
+    proposal_timeout_us: TimeoutUs = timeout_field("proposal_timeout")
+    """The wait for a round's candidate. A `fedavg` leader waits half as long for updates. `auto` is
+    5 s, or longer if a round may need it."""
 
-    vote_timeout_us: PositiveDurationUs = Field(default=yaml_default("5 s"), alias="vote_timeout")
-    """The wait for verdicts that justify a vote, counted from the hospital's own verdict."""
+    vote_timeout_us: TimeoutUs = timeout_field("vote_timeout")
+    """The wait for verdicts that justify a vote, counted from the hospital's own verdict. `auto` is
+    at least 5 s."""
 
-    round_timeout_us: PositiveDurationUs = Field(default=yaml_default("1 s"), alias="round_timeout")
-    """The first timeout of the protocol; it grows linearly in SCP and doubles in PBFT."""
+    round_timeout_us: TimeoutUs = timeout_field("round_timeout")
+    """The first timeout of the protocol; it grows linearly in SCP and doubles in PBFT. `auto` is at
+    least 1 s."""
 
-    catch_up_us: PositiveDurationUs = Field(default=yaml_default("2 s"), alias="catch_up")
+    catch_up_us: TimeoutUs = timeout_field("catch_up")
     """The wait before a lagging hospital asks for missed blocks; also the interval at which it
-    repeats its messages."""
+    repeats its messages. `auto` is at least 2 s."""
 
     read_only_after_us: PositiveDurationUs | None = Field(default=None, alias="read_only_after")
     """The time without a decision after which a hospital probes its peers. If no quorum answers

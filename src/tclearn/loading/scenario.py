@@ -51,6 +51,7 @@ from tclearn.config.short_forms import expand_short_forms
 from tclearn.config.site_names import hospital_name, name_hospitals_by_site
 from tclearn.config.source import open_document
 from tclearn.config.task_checks import problems_in_targets
+from tclearn.config.timeouts import list_held_defaults
 from tclearn.config.withdrawals import LIST_SUFFIXES
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.crypto.digest import Digest, digest, sha256
@@ -278,6 +279,9 @@ def _identifying_fields(scenario: Scenario) -> dict[str, Any]:
     del fields["data"]["sha256"], fields["data"]["semantics"]
     if scenario.proof is not None and scenario.proof.rounding == "auto":
         fields["proof"]["rounding"] = "truncate"  # the earlier default; a genesis names the result
+    for section in (scenario, scenario.protocol):
+        for name in list_held_defaults(section, scenario.data.behaviour):
+            fields.setdefault("held_timeouts", []).append(name)  # their lengths do not show it
     _drop_ids(fields, scenario)
     drop_unused(scenario, fields)
     for path, file in iter_files(scenario):

@@ -1,25 +1,23 @@
 """The timeouts of a run, and whether an honest round fits into them.
 
-All timeouts grow by the work of a large model and of ranking updates. One that has its default
-value grows further if a round may need more.
+All timeouts grow by the work of a large model and of ranking updates. One that is `auto`
+grows further if a round may need more.
 """
 
 from collections.abc import Mapping
 from typing import Final
 
 from tclearn.config.scenario import Scenario
-from tclearn.config.sections import ProtocolSection
+from tclearn.config.timeouts import may_grow
 
 from ..engine.network.bounds import round_up_to_seconds
+from ..engine.timeouts import lengthen_timeouts
 from .bootstrap import Coalition
 from .learning.building import building_us
 from .round_times import RoundTimes, count_rows, count_validated, estimate_round
 
 UNEXTENDED_MAX: Final = 2**22
 """The most proven parameters for which proofs extend no timeout."""
-
-_DEFAULT_LIMIT_US: Final = 3_600_000_000
-_DEFAULTS: Final = ProtocolSection()
 
 
 def extend_timeouts(scenario: Scenario, coalition: Coalition) -> Scenario:
@@ -72,8 +70,6 @@ def _list_short(fitted: Scenario, times: RoundTimes, delay_us: int = 0) -> dict[
 
 def _fit_timeouts(scenario: Scenario, coalition: Coalition, times: RoundTimes) -> Scenario:
     extended = _add_model_time(scenario, coalition)
-    if not scenario.data.behaviour.fits_timeouts:
-        return extended
     # A leader that has waited in vain for a faulty hospital has half of the timeout left.
     half_us = max(times.update_us, times.proposing_us) if times.update_us else 0
     needs = {
@@ -83,16 +79,11 @@ def _fit_timeouts(scenario: Scenario, coalition: Coalition, times: RoundTimes) -
         # Repeating a message that is still in the queue would congest an uplink.
         "catch_up_us": times.decision_us if scenario.network.has_uplinks else 0,
     }
-    longer = {
-        name: round_up_to_seconds(needed_us)
-        for name, needed_us in needs.items()
-        if getattr(scenario.protocol, name) == getattr(_DEFAULTS, name)
-        and getattr(extended.protocol, name) < needed_us
-    }
-    if not longer:
+    protocol = lengthen_timeouts(scenario, extended.protocol, needs)
+    if protocol == extended.protocol:
         return extended
-    protocol, limit_us = extended.protocol.model_copy(update=longer), extended.time_limit_us
-    if scenario.time_limit_us == _DEFAULT_LIMIT_US:
+    limit_us = extended.time_limit_us
+    if may_grow(scenario, "time_limit_us", scenario.data.behaviour):
         limit_us = max(limit_us, _run_us(scenario, times.slot_us + protocol.proposal_timeout_us))
     return extended.model_copy(update={"protocol": protocol, "time_limit_us": limit_us})
 
@@ -106,7 +97,7 @@ def _run_us(scenario: Scenario, slot_us: int) -> int:
 def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:
     """Add the extra time of a round to the timeouts, twice: a leader waits only half of one.
 
-    A time limit other than the default is a deadline that the user chose, and stays.
+    A time limit other than `auto` is a deadline that the user chose, and stays.
     """
     extra_us = 2 * sum(
         part(scenario, coalition) for part in (_learning_us, _ranking_us, _proofs_us)
@@ -120,7 +111,7 @@ def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:
     }
     if protocol.read_only_after_us is not None:
         longer["read_only_after_us"] = protocol.read_only_after_us + extra_us
-    if limit_us == _DEFAULT_LIMIT_US:
+    if may_grow(scenario, "time_limit_us", scenario.data.behaviour):
         limit_us += 2 * extra_us * (scenario.rounds + len(scenario.notices) + 1)
     changes = {"protocol": protocol.model_copy(update=longer), "time_limit_us": limit_us}
     return scenario.model_copy(update=changes)

@@ -1,4 +1,4 @@
-"""Lengthens the default timeouts of a trial on a slow network, as a full run does.
+"""The time that the timeouts of a trial must leave for a slow network.
 
 A full run also allows for training and for the size of a model, which a trial does not have.
 """
@@ -14,8 +14,8 @@ from ..engine.network.bounds import (
     LAG_MESSAGES,
     STATEMENT_COUNT,
     bound_network,
-    round_up_to_seconds,
 )
+from ..engine.timeouts import lengthen_timeouts
 
 _DEFAULTS: Final = ProtocolSection()
 _MESSAGES_IN_A_ROW: Final = {
@@ -28,15 +28,9 @@ _MESSAGES_IN_A_ROW: Final = {
 def fit_to_latency(scenario: Scenario) -> ProtocolSection:
     """The protocol of a scenario, with longer default timeouts if a candidate could be late."""
     protocol = scenario.protocol
-    if not scenario.data.behaviour.fits_timeouts:
-        return protocol
     links = resolve_links(scenario.network, scenario.hospitals, scenario.seed)
     network = bound_network(links, scenario.hospitals)
     if network.latency_us(STATEMENT_COUNT) <= _DEFAULTS.vote_timeout_us:
         return protocol  # the candidate is in time, and the protocol's own timeout grows by itself
-    fitted = {
-        name: max(getattr(protocol, name), round_up_to_seconds(network.latency_us(message_count)))
-        for name, message_count in _MESSAGES_IN_A_ROW.items()
-        if getattr(protocol, name) == getattr(_DEFAULTS, name)
-    }
-    return protocol.model_copy(update=fitted)
+    needs_us = {name: network.latency_us(count) for name, count in _MESSAGES_IN_A_ROW.items()}
+    return lengthen_timeouts(scenario, protocol, needs_us)

@@ -101,6 +101,8 @@ def _check_apart(file: StudyFile, families: Sequence[Family]) -> None:
     distinct: dict[str, Family] = {}
     for family in families:
         content = f"{family.task}{family.question}{family.counts}{family.names_placement}"
+        # Only the file form of a scenario tells the timeout `auto` from a written one.
+        content += family.task.scenario.model_dump_json()
         first = distinct.setdefault(content, family)
         if first is not family:
             place = file.document.place(("sweep",))

@@ -1,0 +1,29 @@
+"""The rule by which timeouts grow, for full runs and for agreement alone."""
+
+from collections.abc import Mapping
+
+from tclearn.config.scenario import Scenario
+from tclearn.config.sections import ProtocolSection
+from tclearn.config.timeouts import may_grow
+
+from .network.bounds import round_up_to_seconds
+
+
+def lengthen_timeouts(
+    scenario: Scenario, protocol: ProtocolSection, needs_us: Mapping[str, int]
+) -> ProtocolSection:
+    """Raise the timeouts that the scenario leaves open to what a round needs, in whole seconds.
+
+    Args:
+        protocol: The timeouts so far, which may include the work of a large model.
+        needs_us: The wait that each field of `protocol` must allow for.
+    """
+    semantics = scenario.data.behaviour
+    if not semantics.fits_timeouts:
+        return protocol
+    longer = {
+        name: round_up_to_seconds(needed_us)
+        for name, needed_us in needs_us.items()
+        if may_grow(scenario.protocol, name, semantics) and getattr(protocol, name) < needed_us
+    }
+    return protocol.model_copy(update=longer)
