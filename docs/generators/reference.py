@@ -17,7 +17,7 @@ from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.loading.scenario import json_schema as scenario_schema
 from tclearn.studies.definition.schema import json_schema as study_schema
 
-from . import ROOT, combinations, measures, python_api
+from . import ROOT, combinations, conditions, measures, python_api
 
 Schema = dict[str, Any]
 
@@ -41,6 +41,7 @@ def generated() -> dict[Path, str]:
         FOLDER / "python.md": python_api.page(),
         FOLDER / "measures.md": measures.page(),
         FOLDER / "combinations.md": combinations.page(),
+        FOLDER / "idle-settings.md": conditions.page(),
     }
 
 

@@ -108,7 +108,8 @@ def run(
             key that accepts your own code takes its path, module or source text, or a class or
             function whose file can be found.
         seed: Replaces the scenario's seed.
-        data: A frame to train on instead of the scenario's data; saved as ``out`` plus ``.csv``.
+        data: A frame to train on instead of the scenario's source; saved as ``out`` plus ``.csv``.
+            The other keys of `data` stay, as far as they apply to the frame.
         label: Its outcome column.
         site: Its site column; each site becomes a hospital.
         patient: Its column of patient ids.

@@ -4,6 +4,7 @@ import re
 import signal
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
@@ -15,7 +16,7 @@ from tclearn.config.seed_setting import with_seed
 from tclearn.config.source import UNNAMED, Kind, Source, is_named, read_python_source
 from tclearn.formatting.shell import command_line, quote_word
 from tclearn.loading.data import scenario_warnings
-from tclearn.loading.scenario import scenario_from
+from tclearn.loading.scenario import announce_notes, scenario_from
 from tclearn.osutil.directories import iter_numbered_paths
 from tclearn.osutil.engines.choice import EngineChoice
 from tclearn.osutil.portable_names import default_path
@@ -57,10 +58,11 @@ def run_from_source(
         )
     chosen = with_seed(to_cli_settings(settings, place), seed)
     if data is not None:
-        from tclearn.simulation.runs.writing.dataframe_input import write_frame
+        from tclearn.simulation.runs.writing.dataframe_input import use_frame
 
-        chosen = (*write_frame(data, Path(f"{place}.csv"), roles), *chosen)
+        chosen = (*use_frame(document, data, Path(f"{place}.csv"), roles, chosen), *chosen)
     scenario = scenario_from(document, chosen)
+    notes = announce_notes(document, scenario, write_stderr)
     with document.locating():
         remarks: list[str] = []
         if data is not None:
@@ -78,6 +80,7 @@ def run_from_source(
             place,
             stopping=_catch_signals,
             repeat=repeat,
+            notes=notes,
             warn=write_stderr,
             engine=engine,
         )
@@ -116,6 +119,8 @@ def run_study_from_source(
     else:
         repeat = study_command(str(place / STUDY_FILE), (), None, workers=workers)
     planned = plan(file)
+    for note in planned.notes:
+        write_stderr(note)
     try:
         with stop_on_signal("stopping; finished work is saved") as stop:
             return run_study(
@@ -153,9 +158,9 @@ def measure_tolerance_of_source(
     )
     overrides = to_cli_settings(settings, place)
     scenario = scenario_from(document, with_seed(overrides, seed))
-    return present_tolerance(
-        measure_tolerance(scenario, place, margin=margin, seeds=seeds, workers=workers)
-    )
+    notes = announce_notes(document, scenario, write_stderr)
+    result = measure_tolerance(scenario, place, margin=margin, seeds=seeds, workers=workers)
+    return present_tolerance(replace(result, notes=notes))
 
 
 def _open_source(

@@ -410,6 +410,20 @@ class DataSection(Section):
         return self.model_copy(update={"source": places if several else places[""]})
 
 
+SPLIT_KEYS: Final = frozenset(
+    {"partition", "alpha", "wards", "arrivals", "random_salts"}
+    | {f"{name}_fraction" for name in ("global", "test", "root", "local", "expert")}
+)
+"""The keys of `data` that divide the rows. All others say which rows, and how they are read."""
+
+
+def find_source_keys(old: object, new: object) -> dict[str, Any]:
+    """Return what a section `data` keeps of the one that it replaces, if it names no source."""
+    if not isinstance(old, dict) or not isinstance(new, dict) or "source" in new:
+        return {}
+    return {key: value for key, value in old.items() if key not in SPLIT_KEYS and key not in new}
+
+
 def problems_in_source(data: DataSection) -> Iterator[tuple[tuple[str, ...], str]]:
     """Check that the source is known, and that column keys are used only with a table."""
     if data.redraw and data.source not in REDRAWN:

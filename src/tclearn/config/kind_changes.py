@@ -17,11 +17,12 @@ def find_stale_keys(
     before: Mapping[str, Tree], after: Mapping[str, Tree], path: YamlPath, grammar: Grammar
 ) -> list[str]:
     """The keys of a mapping that its former kind had, and its present one does not."""
-    old, new = _list_keys(before, path, grammar), _list_keys(after, path, grammar)
+    old, new = list_keys_of_kind(before, path, grammar), list_keys_of_kind(after, path, grammar)
     return [key for key in after if key in old - new] if new else []
 
 
-def _list_keys(mapping: Mapping[str, Tree], path: YamlPath, grammar: Grammar) -> set[str]:
+def list_keys_of_kind(mapping: Mapping[str, Tree], path: YamlPath, grammar: Grammar) -> set[str]:
+    """The keys that a mapping may have, given its kind."""
     variants = [each["properties"] for each in list_schemas(path, grammar) if "properties" in each]
     return {
         key

@@ -1,7 +1,7 @@
 """From a scenario file to a checked ``Scenario`` and back."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from functools import cache
 from pathlib import Path
@@ -47,6 +47,7 @@ from tclearn.config.plugins import (
 )
 from tclearn.config.scenario import BY_SITE, Scenario, SchemaWithoutNull
 from tclearn.config.selectors import resolve_selectors
+from tclearn.config.setting_notes import note_settings
 from tclearn.config.short_forms import expand_short_forms
 from tclearn.config.site_names import hospital_name, name_hospitals_by_site
 from tclearn.config.source import open_document
@@ -117,6 +118,16 @@ def scenario_from(document: Document, overrides: Sequence[str] = ()) -> Scenario
     """Apply overrides to a document, make its paths absolute, and check it."""
     with document.locating():
         return check(_complete(document, overrides))
+
+
+def announce_notes(
+    document: Document, scenario: Scenario, tell: Callable[[str], None]
+) -> tuple[str, ...]:
+    """Tell the notes on the settings of a loaded document, and return them for its result."""
+    notes = note_settings(document, scenario, grammar())
+    for note in notes:
+        tell(note)
+    return notes
 
 
 def read_base(document: Document) -> dict[str, Any]:

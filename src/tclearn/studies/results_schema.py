@@ -334,6 +334,10 @@ class StudyFacts(_Shape):
     """A note on how few runs an early pass has made; None after the last pass."""
     notes: list[str] = []
     """Remarks that refute nothing, such as those on users' protocols or on the fidelity."""
+    left_out: list[str] = []
+    """The keys of the base scenario that the fidelity does not simulate."""
+    same_as: dict[str, str] = {}
+    """By id, the first cell that gave the same results as a later one, in every run."""
     fault_axes: list[str] | None = None
     """The axes that set nothing but faults; None in the results of earlier releases."""
     outranked: list[str] | None = None

@@ -43,7 +43,14 @@ from .repetition import Repetition
 from .report import ReplayReportBuilder
 from .stated_values import Mismatch, compare_csv, compare_json, format_value
 
-_OF_THE_PROCESS: Final = ("started", "repeat", "environment", "sources", "signatures.provider")
+_OF_THE_PROCESS: Final = (
+    "started",
+    "repeat",
+    "notes",
+    "environment",
+    "sources",
+    "signatures.provider",
+)
 """The keys of a summary that describe the process which made the run."""
 _ALWAYS_STATED: Final = (
     "the start time, command, environment, sources, signature library, description and expectations"
@@ -88,13 +95,14 @@ def compare_results(
     # Every key is present, so that a difference is reported under its plain name.
     ours = dict.fromkeys(each.name for each in fields(summary)) | summary.as_json()
     unrepeatable: tuple[str, ...] = _OF_THE_PROCESS
-    tally.stated = _ALWAYS_STATED
+    # Notes follow from what the author wrote, which the stored scenario does not tell.
+    tally.stated = f"the notes on settings, {_ALWAYS_STATED}" if stated.notes else _ALWAYS_STATED
     if predicted := _predict_screening(inputs, outcome, stated):
         others = [each.name for each in fields(Screening) if each.name not in predicted]
         ours["screening"] = predicted | dict.fromkeys(others)
         places = tuple(f"screening.{each}" for each in others)
         unrepeatable += places
-        tally.stated = ", ".join((*places, _ALWAYS_STATED))
+        tally.stated = ", ".join((*places, tally.stated))
     try:
         mismatches = compare_json("", ours, read_summary_json(run))
     except ReportError as error:

@@ -9,7 +9,7 @@ import typer
 from tclearn.config.seed_setting import with_seed
 from tclearn.formatting.parts import Output, Verbatim
 from tclearn.formatting.shell import command_line
-from tclearn.osutil.signals import stop_on_signal
+from tclearn.osutil.signals import stop_on_signal, write_stderr
 
 from ..bar import progress_bar
 from ..command import command
@@ -92,6 +92,8 @@ def study(
     from ..study_progress import StudyProgress
 
     planned = plan(load(source, with_seed(overrides, seed)))
+    for note in planned.notes:
+        write_stderr(note)
     repeat = study_command(
         source,
         overrides or (),

@@ -1,5 +1,6 @@
 """``tclearn threshold``."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -7,7 +8,7 @@ import typer
 
 from tclearn.config.seed_setting import with_seed
 from tclearn.formatting.parts import Output
-from tclearn.osutil.signals import stop_on_signal
+from tclearn.osutil.signals import stop_on_signal, write_stderr
 
 from ..bar import progress_bar
 from ..command import command
@@ -57,7 +58,8 @@ def threshold(
 
     Exit status: 0 measured, 1 a threshold differs from theory, 2 usage or I/O, 3 one is undecided.
     """
-    from tclearn.loading.scenario import load
+    from tclearn.config.source import open_document
+    from tclearn.loading.scenario import announce_notes, scenario_from
     from tclearn.reports.threshold.report import write_tolerance
     from tclearn.reports.threshold.summary import tolerance_parts
     from tclearn.studies.running import StudyInterruptedError
@@ -65,7 +67,9 @@ def threshold(
 
     from ..threshold_progress import ThresholdProgress
 
-    loaded = load(scenario, with_seed(overrides, seed))
+    document = open_document(scenario)
+    loaded = scenario_from(document, with_seed(overrides, seed))
+    notes = announce_notes(document, loaded, write_stderr)
     with (
         stop_on_signal("stopping; finished studies are saved") as stop,
         progress_bar(remaining=True, hidden=quiet) as bar,
@@ -82,6 +86,7 @@ def threshold(
             )
         except StudyInterruptedError as advice:
             return Output(status=128 + (stop.signal() or 0), notes=[str(advice)])
+    result = replace(result, notes=notes)
     data = {**result.to_json(), **write_tolerance(result)}
     measured = result.thresholds.values()
     differs = any(each.agrees is False for each in measured)

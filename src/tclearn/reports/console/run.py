@@ -161,6 +161,8 @@ def _list_problems(facts: Summary, advice: Sequence[Advice]) -> Iterator[Text]:
         yield f"  - {each.why}"
         if each.settings:
             yield "    try ", Span(each.options, code=True)
+    for note in facts.notes or ():
+        yield unsure("note"), f": {note}"
     for sentence in facts.warnings or ():
         yield unsure("warning"), f": {sentence}"
     for node, count in (facts.accused or {}).items():

@@ -275,7 +275,8 @@ def _read_verdict(run: RunResult) -> Verdict:
             "A signal stopped the run early. This page shows the data recorded until then.",
         )
     verdicts, unexpected = run.facts.verdicts, run.facts.unexpected
-    warnings = [f"Warning: {each}." for each in run.facts.warnings or ()]
+    caveats = (*(run.facts.notes or ()), *(run.facts.warnings or ()))
+    warnings = [f"Warning: {caveat}." for caveat in caveats]
     if unexpected:
         words = (f"{name} {each.verdict} ({each.reason})" for name, each in unexpected.items())
         return Verdict("bad", "Not as expected", " ".join((f"{'; '.join(words)}.", *warnings)))

@@ -105,7 +105,7 @@ def tolerance_page(folder: Path) -> Page:
         kicker="tclearn · thresholds of a scenario",
         title=facts.scenario,
         story=" ".join(_describe_finding(facts)),
-        description="",
+        description=" ".join(f"Note: {note}." for note in facts.notes),
         verdict=replace(_verdict(facts), label=_label_measurement(facts)),
         facts=(),
         sections=(

@@ -39,6 +39,7 @@ def tolerance_parts(result: FaultTolerance, *, verbose: bool = False) -> Iterato
     yield from (UNANIMITY, "")
     if result.votes is not None:
         yield from ((tabulate_counts if verbose else tabulate_shares)(result.votes), "")
+    yield from (f"note: {note}" for note in result.notes)
     if verbose:
         yield from _list_details(result)
     else:

@@ -115,6 +115,8 @@ class Summary:
     """Core hash of the genesis."""
     repeat: str | None = None
     """The command that gives the same run again."""
+    notes: tuple[str, ...] | None = None
+    """The settings that could not act, were unchecked or were dropped, in sentences."""
     replicas: Mapping[str, ReplicaEnd] | None = None
     """Where each replica ends, by its folder."""
     reason: str | None = None
@@ -231,6 +233,7 @@ class Summary:
             signatures=self.signatures,
             chain_id=self.chain_id,
             repeat=self.repeat,
+            notes=self.notes,
             unscored=self.unscored,
         )
 

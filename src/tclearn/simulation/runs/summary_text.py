@@ -25,6 +25,7 @@ _ENDS = {
 def overview(run: Path, facts: Summary) -> list[Part]:
     """A run in a few lines."""
     rows = [("status", _describe_status(facts))]
+    rows += [("note", note) for note in facts.notes or ()]
     rows += [("warning", each) for each in facts.warnings or ()]
     rows += [(name, _describe_invariant(each)) for name, each in (facts.verdicts or {}).items()]
     rows += measurement_rows(facts)

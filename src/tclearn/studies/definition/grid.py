@@ -77,6 +77,7 @@ class Combination:
             {"scenario": file.study.name, **deepcopy(dict(file.scenario))},
             {path[1:]: line for path, line in below.lines.items() if path[:1] == above},
             {path[1:]: place for path, place in below.overrides.items() if path[:1] == above},
+            sites=dict(below.sites),
         )
         self._own = Document(
             below.file,
@@ -87,6 +88,11 @@ class Combination:
         for setting in (each for point in points for each in point.settings):
             self._set(setting)
         anchor_paths(self._scenario, FILES, file.folder)
+
+    @property
+    def documents(self) -> tuple[Document, Document]:
+        """The values of the scenario, and those of the study's own keys."""
+        return self._scenario, self._own
 
     def family(self, number: int) -> Family:
         """Check the combined settings, and return their family of cells.
@@ -170,7 +176,14 @@ class Combination:
         document = self._own if is_own else self._scenario
         schema = grammar() if is_own else scenario_grammar()
         try:
-            put(document, setting.path, deepcopy(setting.value), place, schema)
+            put(
+                document,
+                setting.path,
+                deepcopy(setting.value),
+                place,
+                schema,
+                author=dotted(setting.origin),
+            )
         except ScenarioError as error:
             raise self._fault(str(error)) from None
 

@@ -19,6 +19,7 @@ from .claims import Label
 from .expectations import check_expectations
 from .family import Family
 from .grid import Combination
+from .notes import SettingNotes
 from .schema import (
     CELLS_MAX,
     OWN_KEYS,
@@ -43,6 +44,10 @@ class StudyPlan:
     """The families of the study's cells, in order."""
     axes: tuple[tuple[str, tuple[Label, ...]], ...]
     """The axes and their values, in the order of the file; `faulty` last if there is one."""
+    notes: tuple[str, ...] = ()
+    """The settings that cannot act, were dropped or were overruled, in sentences."""
+    left_out: tuple[str, ...] = ()
+    """The keys of the base that the fidelity does not simulate."""
 
     @property
     def study(self) -> Study:
@@ -64,10 +69,12 @@ def plan(file: StudyFile) -> StudyPlan:
     _check_roots(file)
     _check_size(file, count_of(file.axes), "combinations of axes")
     read = _reader(file)
-    families = tuple(
-        Combination(file, points, read).family(number)
-        for number, points in enumerate(combinations(file.axes), 1)
-    )
+    families = []
+    notes = SettingNotes(file)
+    for number, points in enumerate(combinations(file.axes), 1):
+        combination = Combination(file, points, read)
+        families.append(combination.family(number))
+        notes.add(families[-1].task.scenario, *combination.documents)
     _check_apart(file, families)
     _check_rivals(file, families)
     kinds = {family.question.kind for family in families}
@@ -84,7 +91,9 @@ def plan(file: StudyFile) -> StudyPlan:
     if counts:
         axes.append((FAULTY_AXIS, tuple(counts)))
     check_expectations(file.study.expect, axes, file)
-    return StudyPlan(file, kind, families, tuple(axes))
+    return StudyPlan(
+        file, kind, tuple(families), tuple(axes), notes=notes.sentences(), left_out=notes.left_out()
+    )
 
 
 def _reader(file: StudyFile) -> "Read | None":

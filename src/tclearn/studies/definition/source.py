@@ -3,7 +3,7 @@
 Errors have the same form as for scenario files. ``plan`` checks the scenario of each cell.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache
@@ -14,9 +14,11 @@ from pydantic import ValidationError
 
 from tclearn.config.checks import Path as YamlPath
 from tclearn.config.document import (
+    Assignment,
     Document,
     anchor_paths,
     at,
+    find,
     override,
     read_document,
     report,
@@ -43,6 +45,7 @@ from tclearn.loading.scenario import FILES, read_base
 
 from ..measures import measures_of
 from .axes import Axis, list_settings, read_axes
+from .data_axes import mark_data_axes, restore_data_axes
 from .defaults import spell_defaults
 from .earlier_releases import spell_early_placements
 from .schema import SCENARIO_KEYS, Study
@@ -77,6 +80,8 @@ class StudyFile:
     """The parsed file, which knows the place of each key for error messages."""
     folder: Path
     """The folder to which the study's paths are relative."""
+    notes: tuple[str, ...] = ()
+    """Where the file keeps the meaning that an earlier release gave it."""
 
 
 def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
@@ -101,6 +106,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     expand_short_forms(document.tree.get("scenario"))
     _nest_dotted_keys(document)
     spell_early_placements(document)
+    notes = restore_data_axes(document.tree)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it
@@ -117,7 +123,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
     if _implies_learning(study, axes):
         study = study.model_copy(update={"fidelity": "learning"})
-    return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
+    return StudyFile(study, axes, _scenario(document, study, folder), document, folder, notes)
 
 
 def library() -> Sequence[LibraryEntry]:
@@ -131,6 +137,7 @@ def resolved(file: StudyFile) -> dict[str, Any]:
     tree.pop("base", None)
     spelled = spell_defaults({"scenario": file.study.name, **file.scenario}, file.axes)
     tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
+    mark_data_axes(tree)
     return tree
 
 
@@ -260,11 +267,31 @@ def _scenario(document: Document, study: Study, folder: Path) -> dict[str, Any]:
     if optional:  # a study has proofs only if it asks for them, or its base requires them
         base.pop("proof", None)
     merged = _merge({key: base[key] for key in base if key not in _OWNED}, changes)
+    document.sites.update(named.sites)
+    # Only a section of another kind is replaced, and can lose keys.
+    for path, section in _list_sections(changes):
+        if _is_other_kind(old := find(base, path), section):
+            remedy = "another kind replaces the section of the base, so repeat there what you need"
+            place = ("scenario", *path)
+            document.assignments.append(Assignment(dotted(place), place, old, section, remedy))
     if not isinstance(merged, dict):
         raise ScenarioError(
             f"{document.file}: scenario: expected keys, found {describe_value(merged)}"
         )
     return merged
+
+
+def _list_sections(tree: dict[str, Any], path: YamlPath = ()) -> Iterator[tuple[YamlPath, Tree]]:
+    for key, value in tree.items():
+        if isinstance(value, dict):
+            yield (*path, key), value
+            yield from _list_sections(value, (*path, key))
+
+
+def _is_other_kind(below: object, above: object) -> bool:
+    if not isinstance(below, dict) or not isinstance(above, dict):
+        return False
+    return any(key in above and above[key] != below.get(key) for key in KIND_KEYS)
 
 
 def _merge(below: Tree, above: Tree) -> Tree:
@@ -275,7 +302,7 @@ def _merge(below: Tree, above: Tree) -> Tree:
             return [_merge(entry, above.get(key, entry)) for key, entry in entries.items()]
     if not isinstance(below, dict) or not isinstance(above, dict):
         return above
-    if any(key in above and above[key] != below.get(key) for key in KIND_KEYS):
+    if _is_other_kind(below, above):
         return above
     merged = dict(below)
     for key, value in above.items():

@@ -21,6 +21,7 @@ from .comparisons import Comparisons
 from .estimates import Rows, cell_result
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
+from .identical import digest_results, find_unchanging_axes
 from .lower_halts import add_lower_halts
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
@@ -49,6 +50,8 @@ def summarise_rows(
     thresholds: list[ThresholdResult] = []
     breached: list[Breach] = []
     idle: list[str] = []
+    first_cells: dict[bytes, str] = {}
+    same_as: dict[str, str] = {}
     tallies = PropertyTallies()
     untimely: Counter[str] = Counter()
     planned = [] if plan.searches else [cell for each in plan.families for cell in each.cells()]
@@ -63,6 +66,9 @@ def summarise_rows(
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
             tallies.add(cell, rows)
+            first = first_cells.setdefault(digest_results(rows, family.question), cell.id)
+            if first != cell.id:
+                same_as[cell.id] = first
             if words := describe_idle(rows):
                 idle.append(f"{words} of cell {cell.id}")
             untimely.update(str(row[UNTIMELY]) for row in rows if UNTIMELY in row)
@@ -95,7 +101,12 @@ def summarise_rows(
     )
     if (outranked := find_outranked(measured, compared)) is not None:
         measured = measured.model_copy(update={"outranked": outranked})
-    notes = [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]
+    if same_as:
+        measured = measured.model_copy(update={"same_as": same_as})
+    if plan.left_out:
+        measured = measured.model_copy(update={"left_out": list(plan.left_out)})
+    notes = [*plan.notes, *map(_note_unchanging, find_unchanging_axes(measured))]
+    notes += [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]
     notes += _note_untrained(measured)
     if notes:
         measured = measured.model_copy(update={"notes": notes})
@@ -130,6 +141,10 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
         f"because time may run out with this {setting}"
         for setting, count in sorted(counts.items())
     ]
+
+
+def _note_unchanging(axis: str) -> str:
+    return f"The axis {axis} changed nothing: its values gave identical results in every run"
 
 
 def _note_idle(cells: Sequence[str]) -> Iterator[str]:

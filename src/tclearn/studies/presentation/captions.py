@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Final, TypeAlias
 
-from tclearn.formatting.humanize import percent_of_one, plural
+from tclearn.formatting.humanize import join_names, percent_of_one, plural
 from tclearn.simulation.runs.summary_parts.held_out import BASELINE_NAMES, GUIDED_BASELINE_NAMES
 from tclearn.simulation.runs.summary_parts.performance import name_metric
 
@@ -39,7 +39,8 @@ def capitalise(words: str) -> str:
 
 def name_fidelity(results: StudyFacts) -> str:
     """What a study has simulated, in words."""
-    return _SIMULATED.get(results.fidelity, results.fidelity)
+    words = _SIMULATED.get(results.fidelity, results.fidelity)
+    return f"{words}, without {join_names(results.left_out)}" if results.left_out else words
 
 
 def name_measure(results: StudyFacts, of: str | None) -> str:

@@ -10,6 +10,7 @@ from tclearn.formatting.humanize import (
     plural,
 )
 
+from ..estimation.identical import are_identical
 from ..estimation.ranking import Method, find_attack_axes, is_outranked, rank_methods
 from ..measures import find_measure
 from ..measures.notation import format_estimate, format_value
@@ -46,6 +47,8 @@ def _name_best(results: StudyFacts, methods: Sequence[Method]) -> str:
         return f"Of {len(methods)} methods, {name_method(best.axes)} {did_best}."
     tied = [each for each in methods if each not in beaten]
     doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
+    if are_identical(results, *(method.cells for method in tied)):
+        doubt = f"Every run gave identical results for {_list_methods(tied)}."
     if not beaten:
         return doubt
     winners = [method for method in tied if method.estimates == best.estimates]

@@ -277,6 +277,8 @@ class ToleranceFacts:
     """None in results up to release 0.5.0."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
+    notes: tuple[str, ...] = ()
+    """The settings of the scenario that could not act or were dropped, in sentences."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -297,6 +299,8 @@ class FaultTolerance:
     """Searched for if the ledger is the weakest point."""
     revealing_colluders: int | None = None
     """With masked updates, the fewest members that can reveal one together, in theory."""
+    notes: tuple[str, ...] = ()
+    """The settings of the scenario that could not act or were dropped, in sentences."""
 
     @property
     def weakest(self) -> tuple[str, ...]:
@@ -320,5 +324,6 @@ class FaultTolerance:
             "defence": None if self.defence is None else asdict(self.defence),
             "quorum_change": None if self.quorum_change is None else asdict(self.quorum_change),
             "revealing_colluders": self.revealing_colluders,
+            "notes": list(self.notes),
             "directory": str(self.path),
         }

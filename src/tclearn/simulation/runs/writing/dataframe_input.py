@@ -6,18 +6,22 @@ because they may hold numbers or dates.
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
 import pandas as pd
 from pandas.api.types import is_bool_dtype, is_numeric_dtype
+from pydantic import ValidationError
 from ruamel.yaml import YAML
 
 from tclearn.config.checks import suggest_known
 from tclearn.config.data_section import DataSection
+from tclearn.config.document import Assignment, Document, put
 from tclearn.config.errors import ScenarioError
+from tclearn.config.frame_section import FILE_KEYS, fit_to_frame, list_declared, repartition
+from tclearn.config.short_forms import expand_short_forms
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.dates import looks_like_date
 from tclearn.fl.readers.header import clean_column_name
@@ -27,50 +31,88 @@ from tclearn.fl.readers.text import normalise_text, spreadsheet_cell
 from tclearn.ledger.errors import StoreError
 from tclearn.loading.data import fractions_of
 from tclearn.loading.data_check import DataCheck, inspect_table
+from tclearn.loading.scenario import grammar, validate_document
 
 _PADDED_CODE: Final = re.compile(r"0\d+")
 """A code such as a postcode; measurements have no leading zeros."""
 
 
-def write_frame(
-    frame: pd.DataFrame, file: Path, roles: Mapping[str, str | None]
+def use_frame(
+    document: Document,
+    frame: pd.DataFrame,
+    file: Path,
+    roles: Mapping[str, str | None],
+    settings: Sequence[str],
 ) -> tuple[str, ...]:
-    """Write a data frame, and return the settings by which a scenario learns from it.
+    """Write a data frame, make it the source of a scenario, and return the settings that it needs.
 
     Args:
         frame: One row per visit or patient.
         file: Where to write it; a run does not keep its data, and a replay looks for them there.
         roles: The columns `label`, `site` and `patient` of `data`, as far as there are such.
+        settings: The caller's settings, which apply afterwards.
 
     Raises:
         ScenarioError: There is no such column, or one holds dates.
         StoreError: The file cannot be written.
     """
     frame = normalise_column_names(frame, roles)
+    expand_short_forms(document.tree)
+    written: Any = document.tree.get("data", {})
+    named = {role: _name(name) for role, name in roles.items() if name is not None}
+    try:
+        DataSection.model_validate(written)
+    except ValidationError:
+        validate_document(document)  # raises the errors with their lines
+    section = fit_to_frame(written, list(frame.columns), named)
+    for key, _, value in (setting.partition("=") for setting in settings):
+        if key == "data.partition":  # the scenario's `alpha` must not make it invalid
+            repartition(section, value.strip("\"' "))
+    _declare_types(frame, section)
+    _write_frame(frame, file)
+
+    section["source"] = str(file.resolve())
+    put(document, "data", section, "the frame", grammar())
+    old = {key: value for key, value in written.items() if key not in FILE_KEYS}
+    remedy = "what does apply to it can be given in 'settings'"
+    # The kept keys are no new choices, so the note compares with the roles and the partition only.
+    new = {key: section[key] for key in ("source", "partition", *named) if key in section}
+    document.assignments[-1] = Assignment("the frame", ("data",), old, new, remedy)
+    return ("hospitals=by-site",) if "site" in named else ()
+
+
+def _write_frame(frame: pd.DataFrame, file: Path) -> None:
     flags = {name: "Int8" for name in frame.columns if is_bool_dtype(frame[name])}
     try:
         file.parent.mkdir(parents=True, exist_ok=True)
         _for_spreadsheets(frame.astype(flags)).to_csv(file, index=False, lineterminator="\n")
     except OSError as error:
         raise StoreError(f"cannot write {file}: {error.strerror}") from None
-    features = [name for name in frame.columns if name not in map(_name, roles.values())]
-    texts = {name: _distinct(frame[name]) for name in features if _is_text(frame[name])}
-    numbers = {name: words for name, words in texts.items() if _are_numbers(name, words)}
-    gaps = {name: sorted(filter(is_missing_marker, words)) for name, words in numbers.items()}
-    where = {name: words for name, words in gaps.items() if words}
-    words = [name for name in features if not is_numeric_dtype(frame[name]) and name not in numbers]
-    section = {
-        "source": str(file.resolve()),
-        **{role: name for role, name in roles.items() if name is not None},
-        "missing": {
-            "values": [""] if frame.isna().any(axis=None) else [],
-            **({"where": where} if where else {}),
-        },
-        "columns": {"categories": words},
-        **({} if roles.get("site") is None else {"partition": "by-site"}),
+
+
+def _declare_types(frame: pd.DataFrame, section: dict[str, Any]) -> None:
+    """Add the categories and missing values of a frame to those that a section `data` states."""
+    try:
+        data = DataSection.model_validate(section)
+    except ValidationError:
+        return  # loading reports the caller's value
+    declared = list_declared(data)
+    features = [name for name in frame.columns if name not in declared]
+    markers = {name: {*data.missing.values, *data.missing.where.get(name, ())} for name in features}
+    texts = {
+        name: [word for word in _distinct(frame[name]) if word not in markers[name]]
+        for name in features
+        if _is_text(frame[name])
     }
-    hospitals = () if roles.get("site") is None else ("hospitals=by-site",)
-    return (f"data={json.dumps(section, ensure_ascii=False)}", *hospitals)
+    numbers = {name: words for name, words in texts.items() if _are_numbers(name, words)}
+    missing = section.setdefault("missing", {})
+    for name, words in numbers.items():
+        if gaps := sorted(filter(is_missing_marker, words)):
+            missing.setdefault("where", {})[name] = [*data.missing.where.get(name, ()), *gaps]
+    if frame.isna().any(axis=None) and "" not in data.missing.values:
+        missing["values"] = [*data.missing.values, ""]
+    coded = [name for name in features if not is_numeric_dtype(frame[name]) and name not in numbers]
+    section.setdefault("columns", {})["categories"] = [*data.columns.categories, *coded]
 
 
 def check_frame(frame: pd.DataFrame, roles: Mapping[str, str]) -> DataCheck:
@@ -104,7 +146,7 @@ def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
     data = f"frame.drop(columns={dropped})" if dropped else "frame"
     tree = YAML(typ="safe").load(scenario)
     overrides = {"hospitals": tree["hospitals"]} if tree["hospitals"] != "by-site" else {}
-    if overrides and spec.site:
+    if overrides:  # `fedavg` has a skewed partition
         overrides["data.partition"] = "iid"
     if "selection" in tree:
         overrides["selection"] = tree["selection"]
@@ -123,7 +165,7 @@ def _format_call(frame: pd.DataFrame, spec: TableSpec, scenario: str) -> str:
 
 
 def _for_arrow(column: "pd.Series[Any]") -> "pd.Series[Any]":
-    """Turn Python objects and intervals into the text that `write_frame` stores."""
+    """Turn Python objects and intervals into the text that `use_frame` stores."""
     if isinstance(column.dtype, pd.SparseDtype):
         column = column.astype(column.dtype.subtype)
     if isinstance(column.dtype, pd.CategoricalDtype):

@@ -101,6 +101,7 @@ def run(
     *,
     stopping: Stopping = _never_stop,
     repeat: str | None = None,
+    notes: tuple[str, ...] = (),
     warn: Callable[[str], None] = lambda _: None,
     foresee: Callable[["TimeLeft"], None] = lambda _: None,
     on_trial: Callable[[int, int], None] = lambda _done, _total: None,
@@ -115,6 +116,7 @@ def run(
         stopping: How it is asked to stop.
         repeat: The command that repeats the run, which is stored in ``run.json``; by
             default the one that runs the scenario of the directory.
+        notes: The notes on its settings, which are stored there too.
         warn: Receives what a user should know early, such as the estimate for a long run.
         foresee: Receives the time that is left, once the first rounds are measured.
         on_trial: Receives the finished and all rounds of the trial that sets the step limit.
@@ -164,6 +166,7 @@ def run(
         started=datetime.now(UTC).isoformat(timespec="seconds"),
         environment=dict(made_by.environment),
         sources=made_by.sources.hex(),
+        notes=notes or None,
         repeat=repeat or command_line(["tclearn", "run", SCENARIO_FILE]),
     )
     with open_workers(engine, scenario, coalition, warn) as workers, stopping() as stop:

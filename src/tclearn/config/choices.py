@@ -1,0 +1,146 @@
+"""Which keys of a scenario its author has chosen, and which of them an override has dropped.
+
+A written key is chosen, whatever its value. A file that tclearn has stored spells out every
+default, so there only the other values are.
+"""
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any, Final
+
+from tclearn.formatting.humanize import join_names
+
+from .checks import Path
+from .document import Assignment, Document, find
+from .errors import sanitise_input
+from .grammar import Grammar, default_at
+from .guide import with_guide_defaults
+from .kind_changes import KIND_KEYS, list_keys_of_kind
+from .scenario import Scenario
+from .selection import with_selection_defaults
+from .task_checks import with_task_defaults
+from .timeouts import LEAST_LENGTHS
+from .yaml_loader import dotted
+
+_STORED_KEYS: Final = {
+    "protocol": {"name", "quarantine_after", "quorum_sets", "round_timeout", "catch_up"},
+    "network": {"graph", "bandwidth", "retransmit", "duplication", "order", "reordering"},
+    "training": {"scheme", "pipeline", "epochs", "batch_size", "momentum", "device"},
+}
+"""Keys that tclearn stores together, and authors hardly do. A study may sweep some sections."""
+
+_OF_A_CHOICE: Final = {"alpha": "partition", "wards": "partition", "sha256": "source"}
+"""Keys that mean nothing once another key of their section has a new value."""
+
+
+def is_spelled_out(tree: Mapping[str, Any]) -> bool:
+    """Whether the values of a scenario come from a file that tclearn has stored."""
+    sections = ((tree.get(name), keys) for name, keys in _STORED_KEYS.items())
+    return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
+
+
+def list_leaves(value: object, path: Path = ()) -> Iterator[tuple[Path, Any]]:
+    """Yield the innermost values of nested mappings with their paths; a list is one value."""
+    if isinstance(value, dict) and value:
+        for key, below in value.items():
+            yield from list_leaves(below, (*path, key))
+    else:
+        yield path, value
+
+
+def list_assigned(document: Document) -> set[str]:
+    """Return the dotted keys that overrides and axes have set, and that are still there."""
+    leaves = (list_leaves(change.new, change.path) for change in document.assignments)
+    paths = (path for group in leaves for path, _ in group)
+    return {dotted(path) for path in paths if find(document.tree, path) is not None}
+
+
+def list_chosen(document: Document, grammar: Grammar) -> set[str]:
+    """Return the dotted keys that the author of a scenario has chosen."""
+    tree = document.tree
+    if is_spelled_out(tree):
+        defaults = _find_defaults(tree)
+        paths = list(_list_changed(tree, (), defaults, grammar))
+    else:
+        paths = [path for path, _ in list_leaves(tree)]
+    return {*map(dotted, paths), *list_assigned(document)}
+
+
+@cache
+def _plain_defaults() -> dict[str, Any]:
+    return Scenario.model_validate({"scenario": "plain"}).model_dump(mode="json")
+
+
+def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
+    """The defaults of a scenario, some of which follow from its task, selection and guide."""
+    causes = {key: tree[key] for key in ("task", "selection", "proof") if key in tree}
+    implied: Any = with_guide_defaults(with_selection_defaults(with_task_defaults(causes)))
+    # The check `step` became a default in release 0.6.0, which was the first to store uplinks.
+    if find(tree, ("network", "reordering")) and find(tree, ("network", "uplinks")) is None:
+        implied.setdefault("validation", {})["checks"] = ["global", "local"]
+    plain = _plain_defaults()
+    return plain | {name: plain[name] | implied[name] for name in implied.keys() - causes.keys()}
+
+
+def _list_changed(
+    value: object, path: Path, defaults: Mapping[str, Any], grammar: Grammar
+) -> Iterator[Path]:
+    """Yield the paths at or below `path` that differ from the defaults, each section first."""
+    default = find(defaults, path)
+    if default is None:
+        default = default_at(path, grammar)
+    if isinstance(value, dict):
+        if default is None:
+            yield path  # a section that is off by default
+        for key, below in value.items():
+            yield from _list_changed(below, (*path, key), defaults, grammar)
+    elif value not in (default, LEAST_LENGTHS.get(str(path[-1]))):  # once stored for `auto`
+        yield path
+
+
+def note_dropped(
+    document: Document, grammar: Grammar, defaults: Mapping[str, Any] | None = None
+) -> Iterator[str]:
+    """Yield a sentence for each replaced section that has lost other values than defaults.
+
+    `defaults` has those that the grammar does not tell; if absent, those of the scenario.
+    """
+    of_study = document.tree.get("scenario")
+    if defaults is None and isinstance(of_study, dict):
+        defaults = {"scenario": _find_defaults(of_study)}
+    elif defaults is None:
+        defaults = _find_defaults(document.tree)
+    for change in document.assignments:
+        dropped = [
+            sanitise_input(dotted(path))
+            for path, value in _list_omitted(change.old, change.new, change.path, grammar)
+            if find(document.tree, path) is None
+            and any(_list_changed(value, path, defaults, grammar))
+        ]
+        if dropped:
+            yield f"{change.author} drops {join_names(dropped)}; {_advise(change)}"
+
+
+def _list_omitted(
+    old: object, new: object, path: Path, grammar: Grammar
+) -> Iterator[tuple[Path, object]]:
+    """Yield the values of a replaced section that its successor lacks, but could have."""
+    if not isinstance(old, dict) or not isinstance(new, dict):
+        return
+    changed = {key for key in new if new[key] != old.get(key)}
+    is_same_kind = changed.isdisjoint(KIND_KEYS)
+    possible = old.keys() if is_same_kind else list_keys_of_kind(new, path, grammar)
+    for key, value in old.items():
+        if key in new:
+            yield from _list_omitted(value, new[key], (*path, key), grammar)
+        elif key in possible and _OF_A_CHOICE.get(key) not in changed:
+            yield (*path, key), value
+
+
+def _advise(change: Assignment) -> str:
+    """Say how to keep the other keys of a section."""
+    example, _ = next(list_leaves(change.new, change.path))
+    if change.remedy or example == change.path:
+        return change.remedy or "an empty section has only defaults"
+    key = sanitise_input(dotted(example))
+    return f"it replaces the whole section, while a dotted key such as {key} keeps the others"

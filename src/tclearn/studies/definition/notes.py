@@ -1,0 +1,116 @@
+"""The notes on a study's settings: those that cannot act, were dropped, or were overruled.
+
+A control may well leave a key idle. A key is therefore named only if it acts in no cell, or in no
+cell of the axis value that sets it.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from tclearn.config.choices import (
+    is_spelled_out,
+    list_assigned,
+    list_chosen,
+    list_leaves,
+    note_dropped,
+)
+from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
+from tclearn.config.document import Assignment, Document, find
+from tclearn.config.scenario import Scenario
+from tclearn.config.setting_notes import describe_idle, find_idle, is_within
+from tclearn.config.yaml_loader import dotted
+from tclearn.loading.scenario import grammar as scenario_grammar
+
+from .axes import list_settings
+from .source import StudyFile, grammar
+
+_DEFAULTS_ON_AXES: Final = {"faulty": {"placement": "last"}}
+"""What a cell gets if its axis replaces a section that had this key."""
+
+
+class SettingNotes:
+    """Collects the notes of a study, one combination of its axes after another."""
+
+    def __init__(self, file: StudyFile) -> None:
+        study = file.study
+        self._overrides = [
+            change for change in file.document.assignments if change.author.startswith("--set ")
+        ]
+        self._axes = {
+            dotted(setting.origin): dotted(setting.origin[:2])
+            for setting in list_settings(file.axes)
+        }
+        # An appendix makes full runs at any fidelity.
+        self._left_out = () if study.appendix else LEFT_OUT[study.fidelity]
+        self._written = _list_written(file)
+        self._shared = list_chosen(Document("", dict(file.scenario)), scenario_grammar())
+        self._losses = dict.fromkeys((*file.notes, *note_dropped(file.document, grammar())))
+        self._idle: dict[str, dict[str, Condition]] = {}
+        """By the axis value that sets them, the keys that were idle in all its cells so far."""
+        self._unsimulated: dict[str, Condition] = {}
+
+    def add(self, scenario: Scenario, values: Document, own: Document) -> None:
+        """Take in a combination: its scenario, with the documents that its axes have changed."""
+        self._losses |= dict.fromkeys(note_dropped(values, scenario_grammar()))
+        self._losses |= dict.fromkeys(note_dropped(own, grammar(), _DEFAULTS_ON_AXES))
+        for document in (values, own):
+            self._losses |= dict.fromkeys(self._note_overruled(document))
+
+        # A base is a scenario for full runs, so it is no mistake that a study leaves parts out.
+        omitting = (*IN_STUDIES, *self._left_out)
+        omitted = find_idle(scenario, self._shared, omitting)
+        inherited = {key for key in self._shared if not any(is_within(key, s) for s in omitted)}
+        self._unsimulated |= find_idle(scenario, self._shared, self._left_out)
+
+        choices = {"": inherited | self._written}
+        for change in values.assignments:
+            leaves = list_leaves(change.new, change.path)
+            choices[change.author] = {dotted(path) for path, _ in leaves}
+        for author, keys in choices.items():
+            idle = find_idle(scenario, keys, (*omitting, *CONDITIONS))
+            so_far = self._idle.get(author, idle)
+            self._idle[author] = {key: cause for key, cause in so_far.items() if key in idle}
+
+    def sentences(self) -> tuple[str, ...]:
+        """Return the notes."""
+        return (*self._losses, *describe_idle(self._list_idle()))
+
+    def left_out(self) -> tuple[str, ...]:
+        """Return the inherited keys that the fidelity does not simulate, and no note names."""
+        named = self._list_idle()
+        return tuple(key for key in self._unsimulated if key not in named)
+
+    def _list_idle(self) -> dict[str, Condition]:
+        return {key: cause for idle in self._idle.values() for key, cause in idle.items()}
+
+    def _note_overruled(self, document: Document) -> Iterator[str]:
+        for override in self._overrides:
+            for change in document.assignments:
+                if _overrules(change, override, document):
+                    axis = self._axes[change.author]
+                    yield (
+                        f"{axis} overrules {override.author}; "
+                        f"to change that axis, use --set {axis}=…"
+                    )
+
+
+def _list_written(file: StudyFile) -> set[str]:
+    """The keys that the study itself sets for all cells; a stored one includes its base."""
+    keys = list_assigned(file.document)
+    if not is_spelled_out(file.study.scenario):
+        keys |= {dotted(path) for path, _ in list_leaves(dict(file.study.scenario), ("scenario",))}
+    return {key.removeprefix("scenario.") for key in keys if key.startswith("scenario.")}
+
+
+def _overrules(change: Assignment, override: Assignment, document: Document) -> bool:
+    """Whether an axis has replaced or removed a value that the command line gave."""
+    for path, value in list_leaves(override.new, override.path):
+        key = path[1:] if path[0] == "scenario" else path
+        if is_within(dotted(key), dotted(change.path)):
+            new = find(change.new, key[len(change.path) :])
+            is_kept = new is None and find(document.tree, key) is not None
+            if new != value and not is_kept:
+                return True
+        elif value and is_within(dotted(change.path), dotted(key)) and change.old != change.new:
+            return True  # an entry of a list
+    return False

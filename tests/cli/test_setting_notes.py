@@ -1,0 +1,123 @@
+"""A setting acts, or the run, the study and their stored results say that it does not."""
+
+import shutil
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import tclearn
+from tclearn.reports.run.report import _read_verdict
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import load
+from tclearn.studies.presentation.headline import describe_finding
+from tclearn.studies.running import run_study
+from tests.support.program import called
+from tests.support.studies import Here
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def among_cases(tmp_path, monkeypatch):
+    shutil.copytree(Path(__file__).parents[1] / "cases" / "settings", tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+
+
+def studied(case, *settings):
+    return run_study(plan(load(f"{case}.yaml", settings)), engine=Here()).facts
+
+
+def test_a_note_comes_first_and_stays_with_a_run_that_passes_its_audit():
+    status, out, err = called("run", "expectation-unchecked.yaml", "--out", "out", "--workers", "1")
+    result = tclearn.load_run("out")
+    (note,) = result.facts.notes
+    assert status == 0
+    assert note.startswith("expect.confidentiality is unchecked")
+    for text in (err, out, str(result), _read_verdict(result).reason):
+        assert note in " ".join(text.split())
+    assert called("audit", "out", "--level", "L5")[0] == 0
+
+
+def test_a_study_tells_its_notes_first_and_stores_them():
+    words = "study", "fidelity-leaves-out.yaml", "--out", "out", "--workers", "1", "--quiet"
+    status, _, err = called(*words)
+    *early, late = tclearn.load_study("out").facts.notes
+    assert status == 0
+    assert early[-1].startswith("proof and protection")
+    assert all(note in err for note in early)
+    assert "design changed nothing" in late
+
+
+@pytest.mark.parametrize("fidelity", ["learning", "full"])
+def test_identical_cells_are_not_called_too_close_to_tell(fidelity):
+    facts = studied("setting-ignored", f"fidelity={fidelity}", "rounds=1", "signature=Ed25519")
+    cause, effect = facts.notes
+    assert "training.steps" in cause
+    assert "training.epochs changed nothing" in effect
+    assert "identical" in describe_finding(facts)
+
+
+def test_an_axis_that_acts_beside_one_value_of_another_has_changed_something():
+    axes = "sweep.network.retransmit=[100 ms, 1 s]", "replications=2"
+    assert studied("override-lost", *axes, "sweep.network.loss=[0 %, 20 %]").notes == []
+    (note,) = studied("override-lost", *axes).notes
+    assert "network.retransmit changed nothing" in note
+
+
+def test_a_written_timeout_holds_and_auto_grows():
+    def timeout_us(value):
+        settings = {"protocol.proposal_timeout": value, "rounds": 1}
+        result = tclearn.run("written-timeout-grows.yaml", settings=settings, workers=1)
+        return result.facts.accounts.proposal_timeout_us
+
+    assert timeout_us("5 s") == 5_000_000 < timeout_us("auto")
+
+
+@pytest.fixture
+def frame():
+    rng = np.random.default_rng(1)
+    ill = rng.integers(0, 2, 300)
+    columns = {"marker": rng.normal(0.6 * ill), "ward_days": rng.normal(9 + 4.5 * ill, 2)}
+    return pd.DataFrame({**columns, "outcome": ill}).round(2)
+
+
+def test_a_frame_does_not_learn_from_a_dropped_column(frame):
+    result = tclearn.run("frame-drops-data.yaml", data=frame, label="outcome", workers=1)
+    assert result.scenario.data.columns.drop == ("ward_days",)
+    assert result.facts.test_score["coalition"] < 750_000
+
+
+def tiny(**data):
+    training = {"scheme": "fedavg", "epochs": 1, "baselines": "none"}
+    return {"hospitals": 3, "rounds": 1, "model": "logistic", "training": training, "data": data}
+
+
+def test_a_frame_gives_the_model_of_its_file(frame):
+    frame["seen"] = pd.Timestamp("2020-01-01")
+    frame["id"] = [f"p{row // 2}" for row in frame.index]
+    frame["grade"] = frame.index % 3
+    frame["pulse"] = ["refused" if row % 7 == 0 else str(60 + row / 10) for row in frame.index]
+    frame.to_csv("table.csv", index=False, encoding="utf-16")
+    scenario = tiny(
+        source="table.csv",
+        encoding="utf-16",
+        label={"column": "outcome", "positive": [0]},
+        patient="id",
+        columns={"drop": ["seen"], "categories": ["grade"]},
+        missing={"values": ["refused"]},
+        partition="dirichlet",
+        alpha=2.0,
+    )
+    of_frame = tclearn.run(scenario, data=frame, label="outcome", workers=1).facts
+    assert of_frame.global_loss == tclearn.run(scenario, workers=1).facts.global_loss
+    assert of_frame.notes is None
+
+
+def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame):
+    scenario = tiny(source="gone.csv", label="y", patient="id", partition="dirichlet", alpha=2.0)
+    settings = {"data.partition": "iid"}
+    result = tclearn.run(scenario, data=frame, label="outcome", settings=settings, workers=1)
+    (note,) = result.facts.notes
+    assert note.startswith("the frame drops data.patient;")

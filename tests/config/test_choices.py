@@ -1,0 +1,140 @@
+"""Which keys count as chosen, what an override drops, and the timeout `auto`."""
+
+import re
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from tclearn.config.document import read_document
+from tclearn.config.setting_notes import note_settings
+from tclearn.config.source import open_document
+from tclearn.config.timeouts import LEAST_LENGTHS
+from tclearn.loading.scenario import (
+    grammar,
+    library,
+    load,
+    parse,
+    parse_document,
+    resolved_yaml,
+    scenario_digest,
+    scenario_from,
+    validate_document,
+)
+from tclearn.simulation.consensus_only.trial import build_trial
+
+TESTS = Path(__file__).parents[1]
+CASES = TESTS / "cases" / "settings"
+
+
+def notes(text, *settings):
+    document = read_document(text, "x.yaml", "scenario", CASES)
+    return note_settings(document, scenario_from(document, settings), grammar())
+
+
+def case(name):
+    return (CASES / f"{name}.yaml").read_text("utf-8")
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "start"),
+    [
+        ("defence-cannot-act", [], "validation.conformal has no effect"),
+        ("step-check-ignored", [], "validation.checks.step has no effect with a 'data.semantics'"),
+        ("base", ["training.epochs=5"], "training.epochs has no effect"),
+        (
+            "base",
+            ["training={scheme: fedavg}"],
+            "--set training drops training.steps and training.b",
+        ),
+        (
+            "defence-cannot-act",
+            ["validation={}"],
+            "--set validation drops validation.epsilon_global",
+        ),
+    ],
+)
+def test_a_key_that_does_not_act_is_named(name, settings, start):
+    (note,) = notes(case(name), *settings)
+    assert note.startswith(start)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ["expect.confidentiality=any"],
+        ["training={scheme: fedavg, baselines: none}", "training.steps=3"],
+        ["network.loss=0 %", "network={graph: ring}"],
+        ["model={kind: mlp, hidden: [3]}", "model={kind: logistic}"],
+        ["data={partition: dirichlet, alpha: 1}", "data={partition: iid}"],
+    ],
+)
+def test_nothing_is_said_if_nothing_is_lost(settings):
+    assert notes(case("base"), *settings) == ()
+
+
+def test_a_section_without_a_source_keeps_the_table_beside_the_file():
+    whole = load(CASES / "base.yaml", ["data={partition: dirichlet, alpha: 0.5}"])
+    assert whole == load(CASES / "base.yaml", ["data.partition=dirichlet", "data.alpha=0.5"])
+
+
+def test_the_defaults_of_a_stored_scenario_are_not_chosen():
+    stored = resolved_yaml(load(CASES / "base.yaml"))
+    assert notes(stored) == ()
+    assert len(notes(stored, "training.epochs=5")) == 1
+    assert len(notes(stored.replace("epochs: 5", "epochs: 6"))) == 1
+
+
+@pytest.mark.slow
+def test_the_library_has_no_notes():
+    for entry in library():
+        document = open_document(entry.name)
+        scenario = scenario_from(document)
+        assert note_settings(document, scenario, grammar()) == (), entry.name
+        assert notes(resolved_yaml(scenario)) == (), entry.name
+
+
+def read_released(release):
+    with tarfile.open(TESTS / "releases" / release / "files.tar.xz") as archive:
+        members = (member for member in archive if member.name.endswith("/scenario.yaml"))
+        yield from (archive.extractfile(member).read().decode() for member in members)
+
+
+def notes_without_files(text):
+    document = parse_document(text, "x.yaml", Path())
+    return note_settings(document, validate_document(document), grammar())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "release", sorted(file.parent.name for file in TESTS.glob("releases/*/files.tar.xz"))
+)
+def test_the_runs_of_a_release_have_no_notes(release):
+    assert set(map(notes_without_files, read_released(release))) == {()}
+
+
+def test_a_check_is_chosen_if_the_storing_release_did_not_have_it():
+    text = re.sub(r"( +)- local\n", r"\g<0>\1- step\n", next(read_released("v0.5.0")))
+    (note,) = notes_without_files(text)
+    assert note.startswith("validation.checks.step")
+
+
+@pytest.mark.parametrize("name", LEAST_LENGTHS)
+def test_a_written_timeout_differs_from_auto_also_when_stored(name):
+    def digest(value, semantics):
+        key = name if name == "time_limit" else f"protocol.{name}"
+        settings = f"{key}={value}", f"data.semantics={semantics}"
+        stored = resolved_yaml(parse("scenario: x", "x.yaml", overrides=settings))
+        return scenario_digest(parse(stored, "x.yaml"))
+
+    length = LEAST_LENGTHS[name]
+    assert digest(length, 6) != digest("auto", 6) == digest("auto", 5) == digest(length, 5)
+
+
+def test_agreement_alone_holds_a_written_timeout_too():
+    def waits(*settings):
+        return build_trial(load(CASES / "written-timeout-grows.yaml", settings)).waits
+
+    written = "protocol.proposal_timeout=5 s"
+    assert waits(written).proposal_us == 5_000_000 < waits().proposal_us
+    assert waits(written, "data.semantics=5") == waits()

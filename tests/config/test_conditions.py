@@ -1,0 +1,230 @@
+"""Each key of a scenario changes an outcome, and none does where the table calls it idle.
+
+The keys come from the schema, and their probes from `tests/cases/settings/probes.yaml`. CI checks
+that every key and every row of the table has a probe, and runs some. The campaign runs all.
+"""
+
+import json
+from contextlib import chdir
+from dataclasses import dataclass
+from functools import cache
+from inspect import get_annotations
+from itertools import chain
+from pathlib import Path
+
+import numpy as np
+import pytest
+import yaml
+
+from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT
+from tclearn.config.fields import Section
+from tclearn.config.kind_changes import KIND_KEYS
+from tclearn.config.scenario import Scenario
+from tclearn.config.setting_notes import find_idle
+from tclearn.loading.scenario import grammar, parse
+from tclearn.osutil.library_call import library_call
+from tclearn.simulation.coalition import bootstrap
+from tclearn.simulation.consensus_only.trial import build_trial
+from tclearn.studies.execution import replication
+from tests.support.campaign import stride
+from tests.support.settings import write_inputs
+
+pytestmark = pytest.mark.slow
+
+TINY = """
+scenario: tiny
+hospitals: 4
+rounds: 2
+model: logistic
+signature: Ed25519
+training: {scheme: fedavg, epochs: 1, baselines: none}
+"""
+
+EXEMPT = {
+    "It only names the experiment.": "Scenario.scenario Scenario.description",
+    "It changes keys and hashes, and must change no model.": "Scenario.secrets "
+    "DataSection.random_salts",
+    "It acts after the simulation.": "Scenario.screening ScreeningSection.patients "
+    "TrainingSection.baselines",
+    "It changes the last digits at most.": "TrainingSection.device ValidationSection.batch_size",
+    "It decides whether an input is accepted, so no control runs without it.": """
+        DataSection.sha256 DataSection.signer DataSection.decimal DataSection.encoding
+        DataSection.censoring_time DataSection.findings FindingsSection.present
+        FindingsSection.absent LabelSection.negative ColumnsSection.limits ColumnsSection.units
+        ColumnsSection.dates ArrivalsSection.column LayerBoundSection.name ProofSection.optional
+    """,
+    "It needs a workbook, image files or time series, which the tests of readers have.": """
+        DataSection.sheet DataSection.image DataSection.mask DataSection.image_size
+        DataSection.time_series
+    """,
+    "Its effect is up to a user's code.": "ProtocolSection.arguments PluginAttack.attack "
+    "PluginAttack.file PluginLie.kind PluginLie.file",
+    "It needs a poisoner who hides for many masked rounds, as in the tests of the search.": """
+        ProtectionSection.search SearchSection.after SearchSection.rounds SearchSection.tolerance
+        Poison.evades
+    """,
+    "It needs harm that only some hospitals or tests can see, as in the tests of recalls.": """
+        RecallSection.depth RecallSection.significance RecallSection.trust RecallSection.reported
+        ReportedBackdoor.trigger ReportedBackdoor.called ReportedBackdoor.to
+        ReportedBackdoor.from_round
+    """,
+}
+"""The keys without a probe, by the reason."""
+
+
+@dataclass(frozen=True)
+class Probe:
+    context: tuple[str, ...]
+    setting: str
+    fidelity: str | None
+    """That of a study; None for a run."""
+
+    @property
+    def key(self):
+        return self.setting.partition("=")[0]
+
+    @property
+    def settings(self):
+        return (*self.context, self.setting)
+
+
+def read_probes(claim):
+    file = Path(__file__).parents[1] / "cases" / "settings" / "probes.yaml"
+    for entry in yaml.safe_load(file.read_text("utf-8")):
+        context = tuple(f"{key}={json.dumps(value)}" for key, value in entry["given"].items())
+        for key, values in entry.get(claim, {}).items():
+            for value in values if isinstance(values, list) else [values]:
+                yield Probe(context, f"{key}={json.dumps(value)}", entry.get("fidelity"))
+
+
+ACTING = list(read_probes("acts"))
+IDLE = list(read_probes("idle"))
+
+COSTS = ("train", "validate", "sign", "verify", "prove", "check")
+PER_PARAMETER = ("prove_parameter", "check_parameter")
+FILES = {
+    "near.txt": "10 ms\n",
+    "far.txt": "90 ms\n",
+    "answers.csv": "height,rating\n1,0.5\n2,0.5\n",
+    "latencies.csv": "from,to,latency_ms\n"
+    + "".join(f"hospital-{a},hospital-{b},7\n" for a in range(1, 5) for b in range(1, a)),
+    "costs.yaml": "".join(f"{name}_ns: 5000\n" for name in (*COSTS, *PER_PARAMETER)),
+    "other.py": "from torch import nn\n\ndef Plain(input_shape, classes, bias=False):\n"
+    "    return nn.Linear(input_shape[0], classes, bias)\n",
+}
+
+
+@pytest.fixture(scope="module")
+def inputs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("probes")
+    write_inputs(folder)
+    for name, text in FILES.items():
+        (folder / name).write_text(text, "utf-8")
+    rng = np.random.default_rng(0)
+    rows = np.arange(400)
+    a, b = rng.normal(size=(2, len(rows)))
+    columns = {"a": a, "b": np.where(rows % 9, b, -9), "ill": a + b > 0, "old": a > 0}
+    columns |= {"days": np.exp(a), "grade": rows % 3, "site": rows // 100, "patient": rows // 2}
+    table = np.column_stack([*columns.values()])
+    np.savetxt(folder / "table.csv", table, "%.4g", ",", header=",".join(columns), comments="")
+    pictures = rng.normal(size=(len(rows), 8, 8)) + a[:, None, None]
+    np.savez(folder / "pictures.npz", features=pictures, labels=(a > 0).astype(int))
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def among_inputs(inputs, monkeypatch):
+    # Every key enters the chain id, which would change the draws of consensus by itself.
+    monkeypatch.setattr(bootstrap, "committed_scenario_digest", lambda *_: bytes(32))
+    with chdir(inputs), library_call(allow_code=True):
+        yield
+
+
+@cache
+def load(settings):
+    return parse(TINY, "tiny.yaml", overrides=settings)
+
+
+@cache
+def measure(settings, fidelity):
+    scenario = load(settings)
+    if fidelity == "protocol":
+        return replication.protocol_row(build_trial(scenario))
+    if fidelity is not None:
+        return (replication.full_row if fidelity == "full" else replication.learning_row)(scenario)
+    outcome = replication.full_outcome(scenario)
+    return {
+        "model": outcome.model,
+        "rounds": [
+            (row.type, row.authors, row.global_score, row.decided_us) for row in outcome.rounds
+        ],
+        "verdicts": [(row.instance, row.reason, row.local_score) for row in outcome.verdicts],
+        "traffic": outcome.traffic,
+        "unexpected": outcome.unexpected,
+    }
+
+
+def name_keys(section):
+    """The attribute and the name of each key. Kinds of fault share the keys that they inherit."""
+    for attribute, field in section.model_fields.items():
+        owners = (base for base in section.__mro__ if attribute in get_annotations(base))
+        key = field.alias or attribute
+        yield key, attribute, f"{next(owners).__name__.lstrip('_')}.{key}"
+
+
+def list_sections(base=Section):
+    for section in base.__subclasses__():
+        if section is Scenario or section.__name__ in grammar()["$defs"]:
+            yield section
+        yield from list_sections(section)
+
+
+def list_probed(value, steps):
+    """Yield the keys on the way to a probe's value, with the kinds of the sections on it."""
+    if isinstance(value, Section):
+        for key, attribute, name in name_keys(type(value)):
+            if key in KIND_KEYS:
+                yield name
+            elif [key] == steps[:1]:
+                yield name
+                yield from list_probed(getattr(value, attribute), steps[1:])
+    elif isinstance(value, tuple) and value:
+        yield from list_probed(value[int(steps[0]) if steps else 0], steps[1:])
+    elif isinstance(value, dict) and steps:
+        yield from list_probed(value[steps[0]], steps[1:])
+
+
+def find_causes(probe):
+    of_study = (*IN_STUDIES, *LEFT_OUT[probe.fidelity]) if probe.fidelity else ()
+    return find_idle(load(probe.settings), [probe.key], (*of_study, *CONDITIONS))
+
+
+def test_every_key_of_the_schema_has_a_probe_or_an_exemption():
+    keys = {name for section in list_sections() for *_, name in name_keys(section)}
+    probed = {
+        name for probe in ACTING for name in list_probed(load(probe.settings), probe.key.split("."))
+    }
+    assert keys - probed == set(" ".join(EXEMPT.values()).split())
+
+
+def test_the_table_names_the_idle_probes_and_no_others():
+    assert [probe for probe in ACTING if find_causes(probe)] == []
+    assert [probe for probe in IDLE if not find_causes(probe)] == []
+
+
+def test_every_key_in_every_row_of_the_table_has_a_probe():
+    rows = chain(CONDITIONS, IN_STUDIES, *LEFT_OUT.values())
+    probed = {(key, row.cause) for probe in IDLE for key, row in find_causes(probe).items()}
+    assert probed == {(key, row.cause) for row in rows for key in row.keys.split()}
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("probe", ACTING[:: stride(60, 1)], ids=lambda probe: probe.key)
+def test_a_key_changes_the_outcome(probe):
+    assert measure(probe.settings, probe.fidelity) != measure(probe.context, probe.fidelity)
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("probe", IDLE[:: stride(8, 1)], ids=lambda probe: probe.key)
+def test_an_idle_key_changes_nothing(probe):
+    assert measure(probe.settings, probe.fidelity) == measure(probe.context, probe.fidelity)

@@ -1,0 +1,81 @@
+"""What a study says of its settings before it runs, and the data of its cells."""
+
+from pathlib import Path
+
+import pytest
+
+from tclearn.studies.definition.plan import plan
+from tclearn.studies.definition.source import load, parse, resolved_yaml
+from tests.support.studies import planned
+
+CASES = Path(__file__).parents[2] / "cases" / "settings"
+STUDY = "study: x\nquestion: {kind: mean, of: messages}\n"
+SIZES = (CASES / "override-lost.yaml").read_text("utf-8")
+PROTOCOLS = STUDY + "sweep: {protocol.name: [scp, majority]}"
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "start"),
+    [
+        (SIZES, ["hospitals=10"], "sweep.size overrules --set scenario.hospitals"),
+        (PROTOCOLS, ["protocol=pbft"], "sweep.protocol.name overrules --set"),
+        (STUDY, ["training.epochs=5"], "training has no effect at the fidelity"),
+        (STUDY + "scenario: {expect: {agreement: held}}", [], "expect is unchecked"),
+        (
+            STUDY + "scenario: {network: {loss: 5 %}}\nsweep: {a: {b: {network: {graph: ring}}}}",
+            [],
+            "sweep.a.b.network drops network.loss",
+        ),
+        (
+            STUDY + "sweep: {a: {b: {}, c: {protocol: majority, protocol.round_timeout: 3 s}}}",
+            [],
+            "protocol.round_timeout has no effect",
+        ),
+    ],
+)
+def test_a_setting_that_does_not_act_is_named(text, settings, start):
+    (note,) = planned(text, *settings).notes
+    assert note.startswith(start)
+
+
+def test_a_key_may_be_idle_in_a_control():
+    assert planned(PROTOCOLS, "protocol.round_timeout=3 s").notes == ()
+
+
+def test_what_a_fidelity_leaves_out_of_a_base_is_no_note():
+    study = planned(STUDY + "base: quickstart")
+    assert study.notes == ()
+    assert {"model", "training"} <= set(study.left_out)
+
+
+def test_another_kind_names_what_it_drops_of_the_base(tmp_path):
+    (tmp_path / "base.yaml").write_text("scenario: x\nmodel: {kind: cnn, channels: [3]}", "utf-8")
+    file = parse(STUDY + "base: base.yaml\nscenario: {model: unet}", "x.yaml", tmp_path)
+    assert plan(file).notes[0].startswith("scenario.model drops scenario.model.channels")
+
+
+def test_an_axis_compares_auto_with_its_least_length():
+    assert len(planned(STUDY + "sweep: {protocol.vote_timeout: [auto, 5 s]}").families) == 2
+
+
+def test_a_score_needs_no_fidelity():
+    assert plan(load(CASES / "measure-needs-fidelity.yaml")).study.fidelity == "learning"
+
+
+def list_data(file):
+    sections = [family.task.scenario.data for family in plan(file).families]
+    return [(Path(data.source).name, data.partition, data.semantics) for data in sections]
+
+
+@pytest.mark.parametrize("semantics", [5, 6])
+def test_an_axis_without_a_source_keeps_the_table_also_when_stored(semantics):
+    file = load(CASES / "section-replaced.yaml", [f"data.semantics={semantics}"])
+    cells = [("ward.csv", "iid", semantics), ("ward.csv", "dirichlet", semantics)]
+    assert list_data(file) == list_data(parse(resolved_yaml(file), "study.yaml")) == cells
+
+
+def test_a_study_that_release_0_6_stored_keeps_its_cells_and_says_so():
+    file = load(CASES / "stored-by-0.6.0.yaml")
+    cells = [("ward.csv", "iid", 5), ("breast-cancer", "dirichlet", 5)]
+    assert list_data(file) == list_data(parse(resolved_yaml(file), "study.yaml")) == cells
+    assert "breast-cancer" in plan(file).notes[0]
