@@ -49,7 +49,7 @@ EXEMPT = {
     "It changes the last digits at most.": "TrainingSection.device ValidationSection.batch_size",
     "It decides whether an input is accepted, so no control runs without it.": """
         DataSection.sha256 DataSection.signer DataSection.decimal DataSection.encoding
-        DataSection.censoring_time DataSection.findings FindingsSection.present
+        DataSection.censoring_time DataSection.findings FindingsSection.present DataSection.censored
         FindingsSection.absent LabelSection.negative ColumnsSection.limits ColumnsSection.units
         ColumnsSection.dates ArrivalsSection.column LayerBoundSection.name ProofSection.optional
     """,

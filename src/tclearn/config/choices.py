@@ -77,7 +77,8 @@ def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
     implied: Any = with_guide_defaults(with_selection_defaults(with_task_defaults(causes)))
     # The check `step` became a default in release 0.6.0, which was the first to store uplinks.
     if find(tree, ("network", "reordering")) and find(tree, ("network", "uplinks")) is None:
-        implied.setdefault("validation", {})["checks"] = ["global", "local"]
+        validation = {**implied.get("validation", {}), "checks": ["global", "local"]}
+        implied = {**implied, "validation": validation}
     plain = _plain_defaults()
     return plain | {name: plain[name] | implied[name] for name in implied.keys() - causes.keys()}
 

@@ -131,12 +131,6 @@ CONDITIONS: Final = (
         "raise `rounds`, or write a line such as `validation: {conformal: {history: 5}}`",
         _lacks_history,
     ),
-    Condition(
-        "validation.conformal",
-        "without the checks `global` and `local`",
-        "write `validation: {checks: [global, local]}`",
-        lambda scenario: {"global", "local"}.isdisjoint(scenario.validation.checks),
-    ),
     # Data
     Condition(
         "data.merge",

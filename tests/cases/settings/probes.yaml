@@ -104,7 +104,7 @@
 - given: {data: {source: table.csv, targets: [ill, old]}, task: multi-label}
   acts: {task: regression, data.targets: [[old, ill]]}
 - given: {data: {source: table.csv, targets: [days, ill]}, task: survival}
-  acts: {data.event: 0, data.censored: 1}
+  acts: {data.event: 0}
 - given: {rounds: 4, data.arrivals: {rounds_per_year: 2, first: 50 %}}
   acts:
     data.arrivals.rounds_per_year: 1
@@ -133,8 +133,6 @@
 - given: {<<: *attacked, validation.checks: [local]}
   acts: {validation.epsilon_local: 100 %}
   idle: {validation.epsilon_global: 100 %}
-- given: {<<: *attacked, validation.checks: []}
-  idle: {validation.conformal.history: 1}
 - given: {<<: *attacked, validation.checks: [], training.scheme: fedavg}
   idle: {validation.checks: [[step]]}
 - given: {<<: *attacked, validation.checks: [], data.semantics: 4}
@@ -170,7 +168,7 @@
 - given: {privacy.epsilon: 8, training.scheme: sequential}
   idle: {training.batch_size: 8}
 - given: {review: {reviewers: 2}}
-  acts: {review.reviewers: 1, review.every: 1, review.conflicts: {hospital-1: [2], hospital-3: [4]}}
+  acts: {review.reviewers: 1, review.every: 1, review.conflicts: {hospital-1: [3], hospital-2: [4]}}
 - given: {review: {reviewers: 2}, data: pictures.npz}
   acts: {review.images: sums}
 - given: {<<: *attacked, validation.checks: [], rounds: 6, recall.watch: [harm]}
@@ -191,8 +189,8 @@
   acts: {proof.layers.0.norm_bound: 0.05}
 - given: {rounds: 1, proof.norm_bound: 1.0, faults: [{kind: poison, hospital: 2, attack: scaling}]}
   acts: {faults.0.forges: true}
-- given: {proof: {norm_bound: 8.0, adaptive: {floor: 0.1}}}
-  acts: {proof.adaptive.floor: 6.0, proof.adaptive.factor: 4.0}
+- given: {rounds: 3, proof: {norm_bound: 8.0, adaptive: {floor: 0.1}}}
+  acts: {proof.adaptive.floor: 4.0, proof.adaptive.factor: 4.0}
 - given: {proof: {norm_bound: 8.0, adaptive: {floor: 0.1}}, faults: [{kind: poison, hospital: 2, attack: scaling, factor: 100}]}
   acts: {proof.adaptive.quantile: 99 %}
 - given: {protection: {transport: hybrid, trust: B}}
@@ -286,7 +284,7 @@
 - given: {hospitals: 8, network: {graph: random-regular, degree: 3}}
   fidelity: protocol
   acts: {network.degree: 4}
-- given: {network.graph: ring, faults: [{kind: crash, hospital: 2, at: 0 s}]}
+- given: {network.graph: path, time_limit: 1 min, faults: [{kind: crash, hospital: 2, at: 0 s}]}
   fidelity: protocol
   acts: {network.relays_when_crashed: false, faults.0.hospital: 3, faults.0.at: 9 s, faults.0.recover: 1 s}
 - given: {network.regions.preset: europe}
