@@ -121,3 +121,14 @@ def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame):
     result = tclearn.run(scenario, data=frame, label="outcome", settings=settings, workers=1)
     (note,) = result.facts.notes
     assert note.startswith("the frame drops data.patient;")
+
+
+def test_the_starter_of_a_table_has_no_notes():
+    starter = tclearn.check("ward.csv", label="outcome").first_scenario
+    assert tclearn.run(starter, settings={"rounds": 1}, workers=1).facts.notes is None
+
+
+def test_a_threshold_tells_its_notes_before_any_work():
+    status, _, err = called("threshold", "base.yaml", "--set", "training.epochs=5", "--seeds", "0")
+    assert status == 2
+    assert "training.epochs has no effect" in err

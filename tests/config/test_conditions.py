@@ -58,7 +58,8 @@ EXEMPT = {
         DataSection.time_series
     """,
     "Its effect is up to a user's code.": "ProtocolSection.arguments PluginAttack.attack "
-    "PluginAttack.file PluginLie.kind PluginLie.file",
+    "PluginAttack.file PluginLie.kind PluginLie.file PluginLie.hospital PluginLie.from_round "
+    "PluginLie.until_round",
     "It needs a poisoner who hides for many masked rounds, as in the tests of the search.": """
         ProtectionSection.search SearchSection.after SearchSection.rounds SearchSection.tolerance
         Poison.evades
@@ -204,7 +205,9 @@ def test_every_key_of_the_schema_has_a_probe_or_an_exemption():
     probed = {
         name for probe in ACTING for name in list_probed(load(probe.settings), probe.key.split("."))
     }
-    assert keys - probed == set(" ".join(EXEMPT.values()).split())
+    exempt = set(" ".join(EXEMPT.values()).split())
+    assert not keys - probed - exempt, " ".join(sorted(keys - probed - exempt))
+    assert exempt <= keys - probed
 
 
 def test_the_table_names_the_idle_probes_and_no_others():

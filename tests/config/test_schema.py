@@ -670,7 +670,8 @@ def test_every_field_is_described_in_the_json_schema() -> None:
 
 def test_the_json_schema_names_defaults_as_they_are_written_in_a_file() -> None:
     fields = dict(fields_in(json_schema()))
-    assert fields["ProtocolSection.vote_timeout"]["default"] == "5 s"
+    assert fields["ProtocolSection.vote_timeout"]["default"] == "auto"
+    assert fields["NetworkSection.retransmit"]["default"] == "200 ms"
     assert fields["ValidationSection.epsilon_global"]["default"] == "3 %"
     assert fields["NetworkSection.bandwidth"]["default"] == "unlimited"
     assert fields["Scenario.hospitals"]["default"] == 5

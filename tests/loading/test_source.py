@@ -618,10 +618,10 @@ def test_a_resolved_scenario_names_every_default_with_its_unit() -> None:
     text = resolved_yaml(parse("scenario: x\n", "x"))
     for line in (
         "seed: 42",
-        "  vote_timeout: 5 s",
+        "  vote_timeout: auto",
         "  epsilon_global: 3 %",
         "  bandwidth: unlimited",
-        "time_limit: 1 h",
+        "time_limit: auto",
         "  containment: held",
     ):
         assert line in text.splitlines()

@@ -168,7 +168,9 @@
 - given: {privacy.epsilon: 8, training.scheme: sequential}
   idle: {training.batch_size: 8}
 - given: {review: {reviewers: 2}}
-  acts: {review.reviewers: 1, review.every: 1, review.conflicts: {hospital-1: [3], hospital-2: [4]}}
+  acts: {review.reviewers: 1, review.every: 1}
+- given: {review: {reviewers: 1, every: 1, conflicts: {hospital-1: [2, 3]}}, rounds: 4}
+  acts: {review.conflicts: {hospital-1: [3, 4]}}
 - given: {review: {reviewers: 2}, data: pictures.npz}
   acts: {review.images: sums}
 - given: {<<: *attacked, validation.checks: [], rounds: 6, recall.watch: [harm]}
@@ -184,7 +186,6 @@
     proof.integer_bound: 64
     proof.rounding: unbiased
     protection.aggregation: masking
-    faults: [[{kind: long-randomness, hospital: 2}]]
 - given: {rounds: 1, proof: {norm_bound: 1.0, layers: [{name: layers.00, norm_bound: 0.5}]}}
   acts: {proof.layers.0.norm_bound: 0.05}
 - given: {rounds: 1, proof.norm_bound: 1.0, faults: [{kind: poison, hospital: 2, attack: scaling}]}
@@ -199,7 +200,6 @@
   acts:
     expect.confidentiality: violated
     expect.opening: violated
-    faults: [[{kind: miscount, hospital: [1, 2]}]]
 - given: {<<: *masked, protection.aggregation: he-threshold}
   acts: {protection.openers: 4}
 - given: {<<: *masked, protection.aggregation: he-single-key}
@@ -406,6 +406,26 @@
 - given: {faults: [{kind: split}]}
   fidelity: protocol
   acts: {faults.0.faulty: 1, faults.0.hospitals: [[1]]}
+- given: {faults: [{kind: frame, hospital: 1, victim: 2}], rounds: 5}
+  acts: &when {faults.0.from_round: 2, faults.0.until_round: 1, faults.0.hospital: 3}
+- given: {faults: [{kind: hide, hospital: 1}], rounds: 5}
+  acts: *when
+- given: {faults: [{kind: delay, hospital: 1, extra: 100 ms}]}
+  acts: *when
+- given: {faults: [{kind: equivocate, hospital: 1}], rounds: 3}
+  fidelity: protocol
+  acts: *when
+- given: {faults: [{kind: mutate, hospital: 1, probability: 90 %}], rounds: 3}
+  fidelity: protocol
+  acts: *when
+- given: {faults: [{kind: long-randomness, hospital: 1}], proof.norm_bound: 1.0}
+  acts: *when
+- given: {<<: *masked, faults: [{kind: miscount, hospital: 2}], rounds: 3}
+  acts: {faults.0.from_round: 3, faults.0.until_round: 1, faults.0.hospital: 4}
+- given: {<<: *masked, faults: [{kind: sabotage, hospital: 2}], rounds: 3}
+  acts: {faults.0.from_round: 3, faults.0.until_round: 1, faults.0.hospital: 4, faults.0.tactics: [[false-update]]}
+- given: {faults: [{kind: firewall, senders: [1], receivers: [2]}]}
+  acts: {faults.0.from_round: 2}
 - given: {notices: [{kind: join, hospital: 4, from_round: 1}]}
   acts:
     notices.0.hospital: 3

@@ -152,7 +152,7 @@ FAULTY: list[tuple[str, tuple[str, ...], str]] = [
         "x.yaml:3: question.of: unknown measure: 'agrement'; did you mean 'agreement'?",
     ),
     (
-        HEAD + "question: {of: final_score}\n",
+        HEAD + "question: {of: final_score}\nfidelity: protocol\n",
         (),
         "x.yaml:3: question.of: no measure of fidelity 'protocol': 'final_score'; write 'fidelity",
     ),

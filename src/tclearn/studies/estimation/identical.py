@@ -1,6 +1,6 @@
 """Finds the cells that gave identical results in every run, and the axes that changed nothing."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from tclearn.crypto.digest import sha256
 
@@ -11,23 +11,35 @@ from ..results_schema import CellResult, StudyFacts
 from .estimates import Rows
 
 
-def digest_results(rows: Rows, question: Question) -> bytes:
+def digest_results(rows: Rows, question: Question, fidelity: str) -> bytes:
     """A digest of a cell's question, and of the measures of its runs."""
-    # Any key changes the chain id, and thereby the messages of a full run, but not its models.
-    asks_for_learning = MEASURES[question.of].learning is not None
-    names = [
-        name for name, measure in MEASURES.items() if measure.learning or not asks_for_learning
-    ]
+    is_of_learning = _compares_only_learning(question.of, fidelity)
+    names = [name for name, measure in MEASURES.items() if measure.learning or not is_of_learning]
     values = [[row.get(name) for name in names] for row in rows]
     return sha256(repr((question, values)).encode())
 
 
+def _compares_only_learning(of: str, fidelity: str) -> bool:
+    # Any key changes the chain id, and thereby the messages of a full run, but not its models.
+    return fidelity == "full" and MEASURES[of].learning is not None
+
+
+def note_unchanging_axes(results: StudyFacts) -> Iterator[str]:
+    """Yield a sentence for each axis that changed nothing."""
+    asked = {cell.estimate.of for cell in results.cells}
+    is_of_learning = any(_compares_only_learning(of, results.fidelity) for of in asked)
+    scope, compared = (" in learning", "scores") if is_of_learning else ("", "results")
+    for axis in _find_unchanging_axes(results):
+        yield f"The axis {axis} changed nothing{scope}: its values gave identical {compared}"
+
+
 def are_identical(results: StudyFacts, *groups: Sequence[CellResult]) -> bool:
     """Whether some lists of cells gave identical results, cell by cell."""
-    return len({tuple(results.same_as.get(c.id, c.id) for c in cells) for cells in groups}) == 1
+    firsts = {tuple(results.same_as.get(cell.id, cell.id) for cell in cells) for cells in groups}
+    return len(firsts) == 1
 
 
-def find_unchanging_axes(results: StudyFacts) -> list[str]:
+def _find_unchanging_axes(results: StudyFacts) -> list[str]:
     """The axes all of whose values gave identical results, with every value of the other axes."""
     unchanging = []
     for axis in results.axes:

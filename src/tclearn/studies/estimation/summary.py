@@ -21,7 +21,7 @@ from .comparisons import Comparisons
 from .estimates import Rows, cell_result
 from .findings import judge_expectations
 from .guarantees import Breach, find_breaches, report_breaches
-from .identical import digest_results, find_unchanging_axes
+from .identical import digest_results, note_unchanging_axes
 from .lower_halts import add_lower_halts
 from .margins import group_rivals, margin_result
 from .own_properties import PropertyTallies
@@ -66,7 +66,8 @@ def summarise_rows(
             cells.append(cell_result(cell, family, rows, compared.reference(cell)))
             breached += find_breaches(cell, rows)
             tallies.add(cell, rows)
-            first = first_cells.setdefault(digest_results(rows, family.question), cell.id)
+            digest = digest_results(rows, family.question, plan.study.fidelity)
+            first = first_cells.setdefault(digest, cell.id)
             if first != cell.id:
                 same_as[cell.id] = first
             if words := describe_idle(rows):
@@ -105,7 +106,7 @@ def summarise_rows(
         measured = measured.model_copy(update={"same_as": same_as})
     if plan.left_out:
         measured = measured.model_copy(update={"left_out": list(plan.left_out)})
-    notes = [*plan.notes, *map(_note_unchanging, find_unchanging_axes(measured))]
+    notes = [*plan.notes, *note_unchanging_axes(measured)]
     notes += [*tallies.notes(), *_note_idle(idle), *_describe_full_runs(untimely)]
     notes += _note_untrained(measured)
     if notes:
@@ -141,10 +142,6 @@ def _describe_full_runs(counts: Counter[str]) -> list[str]:
         f"because time may run out with this {setting}"
         for setting, count in sorted(counts.items())
     ]
-
-
-def _note_unchanging(axis: str) -> str:
-    return f"The axis {axis} changed nothing: its values gave identical results in every run"
 
 
 def _note_idle(cells: Sequence[str]) -> Iterator[str]:

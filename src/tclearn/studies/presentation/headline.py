@@ -48,7 +48,7 @@ def _name_best(results: StudyFacts, methods: Sequence[Method]) -> str:
     tied = [each for each in methods if each not in beaten]
     doubt = f"The runs cannot tell which of {_list_methods(tied)} {did_best}."
     if are_identical(results, *(method.cells for method in tied)):
-        doubt = f"Every run gave identical results for {_list_methods(tied)}."
+        doubt = f"With every seed, {_list_methods(tied)} gave identical scores."
     if not beaten:
         return doubt
     winners = [method for method in tied if method.estimates == best.estimates]
