@@ -95,8 +95,6 @@ class Semantics:
     """Whether only timeouts that are `auto` grow; otherwise all that have their default length."""
     dates_by_shorter_timeout: bool = True
     """Whether an empty block is dated by `vote_timeout` if that is below `proposal_timeout`."""
-    keeps_source_on_axes: bool = True
-    """Whether, in a stored study, an axis that sets `data` without a source keeps the data set."""
     hashes_sibling_modules: bool = True
     """Whether the digest of a user's file covers the modules that it imports from its folder."""
 
@@ -106,7 +104,6 @@ CURRENT_SEMANTICS: Final = Semantics(number=6)
 _RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
     number=5,
-    keeps_source_on_axes=False,
     holds_written_timeouts=False,
     shortens_partial_sums=False,
     forgives_near_misses=False,

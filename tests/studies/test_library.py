@@ -72,7 +72,9 @@ def test_a_study_is_checked_as_a_whole_and_loads_back_to_an_equal_one(entry) -> 
     for family in again.families:
         if family.question.breaks_once and family.question.of == "termination":
             assert family.replications >= (299 if family.size <= 16 else 59)
-    assert compute_identity(again) == compute_identity(plan(load(entry.name)))
+    original = plan(load(entry.name))
+    assert compute_identity(again) == compute_identity(original)
+    assert original.notes == again.notes == ()
 
 
 def test_every_slow_network_of_the_library_changes_its_runs() -> None:

@@ -1,5 +1,6 @@
 """What a study says of its settings before it runs, and the data of its cells."""
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -74,8 +75,11 @@ def test_an_axis_without_a_source_keeps_the_table_also_when_stored(semantics):
     assert list_data(file) == list_data(parse(resolved_yaml(file), "study.yaml")) == cells
 
 
-def test_a_study_that_release_0_6_stored_keeps_its_cells_and_says_so():
-    file = load(CASES / "stored-by-0.6.0.yaml")
+def test_a_study_that_release_0_6_stored_keeps_its_cells_and_says_so(tmp_path):
+    shutil.copy(CASES / "stored-by-0.6.0.yaml", tmp_path / "study.yaml")
+    shutil.copy(CASES / "ward.csv", tmp_path)
+    (tmp_path / "study.json").write_text('{"identity": "00"}', "utf-8")
+    file = load(tmp_path / "study.yaml")
     cells = [("ward.csv", "iid", 5), ("breast-cancer", "dirichlet", 5)]
     assert list_data(file) == list_data(parse(resolved_yaml(file), "study.yaml")) == cells
     assert "breast-cancer" in plan(file).notes[0]

@@ -2,8 +2,10 @@
 
 import json
 from pathlib import Path
+from typing import Any
 
-from tclearn.config.document import Document, is_file
+from tclearn.config.data_section import DataSection
+from tclearn.config.document import Document, at, find, is_file, matches
 
 
 def is_early_study(folder: Path) -> bool:
@@ -16,13 +18,34 @@ def is_early_study(folder: Path) -> bool:
     return isinstance(record, dict) and "identity" in record and "semantics" not in record
 
 
-def spell_early_placements(document: Document) -> None:
-    """Write their default placement into the axes that replace the section `faulty`."""
-    sweep = document.tree.get("sweep")
-    is_stored = Path(document.file).name == "study.yaml" and is_early_study(document.folder)
-    if not is_stored or not isinstance(sweep, dict):
-        return
-    for points in sweep.values():
-        for settings in points.values() if isinstance(points, dict) else ():
-            if isinstance(settings, dict) and isinstance(faulty := settings.get("faulty"), dict):
-                faulty.setdefault("placement", "last")
+def spell_early_axes(document: Document) -> tuple[str, ...]:
+    """Write their former defaults into the axes that replace the section `faulty` or `data`.
+
+    Returns:
+        A note if some cells therefore have other data than the scenario.
+    """
+    if Path(document.file).name != "study.yaml" or not is_early_study(document.folder):
+        return ()
+    for faulty in _list_on_axes(document, "faulty"):
+        faulty.setdefault("placement", "last")
+
+    default = DataSection().source
+    source = find(document.tree, ("scenario", "data", "source"))
+    semantics = find(document.tree, ("scenario", "data", "semantics"))
+    sections = _list_on_axes(document, "data")
+    is_swapped = source not in (None, default) and any("source" not in data for data in sections)
+    for data in sections:
+        data.setdefault("source", default)
+        if semantics is not None:
+            data.setdefault("semantics", semantics)
+    note = (
+        f"an axis that sets 'data' without a source takes {default}, as in the release that stored "
+        "this study; a dotted key such as data.partition keeps data.source"
+    )
+    return (note,) if is_swapped else ()
+
+
+def _list_on_axes(document: Document, section: str) -> list[dict[str, Any]]:
+    paths = matches(document.tree, ("sweep", "*", "*", section))
+    values = (at(document.tree, path) for path in paths)
+    return [value for value in values if isinstance(value, dict)]

@@ -5,7 +5,6 @@ cell of the axis value that sets it.
 """
 
 from collections.abc import Iterator
-from typing import Final
 
 from tclearn.config.choices import (
     is_spelled_out,
@@ -23,9 +22,6 @@ from tclearn.loading.scenario import grammar as scenario_grammar
 
 from .axes import list_settings
 from .source import StudyFile, grammar
-
-_DEFAULTS_ON_AXES: Final = {"faulty": {"placement": "last"}}
-"""What a cell gets if its axis replaces a section that had this key."""
 
 
 class SettingNotes:
@@ -52,7 +48,9 @@ class SettingNotes:
     def add(self, scenario: Scenario, values: Document, own: Document) -> None:
         """Take in a combination: its scenario, with the documents that its axes have changed."""
         self._losses |= dict.fromkeys(note_dropped(values, scenario_grammar()))
-        self._losses |= dict.fromkeys(note_dropped(own, grammar(), _DEFAULTS_ON_AXES))
+        is_threshold = find(own.tree, ("question", "kind")) == "threshold"
+        defaults = {} if is_threshold else {"faulty": {"placement": "last"}}
+        self._losses |= dict.fromkeys(note_dropped(own, grammar(), defaults))
         for document in (values, own):
             self._losses |= dict.fromkeys(self._note_overruled(document))
 

@@ -45,9 +45,8 @@ from tclearn.loading.scenario import FILES, read_base
 
 from ..measures import measures_of
 from .axes import Axis, list_settings, read_axes
-from .data_axes import mark_data_axes, restore_data_axes
 from .defaults import spell_defaults
-from .earlier_releases import spell_early_placements
+from .earlier_releases import spell_early_axes
 from .schema import SCENARIO_KEYS, Study
 
 CALIBRATION_SUFFIXES: Final = (".json", ".yaml")
@@ -105,8 +104,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     folder = document.folder
     expand_short_forms(document.tree.get("scenario"))
     _nest_dotted_keys(document)
-    spell_early_placements(document)
-    notes = restore_data_axes(document.tree)
+    notes = spell_early_axes(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it
@@ -137,7 +135,6 @@ def resolved(file: StudyFile) -> dict[str, Any]:
     tree.pop("base", None)
     spelled = spell_defaults({"scenario": file.study.name, **file.scenario}, file.axes)
     tree["scenario"] = {key: spelled[key] for key in spelled if key not in _LEFT_OUT}
-    mark_data_axes(tree)
     return tree
 
 
