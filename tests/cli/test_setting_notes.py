@@ -1,7 +1,9 @@
 """A setting acts, or the run, the study and their stored results say that it does not."""
 
+import re
 import shutil
 from pathlib import Path
+from textwrap import dedent
 
 import numpy as np
 import pandas as pd
@@ -124,7 +126,8 @@ def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame):
 
 
 def test_the_starter_of_a_table_has_no_notes():
-    starter = tclearn.check("ward.csv", label="outcome").first_scenario
+    printed = called("data", "check", "ward.csv")[1]
+    starter = dedent(re.search(r"(?m)^ *scenario: .*(\n.+)+", printed)[0])
     assert tclearn.run(starter, settings={"rounds": 1}, workers=1).facts.notes is None
 
 
