@@ -46,6 +46,11 @@ CASES = (
         " --set rounds=1",
         "|selection|1 of 4|#|…|#|",
     ),
+    Case(
+        "masked_progress sabotage --hospitals 4 --turns 1 --plans false-keys",
+        "| 4 | 1 | false-keys | # of 4 | 0 of 0 | … |",
+    ),
+    Case("masked_progress outages --hospitals 4 --seeds 1", "| 4 | # of 10 | # | # |"),
     Case("expert_ranking --seeds 1", "own patients - L, median # (# to #)"),
     Case("falsification --mutant majority-few-votes", "| **caught** | 1 of 1 | 1 | # |"),
     Case("fine_tuning --sides 8 --rounds 1", "| 8 | # | # | # | equal |"),

@@ -200,7 +200,7 @@ def test_liars_who_fork_the_ledger_open_an_honest_update() -> None:
 
 def test_a_sum_that_is_never_put_to_the_vote_is_open_to_who_hears_the_seeds() -> None:
     """Its leader has signed a false one; in the dispute all authors show what they handed in."""
-    false = {"faults": [{"kind": "miscount", "hospital": "hospital-2"}]}
+    false = {"faults": [{"kind": "miscount", "hospital": "hospital-1"}]}
     _, matrix, types = heard(more=false, aggregation="masking")
     assert types == ["epoch", "collected", "evidence", "end"]
     assert [(row.updates, row.sums, row.models) for row in matrix.rows] == [
