@@ -202,7 +202,7 @@ def test_a_sum_that_is_never_put_to_the_vote_is_open_to_who_hears_the_seeds() ->
     """Its leader has signed a false one; in the dispute all authors show what they handed in."""
     false = {"faults": [{"kind": "miscount", "hospital": "hospital-1"}]}
     _, matrix, types = heard(more=false, aggregation="masking")
-    assert types == ["epoch", "collected", "evidence", "end"]
+    assert types == ["epoch", "collected", "rejected", "evidence", "end"]
     assert [(row.updates, row.sums, row.models) for row in matrix.rows] == [
         (0, 1, 0),
         (0, 1, 0),  # once X25519 is broken

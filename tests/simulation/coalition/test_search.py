@@ -170,16 +170,16 @@ def test_a_proof_for_a_direction_of_the_poisoners_choice_is_left_out(tmp_path, m
 
     def without_direction(slot, mine):
         open_slot(slot, mine)
-        if slot.node == "hospital-3" and slot.rules.direction:
+        if slot.node == "hospital-2" and slot.rules.direction:
             slot.rules = replace(slot.rules, direction=bytes(len(slot.rules.direction)))
             slot.prover = Prover(mine.data, slot.rules, mine.private.randomness)
 
     monkeypatch.setattr(Slot, "__init__", without_direction)
-    done = run(tmp_path, SEARCHING, faults=[POISON | {"hospital": "hospital-3"}])
+    done = run(tmp_path, SEARCHING, faults=[POISON])
     assert "BAD_DIRECTION" in done.lines("refuse")[0]["reason"]
     assert done.outcome.accepted_count == 2
     assert {row.instance for row in done.outcome.verdicts if row.reason == "direction"} == {
-        "hospital-3"
+        "hospital-2"
     }
 
 

@@ -152,7 +152,7 @@ def test_a_guided_sum_of_four_is_not_decrypted(monkeypatch):
 
 def test_a_leader_hides_masked_updates():
     settings = "protection.aggregation=masking", "proof={norm_bound: 1}", f"faults=[{HIDE}]"
-    assert count_authors(full_outcome(load("guided.yaml", settings))) == [3, 4]
+    assert count_authors(full_outcome(load("guided.yaml", (*settings, "rounds=3")))) == [3, 3, 4]
 
 
 def test_a_leader_who_frames_another_loses_only_its_round():
