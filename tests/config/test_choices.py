@@ -78,6 +78,11 @@ def test_a_section_without_a_source_keeps_the_table_beside_the_file():
     assert whole == load(CASES / "base.yaml", ["data.partition=dirichlet", "data.alpha=0.5"])
 
 
+def test_a_section_that_gets_its_source_afterwards_keeps_nothing():
+    late = load(CASES / "base.yaml", ["data={test_fraction: 30 %}", "data.source=ageing"])
+    assert late == load(CASES / "base.yaml", ["data={test_fraction: 30 %, source: ageing}"])
+
+
 def test_the_defaults_of_a_stored_scenario_are_not_chosen():
     stored = resolved_yaml(load(CASES / "base.yaml"))
     assert notes(stored) == ()
