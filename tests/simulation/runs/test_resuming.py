@@ -164,13 +164,23 @@ def test_a_run_that_was_stopped_before_its_first_barrier_has_to_begin_anew(tmp_p
 
 QUICK = ("masked-round", "masked-cheat", "consent-withdrawn", "selection")
 CHEAPER = ("signature=Ed25519", "training.baselines=none")
-SHORTER = SHORT_FORMS | {
+"""Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
+REPETITIVE = (
+    *("fedavg", "honest", "masked-colluders", "private", "scp-hierarchical", "scp-honest"),
+    *("screening", "segmentation", "selection", "survival", "member-leaves", "norm-proof"),
+)
+"""Scenarios that schedule nothing after their third round."""
+SHORTER = {
+    **dict.fromkeys(REPETITIVE, ("rounds=3", *CHEAPER)),
+    **SHORT_FORMS,
+    "arrivals": ("rounds=7", *CHEAPER),
     "consent-withdrawn": ("rounds=4", "notices.0.from_round=1", "notices.1.from_round=3"),
     "masked-cheat": ("rounds=2", "faults.0.from_round=1", *CHEAPER),
     "masked-round": ("rounds=2", *CHEAPER),
-    "selection": ("rounds=3", *CHEAPER),
+    "one-stops-all": ("rounds=6", *CHEAPER),
+    "scanners": ("rounds=3", *CHEAPER),
 }
-"""Signatures and baselines are resumed alike in all scenarios, so only a few keep their own."""
+"""Barriers change a run's times and hashes, so a scenario's shared run is no reference here."""
 
 
 @pytest.mark.campaign

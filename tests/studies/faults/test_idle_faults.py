@@ -9,6 +9,7 @@ from tclearn.simulation.coalition.accounts import FaultAccount
 from tclearn.studies.faults.idle_faults import count_idle_faults, is_untested
 from tclearn.studies.measures import IDLE
 from tests.support.program import called
+from tests.support.thresholds import shorten_search
 
 pytestmark = pytest.mark.usefixtures("without_workers")
 
@@ -61,7 +62,8 @@ def test_a_mean_gets_a_note(tmp_path):
 
 
 @pytest.mark.slow
-def test_threshold_tolerates_no_more_attackers_than_have_a_turn(tmp_path):
+def test_threshold_tolerates_no_more_attackers_than_have_a_turn(tmp_path, monkeypatch):
+    shorten_search(monkeypatch)
     file = tmp_path / "one.yaml"
     file.write_text(
         "{scenario: one, hospitals: 3, rounds: 1, model: logistic, training: {steps: 1},"
