@@ -1,6 +1,6 @@
 """The masked rounds that are lost to saboteurs, and to outages alone.
 
-    python -m benchmarks.masked_progress sabotage [--hospitals 7] [--saboteurs 1 2] [--turns 4]
+    python -m benchmarks.masked_progress sabotage [--hospitals 7] [--saboteurs 1 2] [--turns 3]
     python -m benchmarks.masked_progress outages [--hospitals 4 7 10] [--seeds 5] [--rolling]
 
 Saboteurs are the hospitals 1, 3 and so on, so that they lead the first key exchange. Each hospital
@@ -65,6 +65,7 @@ def measure_sabotage(options: argparse.Namespace) -> Iterator[str]:
         saboteurs = [f"hospital-{2 * number + 1}" for number in range(saboteur_count)]
         fault = {"kind": "sabotage", "hospital": saboteurs, "tactics": plan.split("+")}
         settings = {"seed": seed, "hospitals": count, "rounds": options.turns * count}
+        settings["protocol"] = {"name": "pbft"}  # the cheapest to simulate
         if "epoch" in plan:
             # The worst period: keys are due whenever the first saboteur leads.
             period = count - 2 * saboteur_count
@@ -132,7 +133,7 @@ def main() -> None:
     parser.add_argument("--hospitals", type=int, nargs="+", default=[4, 7, 10])
     parser.add_argument("--saboteurs", type=int, nargs="+", default=[1, 2])
     parser.add_argument("--plans", nargs="+", default=PLANS, help="tactics, joined by +")
-    parser.add_argument("--turns", type=int, default=4)
+    parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--seeds", type=int, default=5)
     parser.add_argument("--rolling", action="store_true", help="one outage after the other")
     parser.add_argument("--first-seed", type=int, default=8800)

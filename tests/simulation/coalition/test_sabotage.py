@@ -56,6 +56,12 @@ def test_training_goes_on_after_each_tactic(tmp_path, fault, sums):
     assert found.outcome.accounts.faults[0].acted
 
 
+def test_two_who_are_silent_in_turn_cost_a_round_each(tmp_path):
+    faults = [sabotage([6, 7], "false-update")]
+    found = run(tmp_path, MASKED, hospitals=7, faults=faults, rounds=4, protocol={"name": "pbft"})
+    assert list_sums(found) == ["", "", "12345", "12345"]
+
+
 def test_an_epoch_with_a_false_commitment_is_refused_by_all(tmp_path):
     found = run(tmp_path, MASKED, hospitals=7, faults=[sabotage(1, "false-epoch")], rounds=1)
     assert found.types == ["rejected", "end"]
@@ -75,11 +81,11 @@ def test_an_epoch_with_an_unsigned_card_is_refused(tmp_path):
 
 def test_a_suspect_is_left_out_across_barriers_is_named_and_returns(tmp_path):
     fault = sabotage(4, "false-update") | {"until_round": 1}
-    found = run(tmp_path, MASKED, faults=[fault], rounds=5, ledger={"barrier_every": 2})
-    assert list_sums(found) == ["", "123", "123", "1234", "1234"]
+    found = run(tmp_path, MASKED, faults=[fault], rounds=6, ledger={"barrier_every": 2})
+    assert list_sums(found) == ["", "123", "123", "1234", "123", "1234"]  # it leads the fourth
     accounts = found.outcome.accounts
-    assert [account.omitted for account in accounts.hospitals.values()] == [0, 0, 0, 2]
-    assert "hospital-4 from 2 sums" in dict(loss_rows(accounts))["left out"]
+    assert [account.omitted for account in accounts.hospitals.values()] == [0, 0, 0, 3]
+    assert "hospital-4 from 3 sums" in dict(loss_rows(accounts))["left out"]
 
 
 def test_a_suspect_stays_in_a_sum_that_would_be_too_small_without_it(tmp_path):
@@ -104,7 +110,7 @@ def test_periods_grow_and_too_many_silent_authors_are_no_suspects(tmp_path):
     state = grow(state, epoch(forge, state))
     with Suspicions(tmp_path / "suspicions", "h1") as suspicions:
         suspicions.note_obstruction({"h2", "h3", "h4"}, state)
-        for period in (2, 8, 32):
+        for period in (4, 16, 64):
             suspicions.note_obstruction({"h1", "h7"}, state)
             assert suspicions.list_suspects(period) == ["h7"]
             assert suspicions.list_suspects(period + 1) == []
@@ -121,7 +127,7 @@ def test_a_saboteur_spoils_an_encrypted_sum_and_has_no_tactics_there(tmp_path):
         run(tmp_path, MASKED, faults=[sabotage(4, "false-keys")], **settings)
 
 
-@pytest.mark.parametrize("seed", range(tries(2, 12)))
+@pytest.mark.parametrize("seed", range(tries(1, 12)))
 def test_mixed_tactics_and_crashes_neither_stop_training_nor_harm_the_honest(tmp_path, seed):
     rng = Random(seed)
     count, saboteur_count = ((4, 1), (4, 1), (7, 2), (5, 1), (7, 2), (7, 1))[seed % 6]

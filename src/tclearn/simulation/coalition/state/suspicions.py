@@ -18,8 +18,10 @@ from tclearn.ledger.storage.sign_state import Guard
 from tclearn.ledger.storage.stores import MemoryJournal
 
 _FORMAT: Final = "tclearn/suspicions/v1"
-_FIRST_PERIOD: Final = 2
-"""The rounds for which an author is left out the first time; it may only have crashed."""
+_FIRST_PERIOD: Final = 4
+"""The rounds for which an author is left out the first time; it may only have crashed.
+
+With fewer, one of several saboteurs would return as soon as the last is found."""
 _GROWTH: Final = 4
 """The factor on each further period."""
 
