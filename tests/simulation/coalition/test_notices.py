@@ -417,7 +417,7 @@ def test_only_who_refused_a_hospital_itself_helps_to_quarantine_it(
     honest = validate_draft
 
     def reject(answer):
-        scores = {**dict(answer.scores), "local": 0, "local-min": 1}
+        scores = {**dict(answer.scores), "local": 0, "local-min": 500_000}
         stated = tuple(sorted(scores.items()))
         return replace(answer, accept=False, reason="local-score", scores=stated)
 
