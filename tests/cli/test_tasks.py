@@ -218,9 +218,9 @@ def test_an_accident_changes_the_model(tmp_path, accident):
     assert faulty.rounds[1].global_loss != clean.rounds[1].global_loss
 
 
-def test_the_library_scenario_rejects_its_poisoner_alone(tmp_path):
-    status, out, err = run_scenario("survival", "training.baselines=none", "signature=Ed25519")
-    assert status == 0, out + err
-    summary = summary_of(tmp_path)
+def test_the_library_scenario_rejects_its_poisoner_alone(library_run):
+    done = library_run("survival")
+    assert done.status == 0, done.stderr
+    summary = json.loads(done.stdout)
     assert (summary["accepted"], summary["rejected"], summary["unscored"]) == (8, 2, ["west"])
     assert summary["test_score"]["coalition"] > 750_000
