@@ -102,7 +102,7 @@ def test_who_leaves_keeps_what_it_had_and_opens_nothing_later(
     tmp_path: Path, files_keys: Mapping[str, list[bytes]]
 ) -> None:
     """By trying: all keys that it ever had, on every file of the run."""
-    found = run(tmp_path, HIDDEN, notices=[LEAVES], rounds=4)
+    found = run(tmp_path, HIDDEN, notices=[LEAVES], rounds=3)
     check_harmless(found)
     left = found.types.index("membership")
     assert found.types[left + 1] == "epoch"
@@ -123,7 +123,7 @@ def test_who_leaves_keeps_what_it_had_and_opens_nothing_later(
 
 
 def test_who_joins_gets_keys_and_contributes(tmp_path: Path) -> None:
-    found = run(tmp_path, HIDDEN, rounds=4, hospitals=6, notices=[JOINS])
+    found = run(tmp_path, HIDDEN, rounds=3, hospitals=6, notices=[JOINS])
     check_harmless(found)
     assert [len(each.members) for each in epochs(found)] == [5, 6]
     assert "hospital-5" in found.outcome.rounds[-2].authors

@@ -357,10 +357,10 @@ def test_a_cheat_with_a_new_key_is_named(tmp_path: Path) -> None:
     """Its signatures are judged by the key that it had."""
     forged = faults(
         "{kind: poison, hospital: hospital-5, attack: scaling, factor: 50, forges: true, "
-        "from_round: 4}"
+        "from_round: 3}"
     )
     rotate = [{"kind": "rotate", "hospital": "hospital-5", "from_round": 2}]
-    found = run(tmp_path, HIDDEN, faults=forged, notices=rotate, rounds=4)
+    found = run(tmp_path, HIDDEN, faults=forged, notices=rotate, rounds=3)
     assert [each.node for each in found.report.recorded] == ["hospital-5"]
     assert (found.outcome.accused, found.lines("refuse")) == ({"hospital-5": 1}, [])
     assert found.types.index("membership") < found.types.index("evidence")

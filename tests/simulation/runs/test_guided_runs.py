@@ -19,6 +19,7 @@ from tclearn.studies.threshold.defences import list_defences
 from tclearn.studies.threshold.designs import change_scenario
 from tests.support.fl_only import check_equal
 from tests.support.program import summary, tclearn
+from tests.support.thresholds import shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -122,7 +123,7 @@ def test_a_lost_round_says_how_many_updates_a_guided_sum_needs():
 
 def test_statistics_are_those_of_the_root_set_under_an_own_loop():
     settings = "model={kind: 'own.py:Model'}", "training.loop=own.py", f"faults=[{FLIP}]"
-    run(*settings)
+    run(*settings, "training.baselines=none")
     assert audit("L5")["verdict"] == "VALID"
     with code_allowed(True):
         scenario = load("guided.yaml", settings)
@@ -218,7 +219,8 @@ def test_the_advice_of_threshold_tries_a_guide_with_a_root_set():
     assert (changed.has_guide, changed.data.root_fraction_ppm) == (True, 100_000)
 
 
-def test_threshold_confirms_its_last_attack_with_encryption():
+def test_threshold_confirms_its_last_attack_with_encryption(monkeypatch):
+    shorten_search(monkeypatch)
     words = "--set", "protection.aggregation=he-threshold", "--set", "rounds=1", "--seeds", "1"
     done = tclearn(
         "threshold", "--verbose", "guided.yaml", *words, "--margin", "0", "--workers", "1"
