@@ -1,7 +1,7 @@
 """The timeouts of a run, and whether an honest round fits into them.
 
-All timeouts grow by the work of a large model and of ranking updates. One that is `auto`
-grows further if a round may need more.
+A timeout that is `auto` grows by the work of a large model and of ranking updates, and further if a
+round may need more. Up to semantics 5, that work was added to written timeouts too.
 """
 
 from collections.abc import Mapping
@@ -97,7 +97,7 @@ def _run_us(scenario: Scenario, slot_us: int) -> int:
 def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:
     """Add the extra time of a round to the timeouts, twice: a leader waits only half of one.
 
-    A time limit other than `auto` is a deadline that the user chose, and stays.
+    `read_only_after` has no `auto`, so it always grows.
     """
     extra_us = 2 * sum(
         part(scenario, coalition) for part in (_learning_us, _ranking_us, _proofs_us)
@@ -105,13 +105,15 @@ def _add_model_time(scenario: Scenario, coalition: Coalition) -> Scenario:
     if not extra_us:
         return scenario
     protocol, limit_us = scenario.protocol, scenario.time_limit_us
+    semantics = scenario.data.behaviour
     longer = {
-        "proposal_timeout_us": protocol.proposal_timeout_us + extra_us,
-        "vote_timeout_us": protocol.vote_timeout_us + extra_us,
+        name: getattr(protocol, name) + extra_us
+        for name in ("proposal_timeout_us", "vote_timeout_us")
+        if may_grow(protocol, name, semantics) or not semantics.holds_written_timeouts
     }
     if protocol.read_only_after_us is not None:
         longer["read_only_after_us"] = protocol.read_only_after_us + extra_us
-    if may_grow(scenario, "time_limit_us", scenario.data.behaviour):
+    if may_grow(scenario, "time_limit_us", semantics):
         limit_us += 2 * extra_us * (scenario.rounds + len(scenario.notices) + 1)
     changes = {"protocol": protocol.model_copy(update=longer), "time_limit_us": limit_us}
     return scenario.model_copy(update=changes)
