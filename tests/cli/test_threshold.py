@@ -50,7 +50,8 @@ def few_runs(monkeypatch):
     limit_attacks(monkeypatch, "sign-flip x20")
     shorten_search(monkeypatch)
     monkeypatch.setattr(defences, "ADAPTIVE", ["within"])
-    monkeypatch.setattr(defences, "DEFENCES", {CONFORMAL: defences.DEFENCES[CONFORMAL]})
+    few = {CONFORMAL: defences.DEFENCES[CONFORMAL], "useless": ("protocol.quarantine_after=50",)}
+    monkeypatch.setattr(defences, "DEFENCES", few)
     monkeypatch.setattr(brackets, "TERMINATION_RATE", 0.5)
 
 
@@ -186,8 +187,9 @@ def test_a_drop_within_the_noise_is_marked_and_ends_with_status_3(tmp_path):
     study = json.loads((tmp_path / "out/model/results.json").read_text())
     drop = study["thresholds"][-1]["probes"][-1]["drop"]
     assert f"{drop['low'] / 1e4:.1f} to {drop['high'] / 1e4:.1f}; more" in done.stdout
-    # This check begins after 20 candidates, so it is tried but cannot be advised.
-    assert CONFORMAL in stored["defence"]["tried"]
+    # The conformal check would begin after 20 candidates. The other is tried, but not advised.
+    assert stored["defence"]["tried"] == ["useless"]
+    assert "quarantine_after" not in done.stdout
     assert "validation.conformal" not in done.stdout
 
 

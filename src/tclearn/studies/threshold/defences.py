@@ -8,6 +8,7 @@ from typing import Final
 from tclearn.config.errors import ScenarioError
 from tclearn.config.guide import ROOT_FRACTION
 from tclearn.config.scenario import Scenario
+from tclearn.config.setting_notes import find_idle
 from tclearn.loading.scenario import resolve_scenario
 
 from .attacks import ADAPTIVE, ADAPTIVE_COST, SABOTAGE, Attack, Role, fits
@@ -129,6 +130,8 @@ def _list_fitting(scorer: Scorer) -> Iterator[tuple[str, Scorer]]:
         changed = change_scenario(scorer.scenario, settings)
         if changed is None or changed in seen:
             continue
+        if find_idle(changed, [setting.partition("=")[0] for setting in settings]):
+            continue  # it cannot act, so it must not count as tried
         seen.append(changed)
         try:
             control = plan_control(changed)
