@@ -44,12 +44,11 @@ EXEMPT = {
     "It only names the experiment.": "Scenario.scenario Scenario.description",
     "It changes keys and hashes, and must change no model.": "Scenario.secrets "
     "DataSection.random_salts",
-    "It acts after the simulation.": "Scenario.screening ScreeningSection.patients "
-    "TrainingSection.baselines",
+    "It acts after the simulation.": "Scenario.screening ScreeningSection.patients",
     "It changes the last digits at most.": "TrainingSection.device ValidationSection.batch_size",
     "It decides whether an input is accepted, so no control runs without it.": """
         DataSection.sha256 DataSection.signer DataSection.decimal DataSection.encoding
-        DataSection.censoring_time DataSection.findings FindingsSection.present DataSection.censored
+        DataSection.censoring_time FindingsSection.present DataSection.censored
         FindingsSection.absent LabelSection.negative ColumnsSection.limits ColumnsSection.units
         ColumnsSection.dates ArrivalsSection.column LayerBoundSection.name ProofSection.optional
     """,
@@ -57,18 +56,7 @@ EXEMPT = {
         DataSection.sheet DataSection.image DataSection.mask DataSection.image_size
         DataSection.time_series
     """,
-    "Its effect is up to a user's code.": "ProtocolSection.arguments PluginAttack.attack "
-    "PluginAttack.file PluginLie.kind PluginLie.file PluginLie.hospital PluginLie.from_round "
-    "PluginLie.until_round",
-    "It needs a poisoner who hides for many masked rounds, as in the tests of the search.": """
-        ProtectionSection.search SearchSection.after SearchSection.rounds SearchSection.tolerance
-        Poison.evades
-    """,
-    "It needs harm that only some hospitals or tests can see, as in the tests of recalls.": """
-        RecallSection.depth RecallSection.significance RecallSection.trust RecallSection.reported
-        ReportedBackdoor.trigger ReportedBackdoor.called ReportedBackdoor.to
-        ReportedBackdoor.from_round
-    """,
+    "Its effect is up to a user's protocol.": "ProtocolSection.arguments",
 }
 """The keys without a probe, by the reason."""
 
@@ -110,6 +98,10 @@ FILES = {
     "latencies.csv": "from,to,latency_ms\n"
     + "".join(f"hospital-{a},hospital-{b},7\n" for a in range(1, 5) for b in range(1, a)),
     "costs.yaml": "".join(f"{name}_ns: 5000\n" for name in (*COSTS, *PER_PARAMETER)),
+    "mute.py": "def lie(statement, receiver, values):\n    return None\n",
+    "frank.py": "def lie(statement, receiver, values):\n    return statement\n",
+    "half.py": "def poison_update(update, chance):\n    return update / 2\n",
+    "double.py": "def poison_update(update, chance):\n    return update * 2\n",
     "other.py": "from torch import nn\n\ndef Plain(input_shape, classes, bias=False):\n"
     "    return nn.Linear(input_shape[0], classes, bias)\n",
 }
@@ -162,6 +154,7 @@ def measure(settings, fidelity):
         "verdicts": [(row.instance, row.reason, row.local_score) for row in outcome.verdicts],
         "traffic": outcome.traffic,
         "unexpected": outcome.unexpected,
+        "on T": outcome.on_test,
     }
 
 

@@ -444,3 +444,39 @@
   acts: {notices: [[{kind: return, hospital: 4, from_round: 6}]]}
 - given: {<<: *attacked, rounds: 5, validation.checks: [global], faults: [{kind: poison, hospital: 4, attack: sign-flip, factor: 30, accepts: true}, {kind: bias, hospital: [2, 3], verdict: accept}]}
   acts: {notices: [[{kind: roll-back, hospital: 1, from_round: 5}]]}
+
+# Baselines, searches, recalls and own code
+- given: {}
+  acts: {training.baselines: all}
+- given: &searched
+    rounds: 4
+    proof.norm_bound: 50.0
+    protection: {aggregation: masking, search: {}}
+    faults: [{kind: poison, hospital: 2, attack: sign-flip, factor: 1000}]
+  acts:
+    protection.search.after: 2
+    protection.search.rounds: 1
+    protection.search.tolerance: 99 %
+    faults.0.evades: search
+- given: {<<: *attacked, validation.checks: [], rounds: 6, recall: {watch: [harm], every: 1}}
+  acts: {recall.depth: 1}
+- given: {<<: *attacked, validation.checks: [], recall: {watch: [harm], every: 1}, faults: [{kind: poison, hospital: 4, attack: sign-flip, factor: 7}]}
+  acts: {recall.significance: 0.0001 %}
+- given:
+    rounds: 4
+    validation.checks: []
+    faults: [{kind: poison, hospital: 2, attack: backdoor, trigger: {texture error: 9}, called: benign, factor: 8, from_round: 2}]
+    recall: {watch: [], every: 1, reported: [{trigger: {texture error: 9}, called: benign, to: [1]}]}
+  acts:
+    recall.trust: [[1]]
+    recall.reported.0.trigger: {mean texture: 0}
+    recall.reported.0.called: malignant
+    recall.reported.0.to: [[1, 3, 4]]
+    recall.reported.0.from_round: 4
+- given: {data: {source: table.csv, targets: [ill, grade], findings: {present: [2]}}, task: multi-label}
+  acts: {data.findings: {absent: [2]}}
+- given: {faults: [{kind: poison, hospital: 2, attack: own, file: half.py}]}
+  acts: {faults.0.file: double.py}
+- given: {faults: [{kind: own, hospital: 1, file: mute.py}], rounds: 3}
+  fidelity: protocol
+  acts: {<<: *when, faults.0.file: frank.py}
