@@ -180,8 +180,11 @@ def _name_hospitals(document: Document) -> None:
     """
     from .data import read_data  # loads numpy
 
+    section = document.tree.get("data", {})
+    if isinstance(section, dict):
+        section = {"partition": BY_SITE, **section}  # before the checks, as `wards` needs it
     try:
-        data = DataSection.model_validate(document.tree.get("data", {}))
+        data = DataSection.model_validate(section)
     except ValidationError:
         return  # reported later with all other errors
     task = str(document.tree.get("task", CLASSIFICATION))
@@ -203,12 +206,10 @@ def _name_hospitals(document: Document) -> None:
     except ScenarioError as error:
         raise ScenarioError(f"{document.place(('hospitals',))}: hospitals: {error}") from None
     document.tree["hospitals"] = list(names)
+    document.tree["data"] = section
     if data.wards == 1:  # a number stays a position in that list
         pairs = zip(sites, names, strict=True)
         document.sites.update({site: name for site, name in pairs if not site.isdigit()})
-    section = document.tree.setdefault("data", {})
-    if isinstance(section, dict):
-        section.setdefault("partition", BY_SITE)
 
 
 def _rename_listed_sites(document: Document) -> None:

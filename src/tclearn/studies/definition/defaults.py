@@ -19,6 +19,7 @@ from tclearn.config.fault_pruning import prune_and_check
 from tclearn.config.grammar import default_at
 from tclearn.config.kind_changes import KIND_KEYS
 from tclearn.config.models import ModuleModel
+from tclearn.config.scenario import BY_SITE
 from tclearn.config.short_forms import expand_path
 from tclearn.loading.scenario import grammar, resolve_scenario
 
@@ -30,10 +31,13 @@ def spell_defaults(written: Mapping[str, Any], axes: Sequence[Axis]) -> dict[str
     """Return a scenario with the defaults that all its cells share."""
     tree = deepcopy(dict(written))
     variants = _list_variants(axes)
+    on_axes = (setting.value for setting in chain(*variants) if setting.path == "hospitals")
+    if BY_SITE in (written.get("hospitals"), *on_axes):
+        return tree  # only its data complete the scenario
     try:
         cells = [_resolve_cell(written, settings) for settings in variants]
     except (ScenarioError, ValidationError):
-        return tree  # only its data complete the scenario, as with `hospitals: by-site`
+        return tree  # the plan reports what is invalid
     paths = {expand_path(setting.path, setting.value) for setting in chain(*variants)}
     swept = [path.split(".") for path in paths]
 
