@@ -10,6 +10,7 @@ import pandas as pd
 import pytest
 
 import tclearn
+from tclearn.analysis.replay.comparison import compare
 from tclearn.reports.run.report import _read_verdict
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import load
@@ -117,12 +118,27 @@ def test_a_frame_gives_the_model_of_its_file(frame):
     assert of_frame.notes is None
 
 
-def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame):
+@pytest.mark.parametrize("settings", [{"data.partition": "iid"}, {"data": {"partition": "iid"}}])
+def test_a_frame_names_the_keys_that_do_not_apply_to_it(frame, settings):
     scenario = tiny(source="gone.csv", label="y", patient="id", partition="dirichlet", alpha=2.0)
-    settings = {"data.partition": "iid"}
     result = tclearn.run(scenario, data=frame, label="outcome", settings=settings, workers=1)
     (note,) = result.facts.notes
     assert note.startswith("the frame drops data.patient;")
+
+
+def test_a_frame_names_a_dropped_column_that_it_spells_otherwise(frame):
+    scenario = tiny(source="gone.csv", label="outcome", columns={"drop": ["ward_day"]})
+    (note,) = tclearn.run(scenario, data=frame, label="outcome", workers=1).facts.notes
+    assert note.startswith("data.columns.drop has no effect on 'ward_day'")
+    assert "'ward_days'" in note
+
+
+def test_a_comparison_knows_which_lengths_meant_auto():
+    written = {"protocol.vote_timeout": "5 s", "time_limit": "1 h"}
+    earlier = tclearn.run(tiny(semantics=5), settings=written, workers=1)
+    later = tclearn.run(tiny(), settings={"time_limit": "1 h"}, workers=1)
+    rows = compare([earlier, later]).sections["scenario"]
+    assert [row.values for row in rows] == [("5", "6"), ("auto", "1 h")]
 
 
 def test_the_starter_of_a_table_has_no_notes():

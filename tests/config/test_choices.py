@@ -1,12 +1,15 @@
 """Which keys count as chosen, what an override drops, and the timeout `auto`."""
 
+import json
 import re
 import tarfile
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tclearn.config.document import read_document
+from tclearn.config.fault_pruning import prune_and_check
 from tclearn.config.setting_notes import note_settings
 from tclearn.config.source import open_document
 from tclearn.config.timeouts import LEAST_LENGTHS
@@ -19,7 +22,6 @@ from tclearn.loading.scenario import (
     resolved_yaml,
     scenario_digest,
     scenario_from,
-    validate_document,
 )
 from tclearn.simulation.consensus_only.trial import build_trial
 
@@ -41,6 +43,12 @@ def case(name):
     [
         ("defence-cannot-act", [], "validation.conformal has no effect"),
         ("step-check-ignored", [], "validation.checks.step has no effect with a 'data.semantics'"),
+        ("base", ["protocol.vote_timeout=5 s", "protocol={name: pbft}"], "--set protocol drops"),
+        (
+            "base",
+            ["data.test_fraction=30 %", "data={source: ageing}"],
+            "--set data drops data.test_fraction;",
+        ),
         ("base", ["training.epochs=5"], "training.epochs has no effect"),
         (
             "base",
@@ -90,6 +98,33 @@ def test_the_defaults_of_a_stored_scenario_are_not_chosen():
     assert len(notes(stored.replace("epochs: 5", "epochs: 6"))) == 1
 
 
+def test_a_stored_scenario_is_recognised_after_any_edit():
+    stored = yaml.safe_load(resolved_yaml(load(CASES / "base.yaml")))
+    sections = "training={scheme: fedavg, steps: 3, baselines: none}", "protocol={}", "network={}"
+    assert notes(json.dumps(stored), *sections) == ()
+    for section in ("training", "protocol", "network"):
+        for key in stored[section]:
+            rest = {name: value for name, value in stored[section].items() if name != key}
+            assert notes_without_files(json.dumps({**stored, section: rest})) == (), key
+
+
+def test_one_complete_section_does_not_make_a_stored_scenario():
+    training = yaml.safe_load(resolved_yaml(parse("scenario: x", "x.yaml")))["training"]
+    text = json.dumps({"scenario": "x", "training": training, "expect": {"budget": "held"}})
+    (note,) = notes(text)
+    assert note.startswith("expect.budget")
+
+
+def test_hospitals_by_site_may_have_wards(tmp_path):
+    rows = (f"{row},{row % 2},{'St. Mary' if row < 100 else 'Liège'}\n" for row in range(200))
+    (tmp_path / "t.csv").write_text("a,ill,site\n" + "".join(rows), "utf-8")
+    text = "scenario: x\nhospitals: by-site\ndata: {source: t.csv, label: ill, site: site}"
+    settings = "data.wards=2", "faults=[{kind: silence, hospital: St. Mary 2}]"
+    scenario = parse(text, "x.yaml", tmp_path, settings)
+    assert scenario.hospitals == ("liege-1", "liege-2", "st-mary-1", "st-mary-2")
+    assert scenario.faults[0].hospital == "st-mary-2"
+
+
 @pytest.mark.slow
 def test_the_library_has_no_notes():
     for entry in library():
@@ -107,7 +142,7 @@ def read_released(release):
 
 def notes_without_files(text):
     document = parse_document(text, "x.yaml", Path())
-    return note_settings(document, validate_document(document), grammar())
+    return note_settings(document, prune_and_check(document, grammar()), grammar())
 
 
 @pytest.mark.slow
@@ -116,6 +151,15 @@ def notes_without_files(text):
 )
 def test_the_runs_of_a_release_have_no_notes(release):
     assert set(map(notes_without_files, read_released(release))) == {()}
+
+
+@pytest.mark.slow
+def test_the_example_scenarios_have_no_notes():
+    texts = [file.read_text("utf-8") for file in (TESTS.parent / "examples").glob("*.yaml")]
+    scenarios = [text for text in texts if "study" not in yaml.safe_load(text)]
+    # Their tables are not here, so they cannot name the hospitals.
+    numbered = [text.replace("hospitals: by-site", "hospitals: 6") for text in scenarios]
+    assert set(map(notes_without_files, numbered)) == {()}
 
 
 def test_a_check_is_chosen_if_the_storing_release_did_not_have_it():

@@ -4,15 +4,19 @@ A written key is chosen, whatever its value. A file that tclearn has stored spel
 default, so there only the other values are.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from copy import deepcopy
 from functools import cache
 from typing import Any, Final
 
+from tclearn.fl.semantics import CURRENT_SEMANTICS, SEMANTICS
 from tclearn.formatting.humanize import join_names
 
 from .checks import Path
+from .data_section import DATA_SETS, SPLIT_KEYS
 from .document import Assignment, Document, find
 from .errors import sanitise_input
+from .fields import AUTO
 from .grammar import Grammar, default_at
 from .guide import with_guide_defaults
 from .kind_changes import KIND_KEYS, list_keys_of_kind
@@ -22,12 +26,13 @@ from .task_checks import with_task_defaults
 from .timeouts import LEAST_LENGTHS
 from .yaml_loader import dotted
 
-_STORED_KEYS: Final = {
-    "protocol": {"name", "quarantine_after", "quorum_sets", "round_timeout", "catch_up"},
-    "network": {"graph", "bandwidth", "retransmit", "duplication", "order", "reordering"},
-    "training": {"scheme", "pipeline", "epochs", "batch_size", "momentum", "device"},
+_STORED_KEYS: Final[Mapping[Path, set[str]]] = {
+    (): {"secrets", "task", "ledger", "notices", "withdraw", "costs"},
+    ("protocol",): {"name", "quarantine_after", "quorum_sets", "round_timeout", "catch_up"},
+    ("network",): {"graph", "bandwidth", "retransmit", "duplication", "order", "reordering"},
 }
-"""Keys that tclearn stores together, and authors hardly do. A study may sweep some sections."""
+"""Keys that tclearn stores together, and authors hardly do. One group suffices, because edits,
+overrides and axes may remove the others."""
 
 _OF_A_CHOICE: Final = {"alpha": "partition", "wards": "partition", "sha256": "source"}
 """Keys that mean nothing once another key of their section has a new value."""
@@ -35,7 +40,7 @@ _OF_A_CHOICE: Final = {"alpha": "partition", "wards": "partition", "sha256": "so
 
 def is_spelled_out(tree: Mapping[str, Any]) -> bool:
     """Whether the values of a scenario come from a file that tclearn has stored."""
-    sections = ((tree.get(name), keys) for name, keys in _STORED_KEYS.items())
+    sections = ((find(tree, path), keys) for path, keys in _STORED_KEYS.items())
     return any(isinstance(section, dict) and keys <= section.keys() for section, keys in sections)
 
 
@@ -72,15 +77,22 @@ def _plain_defaults() -> dict[str, Any]:
 
 
 def _find_defaults(tree: Mapping[str, Any]) -> dict[str, Any]:
-    """The defaults of a scenario, some of which follow from its task, selection and guide."""
+    """The defaults of a scenario, some of which follow from its task, defences and semantics."""
     causes = {key: tree[key] for key in ("task", "selection", "proof") if key in tree}
     implied: Any = with_guide_defaults(with_selection_defaults(with_task_defaults(causes)))
-    # The check `step` became a default in release 0.6.0, which was the first to store uplinks.
-    if find(tree, ("network", "reordering")) and find(tree, ("network", "uplinks")) is None:
-        validation = {**implied.get("validation", {}), "checks": ["global", "local"]}
-        implied = {**implied, "validation": validation}
-    plain = _plain_defaults()
-    return plain | {name: plain[name] | implied[name] for name in implied.keys() - causes.keys()}
+    defaults = deepcopy(_plain_defaults())
+    for name in implied.keys() - causes.keys():
+        defaults[name] |= implied[name]
+
+    # Earlier releases stored other defaults, and the first ones no semantics.
+    number = find(tree, ("data", "semantics"))
+    semantics = next((row for row in SEMANTICS.values() if row.number == number), CURRENT_SEMANTICS)
+    if not semantics.limits_steps:
+        defaults["validation"]["checks"] = ["global", "local"]
+    if not semantics.holds_written_timeouts or (number is None and is_spelled_out(tree)):
+        for section in (defaults, defaults["protocol"]):
+            section.update({key: LEAST_LENGTHS[key] for key in section.keys() & LEAST_LENGTHS})
+    return defaults
 
 
 def _list_changed(
@@ -95,14 +107,14 @@ def _list_changed(
             yield path  # a section that is off by default
         for key, below in value.items():
             yield from _list_changed(below, (*path, key), defaults, grammar)
-    elif value not in (default, LEAST_LENGTHS.get(str(path[-1]))):  # once stored for `auto`
+    elif value != default and not (value == AUTO and path[-1] in LEAST_LENGTHS):
         yield path
 
 
-def note_dropped(
+def list_dropped(
     document: Document, grammar: Grammar, defaults: Mapping[str, Any] | None = None
-) -> Iterator[str]:
-    """Yield a sentence for each replaced section that has lost other values than defaults.
+) -> Iterator[tuple[str, str]]:
+    """Yield the author of each replacement that has lost chosen values, and the loss in words.
 
     `defaults` has those that the grammar does not tell; if absent, those of the scenario.
     """
@@ -119,7 +131,16 @@ def note_dropped(
             and any(_list_changed(value, path, defaults, grammar))
         ]
         if dropped:
-            yield f"{change.author} drops {join_names(dropped)}; {_advise(change)}"
+            yield change.author, f"{join_names(dropped)}; {_advise(change)}"
+
+
+def describe_dropped(losses: Iterable[tuple[str, str]]) -> Iterator[str]:
+    """Yield one sentence for each loss of `list_dropped`, with all its authors."""
+    authors_by_loss: dict[str, list[str]] = {}
+    for author, loss in dict.fromkeys(losses):
+        authors_by_loss.setdefault(loss, []).append(author)
+    for loss, authors in authors_by_loss.items():
+        yield f"{join_names(authors)} {'drop' if authors[1:] else 'drops'} {loss}"
 
 
 def _list_omitted(
@@ -131,6 +152,8 @@ def _list_omitted(
     changed = {key for key in new if new[key] != old.get(key)}
     is_same_kind = changed.isdisjoint(KIND_KEYS)
     possible = old.keys() if is_same_kind else list_keys_of_kind(new, path, grammar)
+    if "source" in changed and str(new["source"]) in DATA_SETS:  # it has no columns to declare
+        possible = {*SPLIT_KEYS, "prepare", "redraw", "semantics"}
     for key, value in old.items():
         if key in new:
             yield from _list_omitted(value, new[key], (*path, key), grammar)

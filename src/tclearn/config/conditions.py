@@ -84,7 +84,7 @@ CONDITIONS: Final = (
     ),
     Condition(
         "training.batch_size",
-        "on DP-SGD, which draws its batches",
+        "on the batches of DP-SGD, only on baselines and on the simulated time of `steps`",
         "write a line such as `privacy: {sampling: 10 %}`",
         _has_only_private_batches,
     ),

@@ -1,11 +1,14 @@
 """The keys of a scenario's `data` that still apply when a data frame replaces its source."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from copy import deepcopy
 from typing import Any, Final
 
+from tclearn.formatting.humanize import join_names
+
 from .data_section import DATA_SETS, DataSection
 from .document import find
+from .errors import sanitise_input, suggestion
 
 FILE_KEYS: Final = ("source", "sha256", "signer", "encoding", "sheet", "decimal", "redraw")
 """The keys that describe the former source alone, so that nothing is lost with them."""
@@ -53,6 +56,15 @@ def fit_to_frame(
         for key in () if needed in section else keys:
             section.pop(key, None)
     return section
+
+
+def note_absent_columns(data: DataSection, columns: Collection[str]) -> Iterator[str]:
+    """Yield a sentence for each rule that names columns which a frame lacks."""
+    for key, rule in _BY_COLUMN:
+        if absent := [name for name in getattr(getattr(data, key), rule) if name not in columns]:
+            names = join_names([f"'{sanitise_input(name)}'" for name in absent])
+            hint = suggestion(absent[0], columns)
+            yield f"data.{key}.{rule} has no effect on {names}, which the frame lacks{hint}"
 
 
 def _assign_roles(section: dict[str, Any], roles: Mapping[str, str]) -> None:

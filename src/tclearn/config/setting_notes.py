@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from tclearn.formatting.humanize import join_names
 
-from .choices import list_chosen, note_dropped
+from .choices import describe_dropped, list_chosen, list_dropped
 from .conditions import CONDITIONS, Condition
 from .document import Document
 from .grammar import Grammar
@@ -14,7 +14,8 @@ from .scenario import Scenario
 def note_settings(document: Document, scenario: Scenario, grammar: Grammar) -> tuple[str, ...]:
     """Return the notes on a document, from which `scenario` was loaded."""
     idle = find_idle(scenario, list_chosen(document, grammar))
-    return (*note_dropped(document, grammar), *describe_idle(idle))
+    losses = list_dropped(document, grammar)
+    return (*document.notes, *describe_dropped(losses), *describe_idle(idle))
 
 
 def find_idle(

@@ -5,8 +5,13 @@ from pathlib import Path
 
 import pytest
 
+from tclearn.config.yaml_loader import as_yaml
+from tclearn.loading.scenario import load as load_scenario
+from tclearn.loading.scenario import resolve_scenario
 from tclearn.studies.definition.plan import plan
 from tclearn.studies.definition.source import load, parse, resolved_yaml
+from tclearn.studies.threshold.designs import design_ledger_study, plan_study
+from tclearn.studies.threshold.memberships import Members
 from tests.support.studies import planned
 
 CASES = Path(__file__).parents[2] / "cases" / "settings"
@@ -37,6 +42,18 @@ PROTOCOLS = STUDY + "sweep: {protocol.name: [scp, majority]}"
 def test_a_setting_that_does_not_act_is_named(text, settings, start):
     (note,) = planned(text, *settings).notes
     assert note.startswith(start)
+
+
+def test_a_loss_that_several_values_share_is_named_once():
+    sweep = "sweep: {a: {b: {network: {graph: ring}}, c: {network: {graph: path}}}}"
+    (note,) = planned(STUDY + "scenario: {network.loss: 5 %}\n" + sweep).notes
+    assert note.startswith("sweep.a.b.network and sweep.a.c.network drop network.loss")
+
+
+def test_a_stored_study_that_sweeps_many_sections_gets_no_new_notes():
+    sections = "protocol: {name: pbft}, network: {graph: ring}, training: {steps: 2}"
+    study = planned(STUDY + f"sweep: {{a: {{b: {{{sections}}}}}}}")
+    assert planned(resolved_yaml(study.file)).notes == study.notes
 
 
 def test_a_key_may_be_idle_in_a_control():
@@ -82,4 +99,26 @@ def test_a_study_that_release_0_6_stored_keeps_its_cells_and_says_so(tmp_path):
     file = load(tmp_path / "study.yaml")
     cells = [("ward.csv", "iid", 5), ("breast-cancer", "dirichlet", 5)]
     assert list_data(file) == list_data(parse(resolved_yaml(file), "study.yaml")) == cells
-    assert "breast-cancer" in plan(file).notes[0]
+    (note,) = plan(file).notes
+    assert "breast-cancer" in note
+
+
+@pytest.mark.parametrize("setting", ["hospitals=by-site", "sweep.hospitals=[by-site, 3]"])
+def test_a_stored_study_keeps_its_hospitals_by_site(tmp_path, setting):
+    rows = (f"{row},{row % 2},{'ab'[row // 100]}\n" for row in range(200))
+    (tmp_path / "t.csv").write_text("x,ill,site\n" + "".join(rows), "utf-8")
+    text = STUDY + "scenario: {data: {source: t.csv, label: ill, site: site}}"
+    stored = resolved_yaml(parse(text, "x.yaml", tmp_path, [setting]))
+    scenario = plan(parse(stored, "study.yaml")).families[0].task.scenario
+    assert (scenario.hospitals, scenario.data.partition) == (("a", "b"), "by-site")
+
+
+@pytest.mark.slow
+def test_the_studies_that_a_threshold_designs_have_no_notes():
+    scenario = load_scenario(CASES / "base.yaml")
+    tree = resolve_scenario(scenario)
+    keys = {key: tree[key] for key in ("hospitals", "protocol", "network", "signature")}
+    founders = Members("founders", keys)
+    assert planned(as_yaml(design_ledger_study(scenario, [founders]))).notes == ()
+    later = Members("later", {**keys, "hospitals": keys["hospitals"][1:]})
+    assert plan_study(design_ledger_study(scenario, [founders, later])).notes == ()

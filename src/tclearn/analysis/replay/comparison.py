@@ -11,6 +11,9 @@ from typing import Any, Literal
 
 import pandas as pd
 
+from tclearn.config.fields import AUTO
+from tclearn.config.scenario import Scenario
+from tclearn.config.timeouts import LEAST_LENGTHS, may_grow
 from tclearn.config.yaml_loader import REMOVABLE
 from tclearn.ledger.audit.target import identify_target
 from tclearn.ledger.errors import StoreError
@@ -103,7 +106,7 @@ def compare(runs: Sequence[RunResult]) -> Comparison:
 
 def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
     """The keys in which the scenarios differ; the name counts, the description does not."""
-    flat = [dict(_flatten(resolve_scenario(run.scenario))) for run in runs]
+    flat = [_list_settings(run.scenario) for run in runs]
     names = dict.fromkeys(name for each in flat for name in each if name != "description")
     for name in names:
         values = tuple(each.get(name) for each in flat)
@@ -111,6 +114,17 @@ def _compare_scenarios(runs: Sequence[RunResult]) -> Iterator[ComparisonRow]:
             yield ComparisonRow(
                 name, "text", tuple(None if each is None else str(each) for each in values)
             )
+
+
+def _list_settings(scenario: Scenario) -> dict[str, Any]:
+    """The values by dotted key, with `auto` for the lengths that earlier releases stored for it."""
+    settings = dict(_flatten(resolve_scenario(scenario)))
+    semantics = scenario.data.behaviour
+    for prefix, section in (("", scenario), ("protocol.", scenario.protocol)):
+        for key in LEAST_LENGTHS if semantics.fits_timeouts else ():
+            if prefix + key in settings and may_grow(section, f"{key}_us", semantics):
+                settings[prefix + key] = AUTO
+    return settings
 
 
 def _flatten(tree: Any, path: str = "") -> Iterator[tuple[str, Any]]:

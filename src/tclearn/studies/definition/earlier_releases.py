@@ -18,14 +18,13 @@ def is_early_study(folder: Path) -> bool:
     return isinstance(record, dict) and "identity" in record and "semantics" not in record
 
 
-def spell_early_axes(document: Document) -> tuple[str, ...]:
+def spell_early_axes(document: Document) -> None:
     """Write their former defaults into the axes that replace the section `faulty` or `data`.
 
-    Returns:
-        A note if some cells therefore have other data than the scenario.
+    The document gets a note if some cells therefore have other data than the scenario.
     """
     if Path(document.file).name != "study.yaml" or not is_early_study(document.folder):
-        return ()
+        return
     for faulty in _list_on_axes(document, "faulty"):
         faulty.setdefault("placement", "last")
 
@@ -38,11 +37,11 @@ def spell_early_axes(document: Document) -> tuple[str, ...]:
         data.setdefault("source", default)
         if semantics is not None:
             data.setdefault("semantics", semantics)
-    note = (
-        f"an axis that sets 'data' without a source takes {default}, as in the release that stored "
-        "this study; a dotted key such as data.partition keeps data.source"
-    )
-    return (note,) if is_swapped else ()
+    if is_swapped:
+        document.notes.append(
+            f"an axis that sets 'data' without a source takes {default}, as in the release that "
+            "stored this study; a dotted key such as data.partition keeps data.source"
+        )
 
 
 def _list_on_axes(document: Document, section: str) -> list[dict[str, Any]]:

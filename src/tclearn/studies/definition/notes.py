@@ -7,11 +7,12 @@ cell of the axis value that sets it.
 from collections.abc import Iterator
 
 from tclearn.config.choices import (
+    describe_dropped,
     is_spelled_out,
     list_assigned,
     list_chosen,
+    list_dropped,
     list_leaves,
-    note_dropped,
 )
 from tclearn.config.conditions import CONDITIONS, IN_STUDIES, LEFT_OUT, Condition
 from tclearn.config.document import Assignment, Document, find
@@ -40,19 +41,20 @@ class SettingNotes:
         self._left_out = () if study.appendix else LEFT_OUT[study.fidelity]
         self._written = _list_written(file)
         self._shared = list_chosen(Document("", dict(file.scenario)), scenario_grammar())
-        self._losses = dict.fromkeys((*file.notes, *note_dropped(file.document, grammar())))
+        self._notes = dict.fromkeys(file.document.notes)
+        self._losses = list(list_dropped(file.document, grammar()))
         self._idle: dict[str, dict[str, Condition]] = {}
         """By the axis value that sets them, the keys that were idle in all its cells so far."""
         self._unsimulated: dict[str, Condition] = {}
 
     def add(self, scenario: Scenario, values: Document, own: Document) -> None:
         """Take in a combination: its scenario, with the documents that its axes have changed."""
-        self._losses |= dict.fromkeys(note_dropped(values, scenario_grammar()))
+        self._losses += list_dropped(values, scenario_grammar())
         is_threshold = find(own.tree, ("question", "kind")) == "threshold"
         defaults = {} if is_threshold else {"faulty": {"placement": "last"}}
-        self._losses |= dict.fromkeys(note_dropped(own, grammar(), defaults))
+        self._losses += list_dropped(own, grammar(), defaults)
         for document in (values, own):
-            self._losses |= dict.fromkeys(self._note_overruled(document))
+            self._notes |= dict.fromkeys(self._note_overruled(document))
 
         # A base is a scenario for full runs, so it is no mistake that a study leaves parts out.
         omitting = (*IN_STUDIES, *self._left_out)
@@ -71,7 +73,7 @@ class SettingNotes:
 
     def sentences(self) -> tuple[str, ...]:
         """Return the notes."""
-        return (*self._losses, *describe_idle(self._list_idle()))
+        return (*self._notes, *describe_dropped(self._losses), *describe_idle(self._list_idle()))
 
     def left_out(self) -> tuple[str, ...]:
         """Return the inherited keys that the fidelity does not simulate, and no note names."""

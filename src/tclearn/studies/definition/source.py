@@ -79,8 +79,6 @@ class StudyFile:
     """The parsed file, which knows the place of each key for error messages."""
     folder: Path
     """The folder to which the study's paths are relative."""
-    notes: tuple[str, ...] = ()
-    """Where the file keeps the meaning that an earlier release gave it."""
 
 
 def load(source: str | Path, overrides: Sequence[str] = ()) -> StudyFile:
@@ -104,7 +102,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     folder = document.folder
     expand_short_forms(document.tree.get("scenario"))
     _nest_dotted_keys(document)
-    notes = spell_early_axes(document)
+    spell_early_axes(document)
     study_overrides = [_of_study(each, document.tree.get("sweep")) for each in overrides]
     override(document, study_overrides, grammar(), _EXAMPLE, _has_dots)
     expand_short_forms(document.tree.get("scenario"))  # an override may replace all of it
@@ -121,7 +119,7 @@ def study_from(document: Document, overrides: Sequence[str] = ()) -> StudyFile:
     axes = read_axes(study.sweep, written if isinstance(written, dict) else None)
     if _implies_learning(study, axes):
         study = study.model_copy(update={"fidelity": "learning"})
-    return StudyFile(study, axes, _scenario(document, study, folder), document, folder, notes)
+    return StudyFile(study, axes, _scenario(document, study, folder), document, folder)
 
 
 def library() -> Sequence[LibraryEntry]:

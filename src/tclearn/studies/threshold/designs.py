@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from tclearn.config.errors import ScenarioError
@@ -82,7 +82,8 @@ def plan_study(tree: Mapping[str, Any]) -> StudyPlan:
     Raises:
         ScenarioError: The scenario cannot be studied.
     """
-    return plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
+    planned = plan(source.parse(as_yaml(tree), f"{tree['study']}.yaml"))
+    return replace(planned, notes=(), left_out=())  # no user has chosen the keys of a design
 
 
 def plan_control(scenario: Scenario, margin: str = "3 %") -> Cell:

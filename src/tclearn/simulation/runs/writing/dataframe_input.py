@@ -20,7 +20,13 @@ from tclearn.config.checks import suggest_known
 from tclearn.config.data_section import DataSection
 from tclearn.config.document import Assignment, Document, put
 from tclearn.config.errors import ScenarioError
-from tclearn.config.frame_section import FILE_KEYS, fit_to_frame, list_declared, repartition
+from tclearn.config.frame_section import (
+    FILE_KEYS,
+    fit_to_frame,
+    list_declared,
+    note_absent_columns,
+    repartition,
+)
 from tclearn.config.short_forms import expand_short_forms
 from tclearn.fl.data.spec import TableSpec
 from tclearn.fl.readers.dates import looks_like_date
@@ -61,9 +67,11 @@ def use_frame(
     written: Any = document.tree.get("data", {})
     named = {role: _name(name) for role, name in roles.items() if name is not None}
     try:
-        DataSection.model_validate(written)
+        data = DataSection.model_validate(written)
     except ValidationError:
         validate_document(document)  # raises the errors with their lines
+        raise
+    document.notes.extend(note_absent_columns(data, list(frame.columns)))
     section = fit_to_frame(written, list(frame.columns), named)
     for key, _, value in (setting.partition("=") for setting in settings):
         if key == "data.partition":  # the scenario's `alpha` must not make it invalid
@@ -73,10 +81,11 @@ def use_frame(
 
     section["source"] = str(file.resolve())
     put(document, "data", section, "the frame", grammar())
-    old = {key: value for key, value in written.items() if key not in FILE_KEYS}
     remedy = "what does apply to it can be given in 'settings'"
     # The kept keys are no new choices, so the note compares with the roles and the partition only.
     new = {key: section[key] for key in ("source", "partition", *named) if key in section}
+    unchanged = section.keys() - new.keys()
+    old = {key: value for key, value in written.items() if key not in (*FILE_KEYS, *unchanged)}
     document.assignments[-1] = Assignment("the frame", ("data",), old, new, remedy)
     return ("hospitals=by-site",) if "site" in named else ()
 
