@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import cache
 from itertools import combinations, count
 
+import networkx as nx
 import numpy as np
 import pytest
 
@@ -415,6 +416,25 @@ def test_where_another_pair_is_drawn_nobody_is_named() -> None:
     reveal_due(coalition, opening)
     assert not opening.closed
     assert not list(opening.evidence(opening.find_culprits()))
+
+
+def test_liars_who_answer_differently_get_one_draw_and_otherwise_only_their_own_seeds() -> None:
+    coalition, drawing, liars = backed(drawn=False)
+    drawing.find_culprits()
+    revealed = set(drawing.dispute.due)
+    others = coalition.hidden.keys() - liars
+    backing = drawing.dispute.said_by(coalition.hidden)
+    for victim in sorted(others):
+        lie = replace_claim(backing[CHEAT], "others", victim, bytes(16))
+        answers = {node: coalition.signed(said) for node, said in {**backing, CHEAT: lie}.items()}
+        deceived = disputed(coalition, answers)
+        deceived.find_culprits()
+        assert deceived.dispute.due == {pair_of(CHEAT, victim)}
+        assert set(deceived.dispute.draw(deceived.dispute.responses)) == drawing.dispute.due
+        revealed |= deceived.dispute.due
+    secret = nx.complete_graph(others)
+    secret.remove_edges_from(revealed)
+    assert nx.is_connected(secret)
 
 
 def test_the_seed_of_two_authors_counts_only_if_it_is_due() -> None:
