@@ -3,7 +3,8 @@
 Source: docs/spec/secure-aggregation.md, epochs.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import Final
 
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
@@ -30,6 +31,8 @@ CARDS: Final = "cards"
 """The key of the repeating timer that waits for cards."""
 _TRIES: Final = 8
 """The number of times that a hospital sends its card in one slot."""
+_GROUPS_MAX: Final = 1024
+"""The groups of agreeing members that a leader compares. Each liar can double their number."""
 
 
 class EpochExchange:
@@ -154,17 +157,32 @@ def find_agreeing_members(
     Each round that a member has lost counts as one member less. Otherwise two liars could always
     displace one victim.
     """
-    import networkx as nx  # heavy, and only asked for where somebody is silent or lies
 
     def rank(group: frozenset[NodeId]) -> tuple[int, list[NodeId]]:
         loss_count = 0 if suspicions is None else suspicions.count_losses(group)
         return len(group) - loss_count, sorted(group)
 
-    graph = nx.Graph(pairs)
-    graph.add_node(node)
-    groups = map(frozenset, nx.find_cliques(graph, [node]))
+    groups = sorted(_list_groups(node, pairs), key=rank, reverse=True)
     with_quorum = (group for group in groups if greatest_quorum(group, quorum_sets))
-    return max(with_quorum, key=rank, default=frozenset())
+    return next(with_quorum, frozenset())
+
+
+def _list_groups(
+    node: NodeId, pairs: Sequence[tuple[NodeId, NodeId]]
+) -> Iterator[frozenset[NodeId]]:
+    """Yield the largest agreeing group with a node, and up to `_GROUPS_MAX` that cannot grow."""
+    import networkx as nx  # heavy, and only asked for where somebody is silent or lies
+
+    # The search iterates over sets, whose order is the same in every process only for numbers.
+    names = sorted({node}.union(*(pair for pair in pairs if node in pair)))
+    numbers = {name: number for number, name in enumerate(names)}
+    graph = nx.empty_graph(len(names))
+    graph.add_edges_from(
+        (numbers[one], numbers[other]) for one, other in pairs if {one, other} <= numbers.keys()
+    )
+    largest, _ = nx.max_weight_clique(graph, weight=None)
+    for clique in (largest, *islice(nx.find_cliques(graph), _GROUPS_MAX)):
+        yield frozenset(names[number] for number in clique)
 
 
 def candidates_for_keys(state: ChainState) -> frozenset[NodeId]:
