@@ -35,9 +35,11 @@ PLANS = (
     "false-shares",
     "partial-seeds+false-update",
     "false-keys",
+    "covert-keys",
     "small-epoch",
     "false-epoch",
     "false-keys+small-epoch+common-mask",
+    "covert-keys+small-epoch",
 )
 OUTAGE_ROUNDS = 10
 
@@ -68,8 +70,7 @@ def measure_sabotage(options: argparse.Namespace) -> Iterator[str]:
         settings["protocol"] = {"name": "pbft"}  # the cheapest to simulate
         if "epoch" in plan:
             # The worst period: keys are due whenever the first saboteur leads.
-            period = count - 2 * saboteur_count
-            settings["protection"] = {"aggregation": "masking", "rekey_every": period}
+            settings["protection"] = {"aggregation": "masking", "rekey_every": count - 1}
         losses = find_losses(settings | {"faults": [fault]}, saboteurs)
         shares = f"{_share(losses)} | {_share(losses[2 * count :])}"
         picture = "".join("x" if is_lost else "." for is_lost in losses)

@@ -28,7 +28,7 @@ from tclearn.ledger.secure_aggregation.keys import EpochKeys
 from tclearn.ledger.secure_aggregation.keystore import EpochKeyStore
 from tclearn.ledger.state import ChainState
 from tclearn.ledger.storage.stores import MemoryJournal
-from tests.corpus.hidden import accepted, collection, hiding
+from tests.corpus.hidden import collection, entries, hiding, model, recorded
 from tests.corpus.hidden import epoch as epoch_record
 from tests.support.forge import Forge, grow, start
 
@@ -321,9 +321,13 @@ def follow(number: int, steps: str) -> list[ChainState]:
                 few = {"members": tuple(forge.nodes[:3]), "pairs": bytes(96)}
                 block = epoch_record(forge, state, slot_count=22, **few)
             case "sum":
-                block = collection(forge, state)
-            case "model" if state.collection is not None:
-                block = accepted(collection=state.collection.value)(forge, state)
+                block = collection(forge, state, 3)
+            case "model" | "bad-model" if state.collection is not None:
+                body = model(
+                    forge, state, collection=state.collection.value, updates=entries(forge, 3)
+                )
+                kind = RecordType.ACCEPTED if step == "model" else RecordType.REJECTED
+                block = recorded(forge, state, kind, body)
             case _:
                 block = forge.seal(forge.core(state, RecordType.REJECTED, None), accepting=())
         core = replace(block.core, format=FORMATS[number])
@@ -340,7 +344,15 @@ def test_a_masked_round_uses_one_turn_even_if_the_next_leader_stands_in(
     assert [state.leader for state in states] == [f"h{digit}" for digit in leaders]
 
 
-@pytest.mark.parametrize("steps", ["few-keys empty", "keys empty sum model empty"])
+@pytest.mark.parametrize(
+    "steps",
+    [
+        "few-keys empty",
+        "few-keys sum model sum bad-model",
+        "keys empty sum model empty",
+        "keys sum bad-model empty sum bad-model empty",
+    ],
+)
 def test_a_lost_round_renews_keys_that_somebody_lacks_or_that_lost_one_before(steps: str) -> None:
     *earlier, last = follow(10, steps)
     assert last.needs_keys

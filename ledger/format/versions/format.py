@@ -56,4 +56,4 @@ class Format:
     leads_whole_round: bool = True
     """Whether one hospital leads all slots of a masked round."""
     rekeys_after_losses: bool = True
-    """Whether masked rounds that are lost before their collection can make new keys due."""
+    """Whether a rejected model, or a round lost before its collection, can make new keys due."""

@@ -8,6 +8,7 @@ import pytest
 
 from tclearn.config.errors import ScenarioError
 from tclearn.config.faults import TACTICS
+from tclearn.consensus.quorums.sets import two_thirds_of
 from tclearn.ledger.audit import Judgement
 from tclearn.simulation.coalition.accounts import Cause
 from tclearn.simulation.coalition.aggregation.epochs import find_agreeing_members
@@ -46,7 +47,8 @@ def list_sums(found):
         (sabotage(4, "two-answers"), ["", "123"]),
         (sabotage(4, "partial-seeds"), ["1234"]),
         (sabotage(4, "partial-seeds", "false-update"), ["", "123"]),
-        (sabotage(1, "small-epoch"), ["134", "", "1234"]),
+        (sabotage(1, "small-epoch"), ["134", "1234"]),
+        (sabotage(4, "covert-keys"), ["134", "", "234"]),
     ],
 )
 def test_training_goes_on_after_each_tactic(tmp_path, fault, sums):
@@ -117,6 +119,15 @@ def test_periods_grow_and_too_many_silent_authors_are_no_suspects(tmp_path):
         pairs = sorted(set(combinations(forge.nodes, 2)) - {("h2", "h6"), ("h2", "h7")})
         members = find_agreeing_members("h1", pairs, state.members.quorum_sets, suspicions)
         assert members == set(forge.nodes[:5])
+
+
+def test_a_leader_finds_the_largest_of_millions_of_agreeing_groups():
+    nodes = [f"h{number:02}" for number in range(64)]
+    disagreeing = set(zip(nodes[1:22], nodes[22:43], strict=True))
+    pairs = sorted(set(combinations(nodes, 2)) - disagreeing)
+    members = find_agreeing_members("h00", pairs, dict.fromkeys(nodes, two_thirds_of(nodes)))
+    assert len(members) == 43
+    assert disagreeing.isdisjoint(combinations(sorted(members), 2))
 
 
 def test_a_saboteur_spoils_an_encrypted_sum_and_has_no_tactics_there(tmp_path):

@@ -286,6 +286,7 @@ Tactic: TypeAlias = Literal[
     "false-shares",
     "partial-seeds",
     "false-keys",
+    "covert-keys",
     "small-epoch",
     "false-epoch",
 ]

@@ -14,7 +14,7 @@ from .saboteur import Saboteur
 
 
 class SabotagedExchange(EpochExchange):
-    """The tactics `false-keys`, `small-epoch` and `false-epoch`."""
+    """The tactics `false-keys`, `covert-keys`, `small-epoch` and `false-epoch`."""
 
     def __init__(self, slot: Slot) -> None:
         super().__init__(slot)
@@ -22,7 +22,7 @@ class SabotagedExchange(EpochExchange):
 
     def _publish(self, card: KeyCard) -> Effects:
         saboteur = self._saboteur
-        if "false-keys" in saboteur.tactics:
+        if saboteur.tactics & {"false-keys", "covert-keys"}:
             saboteur.note_act()
             # With fewer victims than liars, the group without the victims is the largest.
             victim_count = max(1, len(saboteur.find_saboteurs(self._awaited)))

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from tclearn.config.faults import Sabotage
 from tclearn.crypto.keys.identity import NodeId
-from tclearn.ledger.state import build_roster
+from tclearn.ledger.state import build_roster, epoch_of
 
 from ...learning.sum_sizes import count_summed_min
 from ...state.slot import Slot
@@ -50,9 +50,15 @@ class Saboteur:
 
     @property
     def keeps_epoch(self) -> bool:
-        """Whether saboteurs lose their own round by a bad model, so that a small epoch stays."""
+        """Whether saboteurs lose their own round by a bad model, in order to keep a small epoch."""
         is_own_round = self._slot.leader in self._faults
         return "small-epoch" in self.tactics and is_own_round and self.is_needed
+
+    @property
+    def spares_leader(self) -> bool:
+        """Whether it helps the leader that has chosen the key holders, to be chosen again."""
+        state = self._slot.state
+        return "covert-keys" in self.tactics and epoch_of(state).round_count == state.round_count
 
     def note_act(self) -> None:
         """Tell the observer that the fault has changed or withheld a message."""

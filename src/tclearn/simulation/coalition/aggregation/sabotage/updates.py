@@ -63,9 +63,10 @@ class SabotagedMasking(MaskedAggregation):
     @property
     def has_keys(self) -> bool:
         """It pretends to have none if the honest updates alone are too few for a sum."""
-        if self._saboteur.keeps_epoch or not self._saboteur.is_needed:
+        saboteur = self._saboteur
+        if saboteur.keeps_epoch or saboteur.spares_leader or not saboteur.is_needed:
             return super().has_keys
-        self._saboteur.note_act()
+        saboteur.note_act()
         return False
 
     def aggregate(self, parts: Sequence[Contribution]) -> Effects:
