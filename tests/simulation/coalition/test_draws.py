@@ -61,6 +61,7 @@ def likeness(trained: Trained, slot: int, later: int, missing: str, liar: str = 
         liar: Who subtracts its own.
     """
     known = {place: each for place, each in trained.items() if place[1] != liar}
+    assert {slot, later} <= {when for when, _ in known}  # an empty sum would reveal nothing
     first = sum(each for (when, _), each in known.items() if when == slot)
     second = sum(each for (when, who), each in known.items() if when == later and who != missing)
     found, sought = first - second, trained[slot, missing]
@@ -79,7 +80,8 @@ def test_after_a_refused_model_the_others_learn_on_without_who_is_away(
     found = run(tmp_path, HIDDEN, faults=wrong, rounds=3, **hidden)
     assert found.types[-3:] == ["collected", "accepted", "end"]
     assert len(found.outcome.rounds[-2].authors) == 4
-    assert likeness(trained, 4, 7, "hospital-5", "hospital-3") < EXACT
+    _, refused, repeated = (row.height for row in found.outcome.rounds if row.type == "collected")
+    assert likeness(trained, refused, repeated, "hospital-5", "hospital-3") < EXACT
 
 
 def test_two_sums_under_a_joint_key_do_not_say_their_difference(
