@@ -71,6 +71,12 @@ def test_a_scenario_of_the_library_comes_out_as_its_author_expects(library_run, 
 
 
 @pytest.mark.slow
+def test_the_short_form_of_ten_years_still_recalls_its_backdoor(library_run) -> None:
+    (recall,) = summary(library_run("ten-years").path)["drill"]["recalls"]
+    assert (recall["ground"], recall["poisoned_kept"]) == ("backdoor", 0)
+
+
+@pytest.mark.slow
 @pytest.mark.campaign
 @pytest.mark.skipif(not CAMPAIGN, reason="only the campaign runs these scenarios whole")
 @pytest.mark.parametrize("name", SHORT_FORMS)

@@ -24,7 +24,7 @@ SHORT_FORMS = {
         *("faults.0.from_round=3", "faults.0.until_round=4"),
     ),
     "scanners": ("rounds=2", "training.baselines=none"),
-    # Every withdrawal, notice and fault of the ten years remains.
+    # Every withdrawal, notice and fault of the ten years remains, and so does the recall.
     "ten-years": (
         *("rounds=20", "data.arrivals.rounds_per_year=2", "data.arrivals.blocks_per_year=1"),
         *("recall.every=5", "ledger={checkpoint_every: 10, barrier_every: 10}"),
@@ -33,7 +33,7 @@ SHORT_FORMS = {
         *(f"faults.{index}.from_round={at}" for index, at in enumerate((5, 12, 20), 1)),
         *(f"faults.{index}.until_round={at}" for index, at in enumerate((5, 15, 20), 1)),
         *("faults.0.at=1 s", "faults.0.recover=2 s"),
-        *("training.baselines=none", "training.learning_rate=0.3"),
+        "training.baselines=none",
     ),
     "zkfl-pq": _ZKFL_PQ,
     "zkfl-pq-he": _ZKFL_PQ,
