@@ -8,8 +8,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Page, sync_playwright
+from playwright.sync_api import Browser, Page, expect, sync_playwright
 
+from tests.support.program import TIME_LIMIT_S
+
+_TIME_LIMIT_MS = 1000 * TIME_LIMIT_S
+"""Playwright's own limits, from five seconds on, would fail a test on a busy machine."""
 LAUNCH = (
     "--no-sandbox",
     "--disable-gpu",
@@ -34,8 +38,11 @@ def chromium() -> Iterator[Browser]:
     found = shutil.which("chromium") or shutil.which("chromium-browser")
     if found is None:
         pytest.skip("there is no chromium on this machine")
+    expect.set_options(timeout=_TIME_LIMIT_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=found, args=list(LAUNCH))
+        browser = playwright.chromium.launch(
+            executable_path=found, args=list(LAUNCH), timeout=_TIME_LIMIT_MS
+        )
         yield browser
         browser.close()
 
@@ -44,6 +51,7 @@ def chromium() -> Iterator[Browser]:
 def opened(browser: Browser, file: Path, **context: Any) -> Iterator[Opened]:
     """Open a report from its file."""
     made = browser.new_context(**context)
+    made.set_default_timeout(_TIME_LIMIT_MS)
     page = made.new_page()
     found = Opened(page)
     page.on("pageerror", lambda error: found.troubles.append(f"page error: {error}"))
