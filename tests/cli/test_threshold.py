@@ -12,7 +12,7 @@ from tclearn.studies.estimation import brackets
 from tclearn.studies.threshold import defences, measuring
 from tests.support.program import one_object, tclearn
 from tests.support.studies import Here
-from tests.support.thresholds import UNPROTECTED, limit_attacks, shorten_search
+from tests.support.thresholds import UNPROTECTED, keep_attacks, shorten_search
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +47,7 @@ def in_this_process(monkeypatch, tmp_path):
 @pytest.fixture
 def few_runs(monkeypatch):
     """Every step runs, but with few poisons, one defence, and five trials for a halt."""
-    limit_attacks(monkeypatch, "sign-flip x20")
+    keep_attacks(monkeypatch, "sign-flip x20")
     shorten_search(monkeypatch)
     monkeypatch.setattr(defences, "ADAPTIVE", ["within"])
     few = {CONFORMAL: defences.DEFENCES[CONFORMAL], "useless": ("protocol.quarantine_after=50",)}

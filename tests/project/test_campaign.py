@@ -12,10 +12,15 @@ MARKER = "pytest.mark.campaign"
 
 
 def find_used_names(statement):
-    """Arguments count too, because they name fixtures."""
-    nodes = list(ast.walk(statement))
-    variables = {node.id for node in nodes if isinstance(node, ast.Name)}
-    return variables | {node.arg for node in nodes if isinstance(node, ast.arg)}
+    """Arguments and the strings in `usefixtures` count too, because they name fixtures."""
+    names = set()
+    for node in ast.walk(statement):
+        match node:
+            case ast.Name(id=name) | ast.arg(arg=name):
+                names.add(name)
+            case ast.Call(func=ast.Attribute(attr="usefixtures"), args=fixtures):
+                names.update(map(ast.literal_eval, fixtures))
+    return names
 
 
 def find_defined_names(statement):
@@ -48,12 +53,14 @@ def test_a_size_is_followed_through_constants_and_fixtures():
     lines = [
         "def test_long(runs): ...",
         "def test_short(): ...",
+        "@pytest.mark.usefixtures('runs')",
+        "def test_decorated(): ...",
         f"@{MARKER}",
         "def test_marked(runs): ...",
         "def runs(): return range(COUNT)",
         "COUNT = tries(1, 9)",
     ]
-    assert find_unmarked_tests("\n".join(lines)) == ["test_long"]
+    assert find_unmarked_tests("\n".join(lines)) == ["test_long", "test_decorated"]
 
 
 @pytest.mark.slow

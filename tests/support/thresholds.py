@@ -39,13 +39,19 @@ def shorten_search(monkeypatch):
         monkeypatch.setattr(effort, name, brief)
 
 
-def limit_attacks(monkeypatch, *names):
-    """Let the search choose among a few poisons; the campaign keeps them all."""
+def keep_attacks(monkeypatch, *names):
+    """Let the search choose among a few poisons."""
 
     def list_named(tensor_names):
-        return tuple(role for role in list_roles(tensor_names) if CAMPAIGN or role.name in names)
+        return tuple(role for role in list_roles(tensor_names) if role.name in names)
 
     monkeypatch.setattr(search, "list_roles", list_named)
+
+
+def limit_attacks(monkeypatch, *names):
+    """Like `keep_attacks`, but the campaign searches among all poisons."""
+    if not CAMPAIGN:
+        keep_attacks(monkeypatch, *names)
 
 
 def only_poison(monkeypatch):

@@ -138,6 +138,7 @@ def test_a_saboteur_spoils_an_encrypted_sum_and_has_no_tactics_there(tmp_path):
         run(tmp_path, MASKED, faults=[sabotage(4, "false-keys")], **settings)
 
 
+@pytest.mark.campaign
 @pytest.mark.parametrize("seed", range(tries(1, 12)))
 def test_mixed_tactics_and_crashes_neither_stop_training_nor_harm_the_honest(tmp_path, seed):
     rng = Random(seed)
