@@ -33,5 +33,5 @@ jobs:
         with:
           python-version: "3.11"
           cache: pip
-      - run: python -m pip install --constraint constraints.txt --editable ".[test-quick]"
+      - run: python -m pip install --constraint constraints.txt --constraint .ci/pins.txt --editable ".[test-quick]"
       - run: python -X utf8 -m pytest -m "not slow"
