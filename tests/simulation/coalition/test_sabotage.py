@@ -1,5 +1,6 @@
 """Saboteurs cost a share of the masked rounds, expose no update, and frame nobody."""
 
+import re
 from dataclasses import replace
 from itertools import combinations
 from random import Random
@@ -56,6 +57,8 @@ def test_training_goes_on_after_each_tactic(tmp_path, fault, sums):
     assert list_sums(found) == sums
     assert not found.outcome.accused
     assert found.outcome.accounts.faults[0].acted
+    blamed = re.findall(r"hospital-(\d)", found.outcome.findings["opening"].reason)
+    assert set(map(int, blamed)) <= {fault["hospital"]}
 
 
 def test_two_who_are_silent_in_turn_cost_a_round_each(tmp_path):

@@ -7,7 +7,7 @@ commitments, somebody has cheated, and a dispute finds out who.
 Source: docs/spec/secure-aggregation.md.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from typing import Final
@@ -104,8 +104,7 @@ class Unmasking:
             return (*self._show(self._opening.shares()), self._wait(), *self._advance())
         late = sorted(self._progress.owing - self._progress.late, key=natural_sort_key)
         self._progress.late |= self._progress.owing
-        reports = [self._report_failure(each, f"{each} is silent") for each in late]
-        return (*reports, *self._show(self._opening.shares()), *self._advance())
+        return (*self._report_late(late), *self._show(self._opening.shares()), *self._advance())
 
     @handles(SeedMessage, AnswerMessage)
     def _receive(self, sender: str, message: Revelation) -> Effects:
@@ -201,6 +200,13 @@ class Unmasking:
             return False
         self._taken_steps.add(step)
         return True
+
+    def _report_late(self, late: Sequence[NodeId]) -> Effects:
+        """Name the authors that are late, or else those whose two answers make them seem so."""
+        liars = sorted(self._opening.dispute.equivocators, key=natural_sort_key)
+        if late and liars:
+            return [self._report_failure(liar, f"{liar} signed two answers") for liar in liars]
+        return [self._report_failure(author, f"{author} is silent") for author in late]
 
     def _report_failure(self, node: NodeId, why: str) -> Effect:
         """Report a failed recovery to the trace and the observer."""
