@@ -212,7 +212,7 @@ def describe_weakest(result: FaultTolerance) -> str:
 
 def advise(result: FaultTolerance, *, is_brief: bool = False) -> str:
     """The changes that help against the weakest point, with their effects, as lines."""
-    if result.thresholds["reject"].breaks == 0:
+    if "reject" in result.weakest and result.thresholds["reject"].breaks == 0:
         return "Try longer timeouts or a better network; 'tclearn run' says what comes too late."
     lines = []
     if "model" in result.weakest:
