@@ -32,6 +32,12 @@ def test_a_message_states_its_slot_size_purpose_and_disclosure(message: type) ->
 
 def test_every_message_has_exactly_one_handler() -> None:
     """A hospital drops a message without a handler, and a second handler would hide the first."""
-    handled = [kind.__name__ for each in CLASSES for kind in find_handler_names(each)]
+    # A saboteur's class inherits its handlers: those are the same methods, not second ones.
+    handlers = {
+        (kind, getattr(owner, name))
+        for owner in CLASSES
+        for kind, name in find_handler_names(owner).items()
+    }
+    handled = [kind.__name__ for kind, _ in handlers]
     assert "UpdateMessage" in handled
     assert sorted(handled) == sorted(each.__name__ for each in MESSAGES)

@@ -72,7 +72,11 @@ def test_a_commit_is_accepted_only_after_a_prepare() -> None:
     confirm = Confirm(1, SET, Ballot(1, A), 1, 1, 1)
     watch, _ = checker()
     watch.said("h02", confirm, 0)  # a quorum by itself
+    watch.said("h01", confirm, 0)  # follows it
     assert broken(watch) == []
+    watch.said("h01", replace(confirm, ballot=Ballot(2, B)), 0)
+    assert Property.COMMIT_AFTER_PREPARE in broken(watch)
+    watch, _ = checker()
     watch.said("h01", confirm, 0)
     assert broken(watch) == [Property.COMMIT_AFTER_PREPARE]
     watch, _ = checker()
