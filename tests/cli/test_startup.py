@@ -77,3 +77,14 @@ def test_doctor_points_to_the_page_of_pytorch_and_names_no_address(monkeypatch):
     status, text, _ = called("doctor")
     advice = " ".join(text.partition("torch cannot be loaded")[2].partition("\n\n")[0].split())
     assert (status, '"Get Started"' in advice, "://" in advice) == (2, True, False)
+
+
+@pytest.mark.slow
+def test_a_run_on_built_in_data_loads_no_library_for_tables(tmp_path):
+    code = """
+import atexit, sys, tclearn
+atexit.register(lambda: print(sorted({"pandas", "scipy"} & set(sys.modules))))
+tclearn.main()
+"""
+    words = [sys.executable, "-c", code, "run", "quickstart", "--set", "proof=none"]
+    assert subprocess.check_output(words, cwd=tmp_path, text=True).splitlines()[-1] == "[]"
