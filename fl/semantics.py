@@ -28,6 +28,8 @@ class Semantics:
     """Whether free text and the categories of very few patients share one unnamed feature."""
     keeps_token_ids: bool = True
     """Whether token ids are not scaled by default."""
+    stratifies_by_rarest: bool = True
+    """Whether a patient with several classes is drawn by the rarest; otherwise by the last."""
 
     # Images
     pairs_masks_anywhere: bool = True
@@ -104,6 +106,7 @@ CURRENT_SEMANTICS: Final = Semantics(number=6)
 _RELEASE_0_6: Final = replace(
     CURRENT_SEMANTICS,
     number=5,
+    stratifies_by_rarest=False,
     holds_written_timeouts=False,
     shortens_partial_sums=False,
     forgives_near_misses=False,

@@ -55,4 +55,5 @@ def ageing() -> Dataset:
         _NAMES,
         ("nondemented", "demented"),
         patients=np.repeat(np.arange(PEOPLE), VISITS),
+        stratifies_by_rarest=False,  # its classes have a fixed order, in every release
     )

@@ -47,6 +47,7 @@ from .columns import (
 from .dataset import Dataset
 from .other_endpoints import find_hidden_endpoints, find_named_endpoints
 from .partition import SAMPLES_MIN, Iid
+from .patient_groups import count_patients_by_class, group_patients
 from .role_names import find_patient_columns, find_site_columns
 from .roles import read_classes, read_patients, read_sites
 from .spec import TableSpec
@@ -167,10 +168,12 @@ def _find_obstacle(dataset: Dataset, spec: TableSpec, fractions: Fractions) -> s
         check_rows(dataset, 1, Iid(), fractions)
     except SplitError as error:
         if error.args[0] != "hospital_count" and spec.label:
-            counts = np.bincount(dataset.labels)
+            counts = count_patients_by_class(dataset.labels, group_patients(dataset).of_rows)
+            rarest = counts.argmin()
+            row_count = (dataset.labels == rarest).sum()
             return (
-                f"The class {dataset.class_names[counts.argmin()]!r} of {spec.label!r} has too few "
-                f"patients to split ({counts.min()} rows); group classes with data.label.positive, "
+                f"The class {dataset.class_names[rarest]!r} of {spec.label!r} has too few "
+                f"patients to split ({row_count} rows); group classes with data.label.positive, "
                 "or leave its rows out with data.missing.where and data.missing.drop_rows"
             )
     return "There are too few patients for G, T and one hospital; add rows"

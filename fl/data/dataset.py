@@ -173,6 +173,8 @@ class Dataset:
     """int64[n], the first row with the same image; None if the images were not compared."""
     has_doubtful_ids: bool = False
     """Whether a remark doubts the ids of patients, for example because some rows have none."""
+    stratifies_by_rarest: bool = True
+    """Whether a patient with several classes is drawn by the rarest; otherwise by the last."""
 
     def __len__(self) -> int:
         return len(self.labels)

@@ -23,11 +23,13 @@ class PatientGroups(NamedTuple):
     of_rows: Rows
     """The patient of each row."""
     labels: Labels
-    """The class of each patient: the last of their classes."""
+    """The stratum of each patient: their class, or with `are_mixed` the rank of their rarest."""
     sites: Labels
     """The index of each patient's site."""
     reserved: Labels
     """The set for which the file reserves each patient."""
+    are_mixed: bool = False
+    """Whether the strata are ranks, because some patients have rows of several classes."""
 
 
 def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGroups:
@@ -45,10 +47,33 @@ def group_patients(dataset: Dataset, *, join_copies: bool = True) -> PatientGrou
     count, none = len(first), np.zeros(len(dataset), dtype=np.int64)
     labels, sites, reserved = (np.zeros(count, dtype=np.int64) for _ in range(3))
     np.maximum.at(labels, of_rows, dataset.labels)
+    may_rank = dataset.stratifies_by_rarest and dataset.targets is None
+    are_mixed = may_rank and bool((labels[of_rows] != dataset.labels).any())
+    if are_mixed:
+        labels = _rank_by_rarest_class(dataset.labels, of_rows)
     np.maximum.at(sites, of_rows, none if dataset.sites is None else dataset.sites)
     row_reserved = none if dataset.reserved is None else dataset.reserved.astype(np.int64)
     np.maximum.at(reserved, of_rows, row_reserved)
-    return PatientGroups(of_rows, labels, sites, reserved)
+    return PatientGroups(of_rows, labels, sites, reserved, are_mixed)
+
+
+def count_patients_by_class(labels: Labels, of_rows: Rows) -> Labels:
+    """Return for each class how many patients have a row of it, given both for each row."""
+    class_count = labels.max() + 1
+    return np.bincount(np.unique(of_rows * class_count + labels) % class_count)
+
+
+def _rank_by_rarest_class(labels: Labels, of_rows: Rows) -> Labels:
+    """Return the rank of each patient's rarest class, which a set is the likeliest to lack.
+
+    The commonest class has rank 0. The order of the rows breaks ties, so names do not matter.
+    """
+    classes, first_rows, class_of_rows = np.unique(labels, return_index=True, return_inverse=True)
+    patient_counts = count_patients_by_class(labels, of_rows)[classes]
+    class_ranks = np.argsort(np.lexsort((first_rows, -patient_counts)))
+    ranks = np.zeros(of_rows.max() + 1, np.int64)
+    np.maximum.at(ranks, of_rows, class_ranks[class_of_rows])
+    return ranks
 
 
 def _join_patients(patients: Labels, originals: Rows) -> Labels:

@@ -46,6 +46,7 @@ def read_described(
         DataError: One sentence with the file, the line and the column of the first problem.
     """
     dataset, tables, spec = _read_by_suffix(files, spec, image_size, semantics, time_series)
+    dataset = replace(dataset, stratifies_by_rarest=semantics.stratifies_by_rarest)
     if semantics.compares_images:
         dataset = with_comparisons(dataset)
     if dataset.is_time_series:

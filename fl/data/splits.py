@@ -27,6 +27,7 @@ PROPOSED_MAX = 5
 FRACTION_MAX_PPM = 900_000
 """Of a hospital of `SAMPLES_MIN` patients, one is left to train on."""
 _MILLION = 1_000_000
+_FRACTION_NAMES = {FOR_G: "global_ppm", FOR_T: "test_ppm"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +90,7 @@ def divide(
 
     Raises:
         SpecError: An argument is outside its range.
-        SplitError: The patients do not suffice, whatever the seed.
+        SplitError: The patients do not suffice.
     """
     _check(hospital_count, partition, fractions)
     check_rows(dataset, hospital_count, partition, fractions)
@@ -100,6 +101,10 @@ def divide(
     for kept_for, ppm in _public(fractions):
         chosen, rest = _draw_public_set(units, rest, kept_for, ppm, rng)
         drawn.append(rows_of(units, chosen))
+        # A stratum of mixed patients promises only its rarest class.
+        if units.are_mixed and len(chosen) and kept_for in _FRACTION_NAMES:
+            name = _FRACTION_NAMES[kept_for]
+            _check_classes(dataset, name, drawn[-1], len(chosen), len(units.labels))
     hospitals = []
     parts = partition_patients(units.labels, units.sites, rest, hospital_count, partition, rng)
     for part in parts:
@@ -145,12 +150,14 @@ def check_rows(
     units = group_patients(dataset)
     count = len(units.labels)
     left = _count_strata(units, np.arange(count))
-    for (kept_for, ppm), name in zip(_public(fractions), ("global_ppm", "test_ppm"), strict=False):
+    for (kept_for, ppm), name in zip(_public(fractions), _FRACTION_NAMES.values(), strict=False):
         reserved = np.flatnonzero(units.reserved == kept_for)
         set_size = count * ppm // _MILLION
         drawn = _count_strata(units, reserved) if len(reserved) else _quotas(left, set_size)
         if kept_for == FOR_G or set_size or len(reserved):
-            _check_classes(dataset, name, drawn.sum(axis=1))
+            in_strata = np.flatnonzero(drawn.sum(axis=1)[units.labels])
+            candidates = reserved if len(reserved) else in_strata
+            _check_classes(dataset, name, rows_of(units, candidates), int(drawn.sum()), count)
         left = left - drawn
     rest = int(left.sum()) - count * fractions.root_ppm // _MILLION
     if isinstance(partition, BySite):
@@ -181,19 +188,21 @@ def hospital_count(dataset: Dataset, fractions: Fractions) -> int | None:
     return 0
 
 
-def _check_classes(dataset: Dataset, name: str, counts: Labels) -> None:
-    """Check that a set which all are measured on has every class; strata may be absent."""
-    if dataset.targets is not None and counts.any():
+def _check_classes(dataset: Dataset, name: str, rows: Rows, size: int, total: int) -> None:
+    """Check that the rows from which G or T comes have every class; strata may be absent.
+
+    The set has `size` of the `total` patients.
+    """
+    if dataset.targets is not None and size:
         return
     which = "G" if name == "global_ppm" else "T"
-    for label in np.unique(dataset.labels):
-        if counts[label] == 0:
-            raise SplitError(
-                name,
-                f"{which} would have {counts.sum()} of the {len(dataset)} rows of "
-                f"{dataset.name}, and none of class {dataset.class_names[int(label)]!r}; raise it "
-                f"or leave the class out",
-            )
+    whom = "rows" if total == len(dataset) else "patients"
+    for label in np.setdiff1d(dataset.labels, dataset.labels[rows]):
+        raise SplitError(
+            name,
+            f"{which} would have {size} of the {total} {whom} of {dataset.name}, and none of "
+            f"class {dataset.class_names[int(label)]!r}; raise it or leave the class out",
+        )
 
 
 def _check_sites(dataset: Dataset, hospital_count: int, wards: int, left: Labels) -> None:
