@@ -2,6 +2,7 @@
 
 from tclearn.crypto.keys.identity import NodeId
 
+from .codes import Code
 from .data_commitments import check_data_statement, unlearning_target
 from .epochs import check_epoch
 from .errors import Violation
@@ -30,18 +31,18 @@ from .state import ChainState
 def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) -> None:
     """Check what a slot decides: a model up to the last round, then the end; or nothing."""
     if core.proposer is not None and core.proposer not in state.members.nodes:
-        raise Violation("BAD_PROPOSER", "a member", core.proposer)
+        raise Violation(Code.BAD_PROPOSER, "a member", core.proposer)
     if (candidate is None) is not (core.proposer is None):
         raise Violation(
-            "BAD_PROPOSER", "a proposer if and only if there is a candidate", "only one of them"
+            Code.BAD_PROPOSER, "a proposer if and only if there is a candidate", "only one of them"
         )
     if candidate is None:
         if core.type is not RecordType.REJECTED:
-            raise Violation("BAD_TYPE", "a rejected block if there is no candidate", core.type)
+            raise Violation(Code.BAD_TYPE, "a rejected block if there is no candidate", core.type)
         return
     if core.type not in (RecordType.REJECTED, record_type_of(candidate)):
         raise Violation(
-            "BAD_TYPE",
+            Code.BAD_TYPE,
             f"a block of type {record_type_of(candidate)} or rejected for its candidate",
             core.type,
         )
@@ -73,7 +74,7 @@ def check_candidate(state: ChainState, core: Core, candidate: Candidate | None) 
         _named_nodes(candidate) - state.members.nodes.keys() - _former_members(state, candidate)
     )
     if strangers:
-        raise Violation("BAD_AUTHOR", "members", ", ".join(strangers))
+        raise Violation(Code.BAD_AUTHOR, "members", ", ".join(strangers))
 
 
 def _former_members(state: ChainState, candidate: Candidate) -> set[NodeId]:
@@ -86,20 +87,20 @@ def _former_members(state: ChainState, candidate: Candidate) -> set[NodeId]:
 def _check_model(state: ChainState, candidate: ModelCandidate) -> None:
     _check_contributions(state, candidate)
     if (candidate.total is not None) is not (state.genesis.norm is not None):
-        raise Violation("BAD_NORM", "a total if norms are proven", "others")
+        raise Violation(Code.BAD_NORM, "a total if norms are proven", "others")
     adapts = state.genesis.norm is not None and state.genesis.norm.adaptive is not None
     if candidate.short_count not in (range(len(candidate.updates) + 1) if adapts else (None,)):
         expected = "a count of short updates" if adapts else "no count if the bound is fixed"
-        raise Violation("BAD_NORM", expected, str(candidate.short_count))
+        raise Violation(Code.BAD_NORM, expected, str(candidate.short_count))
     collection = state.collection
     if not state.genesis.masks:
         if candidate.collection is not None:
-            raise Violation("BAD_COLLECTION", "updates that are not masked", "a collection")
+            raise Violation(Code.BAD_COLLECTION, "updates that are not masked", "a collection")
     elif collection is None or candidate.collection != collection.value:
         actual = "none" if candidate.collection is None else candidate.collection.hex()
-        raise Violation("BAD_COLLECTION", "the collection that is awaiting its model", actual)
+        raise Violation(Code.BAD_COLLECTION, "the collection that is awaiting its model", actual)
     elif candidate.updates != collection.candidate.updates:
-        raise Violation("BAD_COLLECTION", "the updates of its collection", "others")
+        raise Violation(Code.BAD_COLLECTION, "the updates of its collection", "others")
 
 
 def _check_guided_step(state: ChainState, candidate: ModelCandidate) -> None:
@@ -107,9 +108,9 @@ def _check_guided_step(state: ChainState, candidate: ModelCandidate) -> None:
     rule = state.genesis.guide
     factor_ppm = None if candidate.guide is None else candidate.guide.factor_ppm
     if rule is None and factor_ppm is not None:
-        raise Violation("BAD_GUIDE", "no guided step without a guide", "one")
+        raise Violation(Code.BAD_GUIDE, "no guided step without a guide", "one")
     if rule is not None and factor_ppm not in rule.factors_ppm:
-        raise RefusedChange("BAD_GUIDE", "a factor of the genesis", str(factor_ppm or "none"))
+        raise RefusedChange(Code.BAD_GUIDE, "a factor of the genesis", str(factor_ppm or "none"))
 
 
 def _check_submitted(state: ChainState, candidate: ModelCandidate) -> None:
@@ -117,33 +118,33 @@ def _check_submitted(state: ChainState, candidate: ModelCandidate) -> None:
     if not candidate.submitted and not candidate.left_out:
         return
     if state.genesis.masks:
-        raise Violation("BAD_SUBMITTED", "no list of masked updates", "one")
+        raise Violation(Code.BAD_SUBMITTED, "no list of masked updates", "one")
     authors = [entry.author for entry in candidate.entries]
     listed = [each.author for each in candidate.submitted]
     if listed != authors:
-        raise Violation("BAD_SUBMITTED", f"one update each of {names(authors)}", names(listed))
+        raise Violation(Code.BAD_SUBMITTED, f"one update each of {names(authors)}", names(listed))
     if candidate.costs and state.genesis.selection is None:
-        raise Violation("BAD_SUBMITTED", "no costs without selection", "costs")
+        raise Violation(Code.BAD_SUBMITTED, "no costs without selection", "costs")
 
 
 def _check_collection(state: ChainState, candidate: CollectionCandidate) -> None:
     _check_contributions(state, candidate)
     if not state.genesis.masks or state.collection is not None:
         expected = "a model" if state.collection else "updates that are not masked"
-        raise Violation("BAD_COLLECTION", expected, "a collection")
+        raise Violation(Code.BAD_COLLECTION, expected, "a collection")
     if state.epoch is None or candidate.epoch != state.epoch.value:
-        raise Violation("BAD_EPOCH", "updates under the current keys", candidate.epoch.hex())
+        raise Violation(Code.BAD_EPOCH, "updates under the current keys", candidate.epoch.hex())
     authors = frozenset(entry.author for entry in candidate.updates)
     needed = state.search.authors_min(state.epoch.threshold)
     if len(authors) < needed or not authors <= set(state.epoch.candidate.members):
         expected = f"updates of {needed} hospitals or more that have keys"
-        raise Violation("BAD_COLLECTION", expected, ", ".join(sorted(authors)))
+        raise Violation(Code.BAD_COLLECTION, expected, ", ".join(sorted(authors)))
     barred = sorted(each for each in authors if not state.search.admits(each))
     if barred:
-        raise Violation("BAD_COLLECTION", "authors that the search admits", ", ".join(barred))
+        raise Violation(Code.BAD_COLLECTION, "authors that the search admits", ", ".join(barred))
     if (candidate.direction is not None) is not state.search.needs_direction:
         words = ("a direction", "none") if state.search.needs_direction else ("no direction", "one")
-        raise Violation("BAD_DIRECTION", *words)
+        raise Violation(Code.BAD_DIRECTION, *words)
 
 
 def _check_contributions(
@@ -151,19 +152,19 @@ def _check_contributions(
 ) -> None:
     rounds = state.genesis.round_count
     if state.round_count >= rounds:
-        raise Violation("BAD_ROUND", f"at most {rounds} rounds of training", "another model")
+        raise Violation(Code.BAD_ROUND, f"at most {rounds} rounds of training", "another model")
     if state.needs_keys:
-        raise Violation("BAD_EPOCH", "new keys before the next round", "a contribution")
+        raise Violation(Code.BAD_EPOCH, "new keys before the next round", "a contribution")
     if candidate.base != state.model.tensors:
         raise Violation(
-            "BAD_BASE", f"the accepted model {state.model.tensors.hex()}", candidate.base.hex()
+            Code.BAD_BASE, f"the accepted model {state.model.tensors.hex()}", candidate.base.hex()
         )
     if not candidate.updates:
-        raise Violation("BAD_AUTHOR", "an update by a node of the genesis", "no update")
+        raise Violation(Code.BAD_AUTHOR, "an update by a node of the genesis", "no update")
     proven = state.genesis.norm is not None
     if any((entry.proof is not None) is not proven for entry in candidate.entries):
         expected = "a proof of every update" if proven else "no proofs"
-        raise Violation("BAD_NORM", expected, "others")
+        raise Violation(Code.BAD_NORM, expected, "others")
     members = state.members.nodes  # content from non-members is not examined further
     check_row_counts(
         state.consented, (each for each in candidate.entries if each.author in members)
@@ -172,7 +173,7 @@ def _check_contributions(
         check_data_statement(state.holdings, entry)
     excluded = sorted({entry.author for entry in candidate.entries} & state.excluded)
     if excluded:
-        raise Violation("BAD_AUTHOR", "authors who are not excluded", ", ".join(excluded))
+        raise Violation(Code.BAD_AUTHOR, "authors who are not excluded", ", ".join(excluded))
 
 
 def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
@@ -182,14 +183,14 @@ def _check_quarantine(state: ChainState, notice: MembershipNotice) -> None:
     if not state.may_quarantine(notice.node):
         expected = f"{state.genesis.quarantine_after} rejected candidates of {notice.node}"
         actual = max(map(len, state.against(notice.node)))
-        raise Violation("BAD_QUARANTINE", expected, str(actual))
+        raise Violation(Code.BAD_QUARANTINE, expected, str(actual))
 
 
 def _check_return(state: ChainState, notice: MembershipNotice) -> None:
     """A vote can end a quarantine, but never a conviction by evidence."""
     if notice.action is Action.RETURN and notice.node not in state.quarantined:
         actual = f"{notice.node} is proven faulty" if notice.node in state.convicted else "none"
-        raise RefusedChange("BAD_RETURN", f"a quarantine of {notice.node}", actual)
+        raise RefusedChange(Code.BAD_RETURN, f"a quarantine of {notice.node}", actual)
 
 
 def _check_count(state: ChainState, notice: MembershipNotice) -> None:
@@ -198,23 +199,23 @@ def _check_count(state: ChainState, notice: MembershipNotice) -> None:
     count = len(state.members.nodes) + change
     if state.genesis.masks and change and not MEMBERS_MIN <= count <= MEMBERS_MAX:
         expected = f"{MEMBERS_MIN} to {MEMBERS_MAX} members that mask their updates"
-        raise RefusedChange("BAD_MEMBERSHIP", expected, str(count))
+        raise RefusedChange(Code.BAD_MEMBERSHIP, expected, str(count))
 
 
 def _check_epoch(state: ChainState, candidate: EpochCandidate) -> None:
     rule = state.genesis.epochs
     if rule is None or not state.needs_keys:
-        raise Violation("BAD_EPOCH", "the current keys, which are still valid", "new ones")
+        raise Violation(Code.BAD_EPOCH, "the current keys, which are still valid", "new ones")
     check_epoch(rule, candidate, state.epoch, state.height + 1, state.members, state.convicted)
 
 
 def _check_end(state: ChainState, core: Core, candidate: EndCandidate) -> None:
     rounds = state.genesis.round_count
     if state.round_count < rounds:
-        raise Violation("BAD_ROUND", f"the end after {rounds} rounds", f"{state.round_count}")
+        raise Violation(Code.BAD_ROUND, f"the end after {rounds} rounds", f"{state.round_count}")
     expected = EndCandidate(core.height, state.accepted_count, state.model.tensors)
     if core.type is RecordType.END and candidate != expected:
-        raise Violation("BAD_END", _describe(expected), _describe(candidate))
+        raise Violation(Code.BAD_END, _describe(expected), _describe(candidate))
 
 
 def _named_nodes(candidate: Candidate) -> set[NodeId]:

@@ -11,6 +11,7 @@ from typing import Final
 from tclearn.consensus.quorums.sets import QuorumSet, greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
+from .codes import Code
 from .errors import Violation
 from .format.block import Core, RecordType
 from .format.body import Body
@@ -78,16 +79,16 @@ def check_data_statement(holdings: DataCommitmentState | None, entry: UpdateEntr
         return
     if holdings is None or statement is None:
         expected, actual = ("a", "none") if statement is None else ("no", "one")
-        raise Violation("BAD_DATA", f"{expected} data statement of {entry.author}", actual)
+        raise Violation(Code.BAD_DATA, f"{expected} data statement of {entry.author}", actual)
     own = holdings.hospitals.get(entry.author, ())
     for blocks, recorded in ((statement.new, own), (statement.global_votes, holdings.global_set)):
         for number, block in enumerate(blocks, len(recorded)):
             if block.number != number:
-                raise Violation("BAD_DATA", f"block {number} next", f"block {block.number}")
+                raise Violation(Code.BAD_DATA, f"block {number} next", f"block {block.number}")
     stated = (*statement.new, *statement.global_votes)
     for count in (entry.sample_count, *(n for each in stated for n in (each.rows, each.patients))):
         if count % COUNT_STEP:
-            raise Violation("BAD_DATA", f"counts of {entry.author} rounded to tens", str(count))
+            raise Violation(Code.BAD_DATA, f"counts of {entry.author} rounded to tens", str(count))
 
 
 def unlearning_target(holdings: DataCommitmentState | None, body: Body) -> AcceptedModel | None:

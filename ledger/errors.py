@@ -2,6 +2,8 @@
 
 from tclearn.errors import Error
 
+from .codes import Code
+
 WORDS_MAX = 1000
 """The most characters kept of an expected or found value; a block may name a thousand nodes."""
 
@@ -19,12 +21,16 @@ class BlobError(LedgerError):
 
 
 class Violation(LedgerError):  # noqa: N818 (a broken rule of the ledger, not a failure of ours)
-    """Stored bytes break a rule of the ledger. Raise as ``Violation(code, expected, found)``."""
+    """Stored bytes break a rule of the ledger."""
+
+    def __init__(self, code: Code, expected: str, found: str, *place: object) -> None:
+        """Name the rule and both values; a subclass may add where it was broken."""
+        super().__init__(code, expected, found, *place)
 
     @property
-    def code(self) -> str:
+    def code(self) -> Code:
         """Stable machine-readable name of the rule, upper case."""
-        return str(self.args[0])
+        return Code(self.args[0])
 
     @property
     def expected(self) -> str:

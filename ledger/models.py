@@ -7,6 +7,7 @@ with it all that were trained from it. Nothing is removed: the ledger only grows
 from dataclasses import dataclass
 from typing import Final
 
+from .codes import Code
 from .errors import Violation
 from .format.block import Core, RecordType
 from .format.candidate import ModelCandidate
@@ -65,13 +66,13 @@ def check_known_model(models: Models, notice: OpinionNotice | RollBackNotice) ->
     if isinstance(notice, OpinionNotice):
         if all(each.model.tensors != notice.model for each in models):
             expected = f"an opinion of one of the last {len(models)} models in use"
-            raise Violation("UNKNOWN_MODEL", expected, notice.model.hex())
+            raise Violation(Code.UNKNOWN_MODEL, expected, notice.model.hex())
         return
     target = (notice.height, notice.model)
     if target not in [(each.height, each.model.tensors) for each in models[:-1]]:
         expected = f"a model in use before that of height {models[-1].height}"
-        raise Violation("UNKNOWN_MODEL", expected, f"{notice.model.hex()} of {notice.height}")
+        raise Violation(Code.UNKNOWN_MODEL, expected, f"{notice.model.hex()} of {notice.height}")
     withdrawn = [each.height for each in models if each.height > notice.height]
     if notice.recall is not None and notice.recall.tested not in withdrawn:
         expected = "evidence about a model that the recall withdraws"
-        raise Violation("UNKNOWN_MODEL", expected, f"height {notice.recall.tested}")
+        raise Violation(Code.UNKNOWN_MODEL, expected, f"height {notice.recall.tested}")

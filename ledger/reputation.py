@@ -7,6 +7,7 @@ from typing import Final
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from .codes import Code
 from .errors import Violation
 from .format.block import Block, Core, RecordType
 from .format.body import candidate_digest
@@ -143,12 +144,12 @@ def consented_after(consented: Mapping[NodeId, int], core: Core) -> Mapping[Node
                 return consented
             limit = consented.get(notice.node, notice.remaining)
             if notice.remaining > limit:
-                raise Violation("BAD_CONSENT", f"at most {limit}", str(notice.remaining))
+                raise Violation(Code.BAD_CONSENT, f"at most {limit}", str(notice.remaining))
             return {**consented, notice.node: notice.remaining}
         case RecordType.MEMBERSHIP, MembershipNotice(action=Action.WITHDRAW) as notice:
             limit = consented.get(notice.node, 0)
             if notice.remaining is None or notice.remaining >= limit:
-                raise Violation("BAD_CONSENT", f"fewer than {limit}", str(notice.remaining))
+                raise Violation(Code.BAD_CONSENT, f"fewer than {limit}", str(notice.remaining))
             return {**consented, notice.node: notice.remaining}
         case _:
             return consented
@@ -164,7 +165,7 @@ def check_row_counts(consented: Mapping[NodeId, int], updates: Iterable[UpdateEn
         most = consented.get(entry.author, 0)
         if entry.sample_count > most:
             expected = f"an update of {entry.author} from at most {most} records"
-            raise Violation("BAD_CONSENT", expected, str(entry.sample_count))
+            raise Violation(Code.BAD_CONSENT, expected, str(entry.sample_count))
 
 
 def convicted_by(core: Core) -> frozenset[NodeId]:

@@ -26,6 +26,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.possession import POSSESSION_LABEL, check_generated, possession_fields
 from tclearn.crypto.keys.signature import PublicKey
 
+from .codes import Code
 from .errors import Violation
 from .format.attestation import required_attestations
 from .format.block import Block, Core, RecordType, launch_id
@@ -142,11 +143,11 @@ def check_restart(block: Block, before: ChainState) -> Iterator[Violation | Sign
     restart, slot = block.seal.restart, block.core.slot
     if not follows_barrier(before.launch, slot):
         if block.seal.nonce != before.restart_nonce:
-            yield Violation("BAD_RESTART", "the restart nonce of the previous block", "another")
+            yield Violation(Code.BAD_RESTART, "the restart nonce of the previous block", "another")
         elif restart is not None and restart.possessions:
-            yield Violation("BAD_RESTART", "proofs of possession only after a barrier", "some")
+            yield Violation(Code.BAD_RESTART, "proofs of possession only after a barrier", "some")
     elif restart is None:
-        yield Violation("BAD_RESTART", "a restart nonce after a barrier", "none")
+        yield Violation(Code.BAD_RESTART, "a restart nonce after a barrier", "none")
     else:
         keys = {node: each.witness_key for node, each in before.members.members.items()}
         scope = derive_signing_id(before.launch_id, slot, restart.nonce)
@@ -166,15 +167,15 @@ def check_possessions(
     provers = [seal.node for seal in seals]
     if provers != sorted(keys):
         expected = f"a proof of possession from each of {names(keys)}"
-        yield Violation("BAD_POSSESSION", expected, names(provers))
+        yield Violation(Code.BAD_POSSESSION, expected, names(provers))
     for node, key, proof in ((e.node, keys[e.node], e.signature) for e in seals if e.node in keys):
         try:
             check_generated(key, node)
         except SignatureError as error:
-            yield Violation("BAD_POSSESSION", f"a key that {node} has generated", str(error))
+            yield Violation(Code.BAD_POSSESSION, f"a key that {node} has generated", str(error))
         else:
             fields = possession_fields(key, scope, node)
-            yield SignatureCheck("BAD_POSSESSION", node, key, POSSESSION_LABEL, fields, proof)
+            yield SignatureCheck(Code.BAD_POSSESSION, node, key, POSSESSION_LABEL, fields, proof)
 
 
 def _check_proposal(
@@ -183,18 +184,18 @@ def _check_proposal(
     core, proposal = block.core, block.seal.proposal
     if core.proposer is None:
         if proposal is not None:
-            yield Violation("BAD_PROPOSAL", "no proposal without a candidate", "a proposal")
+            yield Violation(Code.BAD_PROPOSAL, "no proposal without a candidate", "a proposal")
         return
     if core.proposer != leader:
-        yield Violation("BAD_PROPOSER", f"{leader}, who leads slot {core.slot}", core.proposer)
+        yield Violation(Code.BAD_PROPOSER, f"{leader}, who leads slot {core.slot}", core.proposer)
     if proposal is None:
-        yield Violation("BAD_PROPOSAL", f"a proposal signed by {core.proposer}", "none")
+        yield Violation(Code.BAD_PROPOSAL, f"a proposal signed by {core.proposer}", "none")
         return
     proposed = proposal.rejected if core.type is RecordType.REJECTED else proposal.accepted
     if proposed != value:
-        yield Violation("BAD_PROPOSAL", f"a proposal of {value.hex()}", proposed.hex())
+        yield Violation(Code.BAD_PROPOSAL, f"a proposal of {value.hex()}", proposed.hex())
     signed = _rebuild_proposal(core, core.proposer, judged, proposal)
-    yield signature_check("BAD_PROPOSAL_SIGNATURE", signed, context)
+    yield signature_check(Code.BAD_PROPOSAL_SIGNATURE, signed, context)
 
 
 def _check_attestations(block: Block, context: SealContext) -> Iterator[Violation | SignatureCheck]:
@@ -207,13 +208,13 @@ def _check_attestations(block: Block, context: SealContext) -> Iterator[Violatio
     signers = [seal.node for seal in block.seal.attestations]
     if authors != signers:
         expected = f"content signed by {', '.join(authors) or 'nobody'}"
-        yield Violation("BAD_ATTESTATION", expected, ", ".join(signers) or "nobody")
+        yield Violation(Code.BAD_ATTESTATION, expected, ", ".join(signers) or "nobody")
         return
     for each, seal in zip(needed, block.seal.attestations, strict=True):
         key = attesting_key(block.core.body, each.node, context.members)
         if key is not None:  # else the chain has found a stranger
             yield SignatureCheck(
-                "BAD_ATTESTATION_SIGNATURE",
+                Code.BAD_ATTESTATION_SIGNATURE,
                 each.node,
                 key,
                 each.label,
@@ -232,12 +233,12 @@ def attesting_key(body: Body, node: NodeId, members: Membership) -> PublicKey | 
 def _check_verdicts(block: Block, judged: Digest, context: SealContext) -> Iterator[Violation]:
     for seal in block.seal.verdicts:
         if seal.node not in context.members.nodes:
-            yield Violation("UNKNOWN_SIGNER", "a member", seal.node)
+            yield Violation(Code.UNKNOWN_SIGNER, "a member", seal.node)
             continue
         if seal.candidate not in (judged, NO_CANDIDATE):
-            yield Violation("BAD_VERDICT", f"a verdict on {judged.hex()}", seal.candidate.hex())
+            yield Violation(Code.BAD_VERDICT, f"a verdict on {judged.hex()}", seal.candidate.hex())
         if len(seal.scores) > (most := context.genesis.format.score_count_max):
-            yield Violation("BAD_SCHEMA", f"at most {most} scores", str(len(seal.scores)))
+            yield Violation(Code.BAD_SCHEMA, f"at most {most} scores", str(len(seal.scores)))
         try:
             check_reason(seal)
         except Violation as violation:
@@ -283,11 +284,11 @@ def _check_justified(block: Block, judged: Digest, context: SealContext) -> Iter
         else:
             return
     expected = f"verdicts that justify a block of type {block.core.type}"
-    yield Violation("UNJUSTIFIED", expected, str(refusal))
+    yield Violation(Code.UNJUSTIFIED, expected, str(refusal))
 
 
 def check_votes(
-    block: Block, value: Digest, context: SealContext, code: str = "BAD_VOTE_SIGNATURE"
+    block: Block, value: Digest, context: SealContext, code: Code = Code.BAD_VOTE_SIGNATURE
 ) -> Iterator[Violation | SignatureCheck]:
     """Yield the violations of a block's certificate, and the signatures to verify.
 
@@ -321,7 +322,7 @@ def _check_certificate(
             decided_quorum(votes, quorum_sets)
     except CertificateError as error:
         yield Violation(
-            "NO_QUORUM", f"votes that form a quorum for {owner or 'any member'}", str(error)
+            Code.NO_QUORUM, f"votes that form a quorum for {owner or 'any member'}", str(error)
         )
     for seal in block.seal.votes:
         try:
@@ -381,7 +382,7 @@ def extract_votes(block: Block, value: Digest, context: SealContext) -> dict[Nod
     }
 
 
-def signature_check(code: str, signed: Signed[Statement], context: SealContext) -> SignatureCheck:
+def signature_check(code: Code, signed: Signed[Statement], context: SealContext) -> SignatureCheck:
     """The signature check for a genesis node's statement; it fails with ``code``."""
     node = signed.node
     signing_id = context.signing_id(signed.statement.slot)
@@ -391,7 +392,7 @@ def signature_check(code: str, signed: Signed[Statement], context: SealContext) 
 
 @lru_cache(SEAL_ENTRIES_MAX)  # replicas contain the same votes
 def _statement_check(
-    code: str,
+    code: Code,
     statement: Statement,
     node: NodeId,
     signature: bytes,
@@ -408,7 +409,7 @@ def _verdict_check(
     seal: VerdictSeal, slot: int, launch_id: Digest, key: PublicKey, quorum_set: Digest
 ) -> SignatureCheck:
     label, fields = signing_fields(sealed_verdict(seal, slot), launch_id, seal.node, quorum_set)
-    return SignatureCheck("BAD_VERDICT_SIGNATURE", seal.node, key, label, fields, seal.signature)
+    return SignatureCheck(Code.BAD_VERDICT_SIGNATURE, seal.node, key, label, fields, seal.signature)
 
 
 def valid_votes(
@@ -432,7 +433,7 @@ def valid_votes(
     return {
         each.node: each.statement
         for each in signed
-        if verify(signature_check("BAD_VOTE_SIGNATURE", each, context)) is None
+        if verify(signature_check(Code.BAD_VOTE_SIGNATURE, each, context)) is None
     }
 
 

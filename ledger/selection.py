@@ -9,6 +9,7 @@ from collections.abc import Mapping, Set
 from tclearn.consensus.quorums.sets import greatest_quorum
 from tclearn.crypto.keys.identity import NodeId
 
+from .codes import Code
 from .format.candidate import ModelCandidate
 from .format.selection import MILLION, SelectionRule, count_tolerated
 from .membership import RefusedChange, names
@@ -72,7 +73,7 @@ def check_selection(state: ChainState, candidate: ModelCandidate) -> None:
     listed = candidate.submitted if state.genesis.guide is None else candidate.updates
     authors = {each.author for each in listed}
     if not has_enough_authors(state, authors):
-        raise RefusedChange("BAD_SELECTION", "the updates of enough hospitals", names(authors))
+        raise RefusedChange(Code.BAD_SELECTION, "the updates of enough hospitals", names(authors))
     rule = state.genesis.selection
     if rule is None:
         return
@@ -80,8 +81,8 @@ def check_selection(state: ChainState, candidate: ModelCandidate) -> None:
     kept = {entry.author for entry in candidate.updates}
     if unranked := kept - costs.keys():
         found = f"none of {names(unranked)}"
-        raise RefusedChange("BAD_SELECTION", "a cost of every update that is kept", found)
+        raise RefusedChange(Code.BAD_SELECTION, "a cost of every update that is kept", found)
     outranked = find_outranked(costs, rule, len(state.contributors))
     if candidate.outranked != outranked:
         expected = f"the costliest updates left out: those of {names(outranked)}"
-        raise RefusedChange("BAD_SELECTION", expected, f"those of {names(candidate.outranked)}")
+        raise RefusedChange(Code.BAD_SELECTION, expected, f"those of {names(candidate.outranked)}")

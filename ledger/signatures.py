@@ -16,6 +16,7 @@ from tclearn.crypto.keys.envelope import preimage
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey, verify
 
+from .codes import Code
 from .errors import Violation
 
 CACHED_OUTCOMES_MAX = 2048
@@ -29,7 +30,7 @@ Outcome = Callable[[], str | None]
 class SignatureCheck:
     """A signature that has to verify."""
 
-    code: str
+    code: Code
     """The finding if it does not."""
     node: NodeId
     """The expected signer."""

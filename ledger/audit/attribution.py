@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
+from ..codes import Code
 from ..evidence.verify import Conviction
 from .finding import EvidenceSource, Finding, RecordedFault
 
@@ -44,7 +45,7 @@ class ProvenFault:
         return self.conviction.culprits[0]
 
     @property
-    def code(self) -> str:
+    def code(self) -> Code:
         """Name of the rule that it broke, as in findings."""
         return self.conviction.code
 

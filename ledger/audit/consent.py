@@ -14,6 +14,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 
 from .. import chain
+from ..codes import Code
 from ..errors import StoreError, Violation
 from ..format.block import decode_block
 from ..format.candidate import ModelCandidate
@@ -77,12 +78,12 @@ def check_consent(run: Path, replica: Path) -> ConsentCheck:
         place = "L3", None, commitment.height, name, None
         if (root := salted_root(listed.records, listed.salts)) != commitment.root:
             expected = f"the records of the root {commitment.root.hex()}"
-            result.findings.append(Finding("RECORDS_DIFFER", *place, expected, root.hex()))
+            result.findings.append(Finding(Code.RECORDS_DIFFER, *place, expected, root.hex()))
             continue
         opened.append(listed)
         if count := _count_withdrawn(listed):
             expected = f"no withdrawn patient in the committed training set of {node}"
-            result.findings.append(Finding("WITHDRAWN_COMMITTED", *place, expected, str(count)))
+            result.findings.append(Finding(Code.WITHDRAWN_COMMITTED, *place, expected, str(count)))
     for reason, nodes in closed.items():
         what = f"Withdrawn patients were not counted at {', '.join(nodes)}"
         result.not_ruled_out.append(f"{what}: {reason}.")

@@ -10,6 +10,7 @@ from dataclasses import dataclass, fields
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..evidence.files import Evidence, FalseProof, SignedUpdate, TwoUpdates, attestation_of
 from ..format.block import Block
 from ..format.candidate import ModelCandidate, UpdateEntry
@@ -81,7 +82,7 @@ class FalseUpdates:
         update = SignedUpdate(*place, entry, seal.signature, restart_nonce=nonce)
         signed = attestation_of(update, context.signing_id(core.slot))
         check = SignatureCheck(
-            "BAD_SIGNATURE", author, key, signed.label, signed.fields, seal.signature
+            Code.BAD_SIGNATURE, author, key, signed.label, signed.fields, seal.signature
         )
         if self._verify(check) is None:
             yield _Held(update, replica)
@@ -92,14 +93,14 @@ class FalseUpdates:
             if file := self._invalid_proof(each.update.entry):
                 signed = {key.name: getattr(each.update, key.name) for key in fields(SignedUpdate)}
                 evidence = FalseProof(**signed, file=file)
-                yield _build_accusation(each, evidence, "NORM", "one with an invalid norm proof")
+                yield _build_accusation(each, evidence, Code.NORM, "one with an invalid norm proof")
                 break
         for second in held[1:]:
             first = held[0]
             if attestation_of(first.update) != attestation_of(second.update):
                 actual = f"one in {first.replica.name}, and another in {second.replica.name}"
                 pair = TwoUpdates(first.update, second.update)
-                yield _build_accusation(second, pair, "UPDATES", actual)
+                yield _build_accusation(second, pair, Code.UPDATES, actual)
                 break
 
 
@@ -112,7 +113,7 @@ def _entries_of(block: Block) -> tuple[UpdateEntry, ...]:
             return ()
 
 
-def _build_accusation(held: _Held, evidence: Evidence, code: str, actual: str) -> Accusation:
+def _build_accusation(held: _Held, evidence: Evidence, code: Code, actual: str) -> Accusation:
     author, slot = held.update.entry.author, held.update.slot
     finding = Finding(
         code=code,

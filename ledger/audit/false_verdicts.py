@@ -5,6 +5,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..evidence.files import FalseVerdict
 from ..evidence.verdicts import find_contradiction
 from ..format.block import Block
@@ -47,13 +48,13 @@ class FalseVerdicts:
         if seal.node not in context.members.nodes or not replica.keys.speaks:
             return False
         signed: Signed[Statement] = Signed(sealed_verdict(seal, slot), seal.node, seal.signature)
-        return self._verify(signature_check("BAD_SIGNATURE", signed, context)) is None
+        return self._verify(signature_check(Code.BAD_SIGNATURE, signed, context)) is None
 
 
 def _accuse(replica: ReplicaAudit, block: Block, node: NodeId, why: str) -> Accusation:
     slot = block.core.slot
     finding = Finding(
-        code="FALSE_VERDICT",
+        code=Code.FALSE_VERDICT,
         level="L2",
         node=replica.name,
         height=slot,

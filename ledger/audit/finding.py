@@ -6,6 +6,7 @@ from enum import IntEnum, StrEnum
 
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..evidence.files import Evidence
 from ..evidence.verify import Conviction
 from ..format.norm import NormRule
@@ -56,7 +57,7 @@ _EXIT_STATUS = {
 class Finding:
     """One broken rule, located."""
 
-    code: str
+    code: Code
     """Stable machine-readable name of the rule."""
     level: str
     """The level that saw it: L0 framing, L1 chain, L2 authority, L3 artefacts, LA replicas."""
@@ -88,7 +89,10 @@ class Finding:
         """The finding as ``--json`` shows it: with the names of the culprits."""
         names = ("culprits" if each.name == "conviction" else each.name for each in fields(self))
         node = None if self.node is None else unescape(self.node)
-        return {name: getattr(self, name) for name in names} | {"node": node}
+        return {name: getattr(self, name) for name in names} | {
+            "code": str(self.code),
+            "node": node,
+        }
 
     def __str__(self) -> str:
         place = self.file if self.offset is None else f"{self.file} at byte {self.offset}"
@@ -190,7 +194,7 @@ class RecordedFault:
         return self.conviction.culprits[0]
 
     @property
-    def code(self) -> str:
+    def code(self) -> Code:
         """The broken rule."""
         return self.conviction.code
 
@@ -204,7 +208,7 @@ class Exclusion:
 
     node: NodeId
     code: str
-    """The rule that the block says it broke."""
+    """The name of the `Misconduct` that the block states."""
     height: int
     """Height of the block."""
     replica: str

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..errors import Violation
 from ..format.block import Block, decode_block
 from ..format.checkpoint import Checkpoint, log_origin
@@ -55,10 +56,10 @@ def check_record(
     owner = NodeId(checkpoint.origin.rpartition("/")[2])
     chain_id = block.core.chain if height else value
     if chain_id != trusted.chain_id:
-        raise Violation("BAD_CHAIN", f"the chain {trusted.chain_id.hex()}", chain_id.hex())
+        raise Violation(Code.BAD_CHAIN, f"the chain {trusted.chain_id.hex()}", chain_id.hex())
     verify_proof(proof, payload, log_origin(chain_id, owner), policy)
     if proof.index != height:
-        raise Violation("BAD_HEIGHT", f"index {height}", str(proof.index))
+        raise Violation(Code.BAD_HEIGHT, f"index {height}", str(proof.index))
     _check_seal(block, value, trusted, owner)
     return ProvenRecord(block, value, owner, checkpoint, signature_count(block))
 
@@ -66,9 +67,9 @@ def check_record(
 def _check_seal(block: Block, value: Digest, trusted: ChainState, owner: NodeId) -> None:
     slot, proposer = block.core.slot, block.core.proposer
     if owner not in trusted.logs:
-        raise Violation("UNKNOWN_REPLICA", "the log of a member or applicant", owner)
+        raise Violation(Code.UNKNOWN_REPLICA, "the log of a member or applicant", owner)
     if proposer is not None and proposer not in trusted.trust_at(slot).nodes:
-        raise Violation("BAD_PROPOSER", f"a member of slot {slot}", proposer)
+        raise Violation(Code.BAD_PROPOSER, f"a member of slot {slot}", proposer)
     if isinstance(block.core.body, Genesis):
         check_all(check_genesis(block, trusted.genesis))
     check_all(check_seal(block, value, build_seal_context(trusted, owner, slot), proposer or owner))

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.merkle import EMPTY_ROOT, MerkleTree
 
+from ..codes import Code
 from ..errors import Violation
 
 
@@ -42,7 +43,7 @@ class KnownRoots:
             actual = root if pin.size else EMPTY_ROOT
             if pin.root != actual:
                 expected = f"root {pin.root.hex()} at {pin.size} blocks, kept in {pin.source}"
-                wrong.append((pin, Violation("REWRITTEN", expected, actual.hex())))
+                wrong.append((pin, Violation(Code.REWRITTEN, expected, actual.hex())))
         return wrong
 
     def missing(self, size: int) -> list[tuple[KnownRoot, Violation]]:
@@ -51,7 +52,7 @@ class KnownRoots:
             (
                 pin,
                 Violation(
-                    "ROLLED_BACK",
+                    Code.ROLLED_BACK,
                     f"at least {pin.size} blocks, as kept in {pin.source}",
                     f"{size} records",
                 ),

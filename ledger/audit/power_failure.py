@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path, PurePath
 from typing import Final
 
+from ..codes import Code
 from ..errors import StoreError, Violation
 from ..storage.barrier import Barrier, read_barrier
 from ..storage.segments import checkpoint_path, is_segment
@@ -19,7 +20,14 @@ from .summary import read_summary
 from .target import AuditTarget
 
 _LOST_WRITES: Final = frozenset(
-    {"BAD_MAGIC", "BAD_LENGTH", "BAD_CRC", "ROLLED_BACK", "CHECKPOINT_MALFORMED", "CHECKPOINT_OLD"}
+    {
+        Code.BAD_MAGIC,
+        Code.BAD_LENGTH,
+        Code.BAD_CRC,
+        Code.ROLLED_BACK,
+        Code.CHECKPOINT_MALFORMED,
+        Code.CHECKPOINT_OLD,
+    }
 )
 """The findings that missing or zeroed bytes can cause."""
 _NO_BARRIER: Final = (

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..errors import BlobError, Violation
 from ..format.block import Block, core_hash
 from ..format.body import candidate_digest
@@ -28,7 +29,7 @@ from ..format.norm import (
 from ..storage.blobs import BlobStore
 from .finding import Counters
 
-Report = Callable[[str, int, Digest, str, str], None]
+Report = Callable[[Code, int, Digest, str, str], None]
 """Receives code, height, file name, expected and found value."""
 
 
@@ -137,7 +138,7 @@ class ProofAudit:
                 check_committed(rule, entry, file)
         except Violation as violation:
             self.invalid.add(entry)
-            code = violation.code if violation.code == "BAD_DIRECTION" else "BAD_PROOF"
+            code = violation.code if violation.code == Code.BAD_DIRECTION else Code.BAD_PROOF
             self._report(code, height, entry.proof, violation.expected, violation.found)
             return None
         self._commitments[key] = file.commitment
@@ -166,6 +167,6 @@ class ProofAudit:
         try:
             return self._store.get(name)
         except BlobError as error:
-            code = "BLOB_UNREADABLE" if self._store.path(name).exists() else "BLOB_MISSING"
+            code = Code.BLOB_UNREADABLE if self._store.path(name).exists() else Code.BLOB_MISSING
             self._report(code, height, name, "the file of a proof", str(error))
             return None

@@ -25,6 +25,7 @@ from tclearn.crypto.keys.envelope import Signed, preimage
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.prg import SEED_SIZE
 
+from ..codes import Code
 from ..errors import Violation
 from ..format.attestation import Attestation, update_attestation
 from ..format.block import Block, core_hash, decode_block, encode_block
@@ -296,7 +297,7 @@ def decode_evidence(data: bytes) -> Evidence:
     try:
         value = decode(data, size_max=EVIDENCE_SIZE_MAX)
     except EncodingError as error:
-        raise Violation("BAD_ENCODING", "the strict encoding", str(error)) from None
+        raise Violation(Code.BAD_ENCODING, "the strict encoding", str(error)) from None
     return _EVIDENCE.read(value)
 
 

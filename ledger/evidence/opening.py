@@ -14,6 +14,7 @@ from tclearn.crypto.errors import MaskingError, ProofError, SignatureError
 from tclearn.crypto.keys.envelope import verify_value
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..errors import Violation
 from ..format.attestation import update_attestation
 from ..format.block import Block, core_hash
@@ -56,9 +57,9 @@ def verify_unmasking_evidence(
     genesis, chain_id = context.genesis, context.chain_id
     if evidence.collection.core.chain != chain_id:
         expected, actual = chain_id.hex(), evidence.collection.core.chain.hex()
-        raise Violation("BAD_CHAIN", f"chain {expected}", actual)
+        raise Violation(Code.BAD_CHAIN, f"chain {expected}", actual)
     if genesis.norm is None:
-        raise Violation("NO_CONTRADICTION", "a coalition that proves norms", "another")
+        raise Violation(Code.NO_CONTRADICTION, "a coalition that proves norms", "another")
     _check_epoch(evidence)
     try:
         match evidence:
@@ -71,7 +72,9 @@ def verify_unmasking_evidence(
             case FalseShares():
                 return _verify_false_shares(evidence, context)
     except (MaskingError, ProofError) as error:
-        raise Violation("NO_CONTRADICTION", "a proof and a seed of its slot", str(error)) from None
+        raise Violation(
+            Code.NO_CONTRADICTION, "a proof and a seed of its slot", str(error)
+        ) from None
 
 
 def author_functional(
@@ -91,7 +94,7 @@ def author_functional(
     from tclearn.crypto.masking import functional
 
     if sha256(proof_file) != entry.proof:
-        raise Violation("BAD_PROOF_FILE", f"the proof file of {entry.author}", "another")
+        raise Violation(Code.BAD_PROOF_FILE, f"the proof file of {entry.author}", "another")
     seed = digest(_FUNCTIONAL_LABEL, [collection, entry.author, entry.update, entry.proof])
     return functional(derive_proof_params(rule), seed, decode_proof_file(proof_file).proof)
 
@@ -157,7 +160,7 @@ def _read_vector(data: bytes, count: int, expected: Digest) -> "Words":
 
     words = read_words(data, count)
     if words is None or sha256(data) != expected:
-        raise Violation("BAD_PAYLOAD", f"the masked vector {expected.hex()}", sha256(data).hex())
+        raise Violation(Code.BAD_PAYLOAD, f"the masked vector {expected.hex()}", sha256(data).hex())
     return words
 
 
@@ -175,14 +178,14 @@ def _verify_false_opening(
     function = author_functional(rule, value, entry, evidence.proof)
     response = masked_response(rule, evidence.response, evidence.proof)
     if sha256(evidence.own_seed) != pledge.own_seed:
-        raise Violation("BAD_SEED", "the seed that the author committed to", "another")
+        raise Violation(Code.BAD_SEED, "the seed that the author committed to", "another")
     partners = tuple(name for name, _ in answer.own)
     if partners != tuple(name for name, _ in pledge.packets):
-        raise Violation("BAD_ANSWER", "a claim for each mask", ", ".join(partners))
+        raise Violation(Code.BAD_ANSWER, "a claim for each mask", ", ".join(partners))
     revealed = (payload, response, evidence.own_seed, evidence.proof, answer, function)
     if is_proven(collect_revealed_values(rule, *revealed)):
         raise Violation(
-            "NO_CONTRADICTION",
+            Code.NO_CONTRADICTION,
             "a masked update that differs from the proven one",
             "the proven update",
         )
@@ -200,7 +203,9 @@ def _verify_false_claim(
     value, candidate = _read_collection(evidence.collection)
     _check_answer(answer, evidence.signature, value, evidence.collection, context)
     if answer.node not in (author, partner):
-        raise Violation("BAD_ANSWER", f"a mask of {answer.node}", f"one of {author} and {partner}")
+        raise Violation(
+            Code.BAD_ANSWER, f"a mask of {answer.node}", f"one of {author} and {partner}"
+        )
     function = author_functional(rule, value, _find_entry(candidate, author), evidence.proof)
     place = (evidence.epoch, (author, partner), evidence.collection.core.slot)
     check_pair_seed(*place, evidence.seed, evidence.path)
@@ -208,7 +213,7 @@ def _verify_false_claim(
         dict(answer.own).get(partner) if answer.node == author else dict(answer.others).get(author)
     )
     if claim == values_bytes(pair_claim(function, evidence.seed, author, partner)):
-        raise Violation("NO_CONTRADICTION", "a false claim about a mask", "a true one")
+        raise Violation(Code.NO_CONTRADICTION, "a false claim about a mask", "a true one")
     return answer.node, f"{answer.node} signed a false claim about the mask of {author}"
 
 
@@ -222,7 +227,7 @@ def _verify_false_sum(
     pledges, payloads = dict(evidence.pledges), dict(evidence.payloads)
     authors = [entry.author for entry in candidate.updates]
     if sorted(pledges) != authors or sorted(payloads) != authors:
-        raise Violation("BAD_PAYLOAD", "the masked update of each author", "others")
+        raise Violation(Code.BAD_PAYLOAD, "the masked update of each author", "others")
     vectors = [
         masked_payload(
             rule,
@@ -232,9 +237,9 @@ def _verify_false_sum(
         for entry in candidate.updates
     ]
     if sha256(evidence.masked) != candidate.masked:
-        raise Violation("BAD_PAYLOAD", f"the sum {candidate.masked.hex()}", "another")
+        raise Violation(Code.BAD_PAYLOAD, f"the sum {candidate.masked.hex()}", "another")
     if word_bytes(add_words(vectors)) == evidence.masked:
-        raise Violation("NO_CONTRADICTION", "a sum that is not that of the updates", "their sum")
+        raise Violation(Code.NO_CONTRADICTION, "a sum that is not that of the updates", "their sum")
     return proposer, f"{proposer} signed a false sum of the masked updates"
 
 
@@ -248,14 +253,14 @@ def _verify_false_shares(evidence: FalseShares, context: SealContext) -> tuple[N
         check_share(epoch.members, author, pledge, holder, evidence.number, share)
     needed = threshold_of(context.members)
     if len(shares) < needed:
-        raise Violation("BAD_SEED", f"{needed} shares", str(len(shares)))
+        raise Violation(Code.BAD_SEED, f"{needed} shares", str(len(shares)))
     slot = evidence.collection.core.slot
     try:
         rebuild_dealt_seed(epoch, author, slot, pledge, evidence.number, shares)
     except MaskingError:
         return author, f"{author} dealt shares of a seed that it had not committed to"
     raise Violation(
-        "NO_CONTRADICTION",
+        Code.NO_CONTRADICTION,
         "shares of a seed other than the committed one",
         "shares of the committed seed",
     )
@@ -266,13 +271,13 @@ def _check_epoch(evidence: UnmaskingEvidence) -> None:
     _, candidate = _read_collection(evidence.collection)
     actual = candidate_digest(evidence.epoch)
     if actual != candidate.epoch:
-        raise Violation("BAD_EPOCH", f"the keys {candidate.epoch.hex()}", actual.hex())
+        raise Violation(Code.BAD_EPOCH, f"the keys {candidate.epoch.hex()}", actual.hex())
 
 
 def _read_collection(block: Block) -> tuple[Digest, CollectionCandidate]:
     body = block.core.body
     if not isinstance(body, CollectionCandidate):
-        raise Violation("BAD_COLLECTION", "a collection", block.core.type.value)
+        raise Violation(Code.BAD_COLLECTION, "a collection", block.core.type.value)
     return core_hash(block.core), body
 
 
@@ -280,7 +285,7 @@ def _find_entry(candidate: CollectionCandidate, author: NodeId) -> UpdateEntry:
     for entry in candidate.updates:
         if entry.author == author:
             return entry
-    raise Violation("BAD_AUTHOR", "an author of the collection", author)
+    raise Violation(Code.BAD_AUTHOR, "an author of the collection", author)
 
 
 def _check_answer(
@@ -288,12 +293,12 @@ def _check_answer(
 ) -> None:
     key = context.members.nodes.get(answer.node)
     if key is None or answer.collection != value:
-        raise Violation("BAD_ANSWER", "a member's answer about the collection", answer.node)
+        raise Violation(Code.BAD_ANSWER, "a member's answer about the collection", answer.node)
     try:
         verify_value(key, ANSWER_LABEL, answer_fields(answer, context.launch_id), signature)
     except SignatureError as error:
         expected = f"an answer signed by {answer.node}"
-        raise Violation("BAD_SIGNATURE", expected, str(error)) from None
+        raise Violation(Code.BAD_SIGNATURE, expected, str(error)) from None
 
 
 def _check_author(
@@ -303,14 +308,14 @@ def _check_author(
     core, key = block.core, context.members.nodes.get(author)
     signatures = {seal.node: seal.signature for seal in block.seal.attestations}
     if key is None or author not in signatures:
-        raise Violation("BAD_SIGNATURE", f"a masked update signed by {author}", "none")
+        raise Violation(Code.BAD_SIGNATURE, f"a masked update signed by {author}", "none")
     place = context.signing_id(core.slot), core.slot, core.prev, candidate.base
     signed = update_attestation(*place, _find_entry(candidate, author))
     try:
         verify_value(key, signed.label, signed.fields, signatures[author])
     except SignatureError as error:
         expected = f"a masked update signed by {author}"
-        raise Violation("BAD_SIGNATURE", expected, str(error)) from None
+        raise Violation(Code.BAD_SIGNATURE, expected, str(error)) from None
 
 
 def _verify_proposer(block: Block, value: Digest, context: SealContext) -> NodeId:
@@ -318,7 +323,7 @@ def _verify_proposer(block: Block, value: Digest, context: SealContext) -> NodeI
     proposer, seal, body = block.core.proposer, block.seal.proposal, block.core.body
     key = None if proposer is None else context.members.nodes.get(proposer)
     if proposer is None or seal is None or key is None or seal.accepted != value:
-        raise Violation("BAD_PROPOSAL", "a collection with its signed proposal", "none")
+        raise Violation(Code.BAD_PROPOSAL, "a collection with its signed proposal", "none")
     assert isinstance(body, CollectionCandidate)  # noqa: S101 - checked by the caller
     proposal = Proposal(block.core.slot, candidate_digest(body), seal.accepted, seal.rejected)
     digests = context.members.digests
@@ -327,5 +332,5 @@ def _verify_proposer(block: Block, value: Digest, context: SealContext) -> NodeI
     try:
         verify_value(key, label, fields, seal.signature)
     except SignatureError as error:
-        raise Violation("BAD_SIGNATURE", f"a proposal by {proposer}", str(error)) from None
+        raise Violation(Code.BAD_SIGNATURE, f"a proposal by {proposer}", str(error)) from None
     return proposer

@@ -26,6 +26,7 @@ from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 
 from .. import chain
+from ..codes import Code
 from ..errors import Violation
 from ..format.block import Block, core_hash
 from ..format.genesis import KEYS_FROM_SECRET, KEYS_FROM_SEED
@@ -108,11 +109,13 @@ class Conviction:
             raise TypeError("only check_evidence makes a conviction")
 
     @property
-    def code(self) -> str:
+    def code(self) -> Code:
         """Its finding code in the audit."""
         if self.misconduct is Misconduct.FORK:
-            return "FORK_CONFIG_NO_INTERSECTION" if self.apart else "FORK"
-        return "FALSE_VERDICT" if self.misconduct is Misconduct.VERDICT else self.misconduct.name
+            return Code.FORK_CONFIG_NO_INTERSECTION if self.apart else Code.FORK
+        if self.misconduct is Misconduct.VERDICT:
+            return Code.FALSE_VERDICT
+        return Code[self.misconduct.name]
 
     def limit_to(self, nodes: Iterable[NodeId]) -> "Conviction":
         """The conviction of those culprits that are among some nodes."""
@@ -164,7 +167,7 @@ def check_exhibit(
     if proven != notice:
         expected = f"evidence against {names(notice.culprits)} of {short(notice.subject)}"
         actual = f"against {names(proven.culprits)} of {short(proven.subject)}"
-        raise Violation("BAD_EXHIBIT", expected, actual)
+        raise Violation(Code.BAD_EXHIBIT, expected, actual)
     return conviction
 
 
@@ -233,17 +236,17 @@ def _key_caveat(context: SealContext) -> str:
 def _check_equivocation(evidence: Equivocation, context: SealContext) -> Conviction:
     first, second = evidence.first, evidence.second
     node, slot = first.node, first.statement.slot
-    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), evidence.chain_id.hex())
-    _check_same("TWO_NODES", "a second statement of", node, second.node)
-    _check_same("TWO_SLOTS", "a second statement of slot", str(slot), str(second.statement.slot))
+    _check_same(Code.BAD_CHAIN, "chain", context.chain_id.hex(), evidence.chain_id.hex())
+    _check_same(Code.TWO_NODES, "a second statement of", node, second.node)
+    _check_same(Code.TWO_SLOTS, "a second statement of slot", str(slot), str(second.statement.slot))
     kinds = [kind_of(signed.statement) for signed in (first, second)]
     # Compare the signed content, not its encoding: one signature must not convict.
     if _signed_content(first.statement) == _signed_content(second.statement):
-        raise Violation("SAME_STATEMENT", f"two {kinds[0]}s that differ", "the same one twice")
+        raise Violation(Code.SAME_STATEMENT, f"two {kinds[0]}s that differ", "the same one twice")
     why = contradiction(first.statement, second.statement)
     if why is None:
         actual = f"a {kinds[0]} and a {kinds[1]} that are consistent"
-        raise Violation("NO_CONTRADICTION", f"two contradictory statements by {node}", actual)
+        raise Violation(Code.NO_CONTRADICTION, f"two contradictory statements by {node}", actual)
     for signed in (first, second):
         _check_signed(signed, context)
     return _convict(
@@ -264,13 +267,13 @@ def _check_fork(evidence: ForkEvidence, context: SealContext) -> Conviction:
     cores = (evidence.first.core, evidence.second.core)
     slot = cores[0].slot
     for core in cores:
-        _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), core.chain.hex())
-        _check_same("BAD_SLOT", "a block of height", str(core.slot), str(core.height))
-    _check_same("TWO_SLOTS", "a second block of slot", str(slot), str(cores[1].slot))
+        _check_same(Code.BAD_CHAIN, "chain", context.chain_id.hex(), core.chain.hex())
+        _check_same(Code.BAD_SLOT, "a block of height", str(core.slot), str(core.height))
+    _check_same(Code.TWO_SLOTS, "a second block of slot", str(slot), str(cores[1].slot))
     _check_one_continuation(evidence.first.seal.nonce, evidence.second.seal.nonce)
     values = [core_hash(core) for core in cores]
     if values[0] == values[1]:
-        raise Violation("SAME_BLOCK", "two blocks that differ", f"{values[0].hex()} twice")
+        raise Violation(Code.SAME_BLOCK, "two blocks that differ", f"{values[0].hex()} twice")
     blocks = (evidence.first, evidence.second)
     votes = [
         _check_certificate(block, value, context)
@@ -314,20 +317,20 @@ def _check_certificate(
     """The votes of a block by node; they must contain a quorum, and all must verify."""
     for seal in block.seal.votes:
         check_vote_kind(seal, context.genesis.protocol)
-    check_all(check_votes(block, value, context, "BAD_SIGNATURE"))
+    check_all(check_votes(block, value, context, Code.BAD_SIGNATURE))
     return extract_votes(block, value, context)
 
 
 def _check_update_signed(evidence: SignedUpdate, context: SealContext) -> None:
     """Check that the author of an update signed it on this chain."""
-    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), evidence.chain_id.hex())
+    _check_same(Code.BAD_CHAIN, "chain", context.chain_id.hex(), evidence.chain_id.hex())
     author = evidence.entry.author
     key = context.members.nodes.get(author)
     if key is None:
-        raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", author)
+        raise Violation(Code.UNKNOWN_SIGNER, f"one of {names(context.members.nodes)}", author)
     signed = attestation_of(evidence, context.signing_id(evidence.slot))
     place = (author, key, signed.label, signed.fields)
-    check_all([SignatureCheck("BAD_SIGNATURE", *place, evidence.signature)])
+    check_all([SignatureCheck(Code.BAD_SIGNATURE, *place, evidence.signature)])
 
 
 def _check_false_count(evidence: FalseRowCount, context: SealContext) -> Conviction:
@@ -335,9 +338,9 @@ def _check_false_count(evidence: FalseRowCount, context: SealContext) -> Convict
     author, claimed = entry.author, entry.sample_count
     committed = context.genesis.row_counts.get(author)
     if committed is None:
-        raise Violation("NO_CONTRADICTION", "an author that has committed to its rows", author)
+        raise Violation(Code.NO_CONTRADICTION, "an author that has committed to its rows", author)
     if claimed <= committed:
-        raise Violation("NO_CONTRADICTION", f"more than {committed} rows", str(claimed))
+        raise Violation(Code.NO_CONTRADICTION, f"more than {committed} rows", str(claimed))
     _check_update_signed(evidence, context)
     why = f"that claims {claimed} rows, but committed to {committed}"
     explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
@@ -347,12 +350,12 @@ def _check_false_count(evidence: FalseRowCount, context: SealContext) -> Convict
 def _check_two_updates(evidence: TwoUpdates, context: SealContext) -> Conviction:
     pair = (evidence.first, evidence.second)
     author, slot = pair[0].entry.author, pair[0].slot
-    _check_same("TWO_NODES", "a second update of", author, pair[1].entry.author)
-    _check_same("TWO_SLOTS", "a second update of slot", str(slot), str(pair[1].slot))
+    _check_same(Code.TWO_NODES, "a second update of", author, pair[1].entry.author)
+    _check_same(Code.TWO_SLOTS, "a second update of slot", str(slot), str(pair[1].slot))
     _check_one_continuation(pair[0].restart_nonce, pair[1].restart_nonce)
     # Compare the signed content: without a proof, a signature does not cover the parent.
     if attestation_of(pair[0]) == attestation_of(pair[1]):
-        raise Violation("SAME_STATEMENT", "two updates that differ", "the same one twice")
+        raise Violation(Code.SAME_STATEMENT, "two updates that differ", "the same one twice")
     for each in pair:
         _check_update_signed(each, context)
     names = " and ".join(short(each.entry.update) for each in pair)
@@ -364,7 +367,9 @@ def _check_false_proof(evidence: FalseProof, context: SealContext) -> Conviction
     entry, rule = evidence.entry, context.genesis.norm
     author, slot = entry.author, evidence.slot
     if rule is None:
-        raise Violation("NO_CONTRADICTION", "a coalition that requires proofs", "one that does not")
+        raise Violation(
+            Code.NO_CONTRADICTION, "a coalition that requires proofs", "one that does not"
+        )
     _check_update_signed(evidence, context)
     place = slot, evidence.parent, evidence.base
     try:
@@ -372,25 +377,25 @@ def _check_false_proof(evidence: FalseProof, context: SealContext) -> Conviction
         if not context.genesis.masks:
             check_committed(rule, entry, file)
     except Violation as violation:
-        if violation.code != "BAD_PROOF":
+        if violation.code != Code.BAD_PROOF:
             raise
         why = f"with an invalid norm proof: {violation.found}"
         explanation = f"{author} signed an update in slot {slot} {why}{_key_caveat(context)}"
         return _convict(Misconduct.NORM, slot, (author,), explanation)
-    raise Violation("NO_CONTRADICTION", "a proof that does not verify", "one that does")
+    raise Violation(Code.NO_CONTRADICTION, "a proof that does not verify", "one that does")
 
 
 def _check_false_verdict(evidence: FalseVerdict, context: SealContext) -> Conviction:
     core, node = evidence.block.core, evidence.node
-    _check_same("BAD_CHAIN", "chain", context.chain_id.hex(), core.chain.hex())
+    _check_same(Code.BAD_CHAIN, "chain", context.chain_id.hex(), core.chain.hex())
     _check_same(
-        "BAD_VERSION", "format", str(context.genesis.format.number), str(core.format.number)
+        Code.BAD_VERSION, "format", str(context.genesis.format.number), str(core.format.number)
     )
     seal = next((each for each in evidence.block.seal.verdicts if each.node == node), None)
     why = None if seal is None else find_contradiction(seal, core)
     if seal is None or why is None:
         expected = f"a verdict of {node} that contradicts its scores"
-        raise Violation("NO_CONTRADICTION", expected, "none")
+        raise Violation(Code.NO_CONTRADICTION, expected, "none")
     verdict = sealed_verdict(seal, core.slot)
     _check_signed(Signed(verdict, node, seal.signature), context)
     explanation = f"{node} signed a verdict in slot {core.slot} that {why}: {describe(verdict)}"
@@ -400,16 +405,16 @@ def _check_false_verdict(evidence: FalseVerdict, context: SealContext) -> Convic
 def _check_signed(signed: Signed[Statement], context: SealContext) -> None:
     """Check that a node of the genesis signed a statement on this chain."""
     if signed.node not in context.members.nodes:
-        raise Violation("UNKNOWN_SIGNER", f"one of {names(context.members.nodes)}", signed.node)
-    check_all([signature_check("BAD_SIGNATURE", signed, context)])
+        raise Violation(Code.UNKNOWN_SIGNER, f"one of {names(context.members.nodes)}", signed.node)
+    check_all([signature_check(Code.BAD_SIGNATURE, signed, context)])
 
 
 def _check_one_continuation(first: Digest | None, second: Digest | None) -> None:
     """A correct node signs a slot again if the run is resumed, and may compute other values."""
     if first != second:
-        raise Violation("TWO_RESTARTS", "signatures under one restart nonce", "two nonces")
+        raise Violation(Code.TWO_RESTARTS, "signatures under one restart nonce", "two nonces")
 
 
-def _check_same(code: str, what: str, expected: str, actual: str) -> None:
+def _check_same(code: Code, what: str, expected: str, actual: str) -> None:
     if expected != actual:
         raise Violation(code, f"{what} {expected}", actual)

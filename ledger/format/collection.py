@@ -20,6 +20,7 @@ from tclearn.crypto.encoding import Value, decode, encode
 from tclearn.crypto.errors import EncodingError
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..errors import Violation
 from .candidate import UpdateEntry
 from .codec import codec
@@ -116,7 +117,7 @@ def decode_pledge(content: bytes) -> Pledge:
     try:
         return _PLEDGE.read(decode(content, size_max=PLEDGE_SIZE_MAX))
     except (EncodingError, Violation) as error:
-        raise Violation("BAD_PLEDGE", "the commitment of an author", str(error)) from None
+        raise Violation(Code.BAD_PLEDGE, "the commitment of an author", str(error)) from None
 
 
 def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]) -> Pledge:
@@ -132,17 +133,17 @@ def check_pledge(entry: UpdateEntry, content: bytes, members: tuple[NodeId, ...]
     """
     actual = sha256(content)
     if actual != entry.update:
-        raise Violation("BAD_PLEDGE", f"the commitment {entry.update.hex()}", actual.hex())
+        raise Violation(Code.BAD_PLEDGE, f"the commitment {entry.update.hex()}", actual.hex())
     pledge = decode_pledge(content)
     holders = tuple(holder for holder, _ in pledge.packets)
     others = tuple(each for each in members if each != entry.author)
     count = len(members)
     if entry.author not in members:
         expected = f"one of {', '.join(members) or 'nobody'}, who have keys"
-        raise Violation("BAD_PLEDGE", expected, entry.author)
+        raise Violation(Code.BAD_PLEDGE, expected, entry.author)
     if holders != others or len(pledge.shares) != DIGEST_SIZE * count * count:
         expected = f"a packet and {count} digests of shares for each member"
-        raise Violation("BAD_PLEDGE", expected, f"packets for {', '.join(holders) or 'nobody'}")
+        raise Violation(Code.BAD_PLEDGE, expected, f"packets for {', '.join(holders) or 'nobody'}")
     return pledge
 
 

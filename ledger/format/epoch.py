@@ -14,6 +14,7 @@ from typing import Annotated
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.keys.identity import NodeId
 
+from ..codes import Code
 from ..errors import Violation
 from .protection import MEMBERS_MAX
 from .scalars import Positive
@@ -48,7 +49,7 @@ class EpochCandidate:
         """
         members = self.members
         if one == other or not {one, other} <= set(members):
-            raise Violation("BAD_EPOCH", "two members of the epoch", f"{one} and {other}")
+            raise Violation(Code.BAD_EPOCH, "two members of the epoch", f"{one} and {other}")
         low, high = sorted((members.index(one), members.index(other)))
         number = low * (2 * len(members) - low - 1) // 2 + high - low - 1
         return Digest(self.pairs[DIGEST_SIZE * number :][:DIGEST_SIZE])

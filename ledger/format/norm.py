@@ -22,6 +22,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.errors import EncodingError, ProofError
 
+from ..codes import Code
 from ..errors import Violation
 from .candidate import UpdateEntry
 from .codec import codec, with_check
@@ -96,7 +97,7 @@ def _check_rule(rule: NormRule) -> None:
     try:
         derive_proof_params(rule)
     except ProofError as error:
-        raise Violation("BAD_SCHEMA", "a rule that can be proven", str(error)) from None
+        raise Violation(Code.BAD_SCHEMA, "a rule that can be proven", str(error)) from None
 
 
 RULE = with_check(codec(NormRule), _check_rule)
@@ -117,7 +118,7 @@ def decode_proof_file(content: bytes) -> ProofFile:
     try:
         return _PROOF_FILE.read(decode(content, size_max=PROOF_FILE_SIZE_MAX))
     except (EncodingError, Violation) as error:
-        raise Violation("BAD_PROOF", "a file of a commitment and a proof", str(error)) from None
+        raise Violation(Code.BAD_PROOF, "a file of a commitment and a proof", str(error)) from None
 
 
 def proof_context(
@@ -157,10 +158,10 @@ def check_update_proof(
     actual = sha256(content)
     if entry.proof != actual:
         expected = "none" if entry.proof is None else entry.proof.hex()
-        raise Violation("BAD_PROOF_FILE", f"the proof file {expected}", actual.hex())
+        raise Violation(Code.BAD_PROOF_FILE, f"the proof file {expected}", actual.hex())
     if not 1 <= len(content) <= PROOF_FILE_SIZE_MAX:  # it would not fit into an evidence file
         expected = f"a proof file of 1 to {PROOF_FILE_SIZE_MAX} bytes"
-        raise Violation("BAD_PROOF_FILE", expected, f"{len(content)} bytes")
+        raise Violation(Code.BAD_PROOF_FILE, expected, f"{len(content)} bytes")
     file = decode_proof_file(content)
     context = proof_context(rule, entry, slot, parent, base)
     try:
@@ -168,7 +169,7 @@ def check_update_proof(
         verify(derive_proof_params(rule), file.commitment, file.proof, context, within=within)
     except ProofError as error:
         expected = f"a proof by {entry.author} that the norm is at most {rule.bound}"
-        raise Violation("BAD_PROOF", expected, str(error)) from None
+        raise Violation(Code.BAD_PROOF, expected, str(error)) from None
     return file
 
 
@@ -184,7 +185,7 @@ def check_committed(rule: NormRule, entry: UpdateEntry, file: ProofFile) -> None
     actual = sha256(file.commitment)
     if actual != entry.update and rule.edition > 1:
         expected = f"a commitment by {entry.author} to the update {entry.update.hex()}"
-        raise Violation("BAD_PROOF", expected, f"one to {actual.hex()}")
+        raise Violation(Code.BAD_PROOF, expected, f"one to {actual.hex()}")
 
 
 def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None) -> None:
@@ -201,7 +202,9 @@ def check_direction(entry: UpdateEntry, file: ProofFile, expected: Digest | None
             "none" if each is None else each.hex() for each in (expected, actual)
         )
         raise Violation(
-            "BAD_DIRECTION", f"a proof by {entry.author} for direction {expected_hex}", actual_hex
+            Code.BAD_DIRECTION,
+            f"a proof by {entry.author} for direction {expected_hex}",
+            actual_hex,
         )
 
 
@@ -232,7 +235,7 @@ def check_short_count(rule: NormRule, claimed: int | None, total: bytes) -> None
     """
     counted = short_count_in(rule, total)
     if claimed != counted:
-        raise Violation("BAD_TOTAL", f"a count of {counted} short updates", str(claimed))
+        raise Violation(Code.BAD_TOTAL, f"a count of {counted} short updates", str(claimed))
 
 
 def check_total(rule: NormRule, commitments: Sequence[bytes], total: bytes) -> "Ints":
@@ -256,7 +259,7 @@ def _open_sum(rule: NormRule, commitments: tuple[bytes, ...], total: bytes) -> "
     try:
         return check_sum(params, commitments, decode_payload(params, total))
     except ProofError as error:
-        raise Violation("BAD_TOTAL", "the sum of the proven updates", str(error)) from None
+        raise Violation(Code.BAD_TOTAL, "the sum of the proven updates", str(error)) from None
 
 
 @lru_cache(8)

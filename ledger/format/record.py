@@ -8,6 +8,7 @@ The checksum finds disk errors; it provides no security. Source: docs/spec/ledge
 import struct
 import zlib
 
+from ..codes import Code
 from ..errors import Violation
 
 MAGIC = b"TCL1"
@@ -43,7 +44,7 @@ def read_header(header: bytes) -> tuple[int, int]:
     """
     magic, length, crc = _HEADER.unpack(header)
     if magic != MAGIC:
-        raise Violation("BAD_MAGIC", f"{MAGIC!r} at the start of a record", repr(magic))
+        raise Violation(Code.BAD_MAGIC, f"{MAGIC!r} at the start of a record", repr(magic))
     return _checked_length(length), crc
 
 
@@ -55,10 +56,10 @@ def check_payload(payload: bytes, crc: int) -> None:
     """
     actual = checksum(payload, len(payload))
     if actual != crc:
-        raise Violation("BAD_CRC", f"checksum {crc:08x}", f"{actual:08x}")
+        raise Violation(Code.BAD_CRC, f"checksum {crc:08x}", f"{actual:08x}")
 
 
 def _checked_length(length: int) -> int:
     if not 1 <= length <= PAYLOAD_SIZE_MAX:
-        raise Violation("BAD_LENGTH", f"a payload of 1 to {PAYLOAD_SIZE_MAX} bytes", str(length))
+        raise Violation(Code.BAD_LENGTH, f"a payload of 1 to {PAYLOAD_SIZE_MAX} bytes", str(length))
     return length

@@ -13,6 +13,7 @@ from tclearn.crypto.encoding import Value
 from tclearn.crypto.errors import IdentityError
 from tclearn.crypto.keys.identity import NodeId, node_id
 
+from ..codes import Code
 from ..errors import Violation
 
 TEXT_SIZE_MAX = 256
@@ -40,7 +41,7 @@ def schema_violation(expected: str, value: Any) -> SchemaViolation:
     """The violation for a value of an unexpected form."""
     sized = isinstance(value, bytes | list | dict)
     actual = f"{type(value).__name__} of {len(value)}" if sized else repr(value)[:80]
-    return SchemaViolation("BAD_SCHEMA", expected, actual)
+    return SchemaViolation(Code.BAD_SCHEMA, expected, actual)
 
 
 def same(value: Any) -> Any:

@@ -14,6 +14,7 @@ from tclearn.crypto.errors import EncodingError
 from tclearn.crypto.identity_cache import SEAL_ENTRIES_MAX, cache_by_identity
 from tclearn.crypto.keys.envelope import Signed
 
+from ..codes import Code
 from ..errors import Violation
 from .codec import codec, union, with_check
 from .scalars import Codec
@@ -25,7 +26,7 @@ def _check_claim(statement: Statement) -> None:
     if isinstance(statement, ViewChange) and (
         (statement.prepared_view is None) is not (statement.prepared_value is None)
     ):
-        raise Violation("BAD_SCHEMA", "a prepared view and its value together", "one of them")
+        raise Violation(Code.BAD_SCHEMA, "a prepared view and its value together", "one of them")
 
 
 _KINDS: Codec[Statement] = union({kind: cls for cls, kind in KINDS.items()}, "a statement")
@@ -45,9 +46,9 @@ def check_recordable(statement: Statement) -> None:
     try:
         value = decode(encode(STATEMENT.write(statement)))
     except EncodingError as error:
-        raise Violation("BAD_SCHEMA", "a statement that can be encoded", str(error)) from None
+        raise Violation(Code.BAD_SCHEMA, "a statement that can be encoded", str(error)) from None
     if STATEMENT.read(value) != statement:
-        raise Violation("BAD_SCHEMA", "a statement that reads back as it is", "another")
+        raise Violation(Code.BAD_SCHEMA, "a statement that reads back as it is", "another")
 
 
 def check_reason(verdict: Verdict | VerdictSeal) -> None:
@@ -59,4 +60,4 @@ def check_reason(verdict: Verdict | VerdictSeal) -> None:
     if verdict.accept is not (verdict.reason == REASON_SOUND):
         expected = f"{REASON_SOUND!r} as the reason to accept, and another one to reject"
         judgement = "accept" if verdict.accept else "reject"
-        raise Violation("BAD_VERDICT", expected, f"{judgement} for {verdict.reason!r}")
+        raise Violation(Code.BAD_VERDICT, expected, f"{judgement} for {verdict.reason!r}")

@@ -27,6 +27,7 @@ from tclearn.crypto.masking import (
     pair_of,
 )
 
+from ..codes import Code
 from ..errors import Violation
 from ..evidence.files import FalseClaim, FalseOpening, FalseSum, UnmaskingEvidence
 from ..evidence.opening import (
@@ -72,7 +73,7 @@ class Dispute:
         """This hospital's truthful claims about its masks."""
         keys = self._keys
         if keys is None:
-            raise Violation("BAD_ANSWER", "an author of the collection", "one without keys")
+            raise Violation(Code.BAD_ANSWER, "an author of the collection", "one without keys")
         node = keys.node
         seeds = {str(each): s for each, s in keys.pair_seeds(self._sum.slot).items()}
         claims = compute_claims(
@@ -93,9 +94,9 @@ class Dispute:
         """
         answer, author = message.answer, message.answer.node
         if author not in self._sum.authors or answer.collection != self._sum.collection.value:
-            raise Violation("BAD_ANSWER", "an answer by an author of the collection", author)
+            raise Violation(Code.BAD_ANSWER, "an answer by an author of the collection", author)
         if tuple(name for name, _ in answer.own) != self._sum.partners(author):
-            raise Violation("BAD_ANSWER", f"a claim for each mask of {author}", "others")
+            raise Violation(Code.BAD_ANSWER, f"a claim for each mask of {author}", "others")
         first = self._answers.setdefault(author, message)
         if first.answer != answer:
             self.equivocators |= {author}
@@ -108,7 +109,7 @@ class Dispute:
             ProofError: Its proof is malformed.
         """
         if author not in self._sum.authors:
-            raise Violation("BAD_ANSWER", "the masked update of an author", author)
+            raise Violation(Code.BAD_ANSWER, "the masked update of an author", author)
         masked_payload(self._sum.norm, vectors.payload, self._sum.pledge(author).payload)
         masked_response(self._sum.norm, vectors.response, self._sum.files.proofs[author])
         self._vectors.setdefault(author, vectors)

@@ -24,6 +24,7 @@ from tclearn.crypto.errors import ChannelError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import derive_secret, seed_commitment
 
+from ..codes import Code
 from ..errors import Violation
 from ..format.epoch import EpochCandidate
 from ..format.protection import MEMBERS_MAX
@@ -200,12 +201,12 @@ class KeyExchange:
         author = card.node
         previous = self._cards.get(author)
         if card.slot != self._slot or author not in self._others:
-            raise Violation("BAD_EPOCH", f"a card for slot {self._slot} by a member", author)
+            raise Violation(Code.BAD_EPOCH, f"a card for slot {self._slot} by a member", author)
         if previous is not None and (self._public_keys[author], previous.part) != (
             card.key,
             card.part,
         ):
-            raise Violation("BAD_EPOCH", f"the key that {author} has shown", "another")
+            raise Violation(Code.BAD_EPOCH, f"the key that {author} has shown", "another")
         if previous is not None and len(card.held) < len(previous.held):
             return False  # anybody can replay an early card, to undo its owner's commitments
         if author not in self._ciphertexts:
@@ -280,11 +281,13 @@ def check_cards(epoch: EpochCandidate, cards: Sequence[CardSummary]) -> None:
     """
     expected = [(member, epoch.since - 1) for member in epoch.members]
     if [(card.node, card.slot) for card in cards] != expected:
-        raise Violation("BAD_EPOCH", "a card of each member for this slot", "other cards")
+        raise Violation(Code.BAD_EPOCH, "a card of each member for this slot", "other cards")
     agreed = _find_agreed_pairs(cards)
     for one, other in combinations(epoch.members, 2):
         if agreed.get((one, other)) != epoch.commitment(one, other):
-            raise Violation("BAD_EPOCH", f"the commitment that {one} and {other} signed", "another")
+            raise Violation(
+                Code.BAD_EPOCH, f"the commitment that {one} and {other} signed", "another"
+            )
 
 
 def next_secret(secret: bytes, slot: int) -> bytes:

@@ -26,6 +26,7 @@ from tclearn.crypto.masking import (
 from tclearn.crypto.norm_proof import Opening, Params, commit, prove
 from tclearn.crypto.norm_proof.residues import Ints
 
+from ..codes import Code
 from ..errors import Violation
 from ..evidence.opening import masked_payload
 from ..format.candidate import UpdateEntry
@@ -178,7 +179,7 @@ def build_collection(
     """
     rule, epoch = state.genesis.norm, epoch_of(state)
     if rule is None:
-        raise Violation("BAD_NORM", "a coalition that proves norms", "another")
+        raise Violation(Code.BAD_NORM, "a coalition that proves norms", "another")
     count = payload_count(derive_proof_params(rule))
     vectors = [read_words(payload, count) for payload in payloads]
     total = word_bytes(add_words(each for each in vectors if each is not None))

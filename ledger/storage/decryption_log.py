@@ -17,6 +17,7 @@ from typing import Annotated, Any
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import Value
 
+from ..codes import Code
 from ..errors import Violation
 from ..format.codec import codec
 from .journal import CONTENT_SIZE_MAX
@@ -122,5 +123,5 @@ class DecryptionLog(Guard):
             return
         entry, last = _OPENED.read(value), self._opened
         if last is not None and entry.slot <= last.slot:
-            raise Violation("SIGNED_TWICE", f"one sum in slot {entry.slot}", "two")
+            raise Violation(Code.SIGNED_TWICE, f"one sum in slot {entry.slot}", "two")
         self._opened = entry

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
 
+from ..codes import Code
 from ..errors import StoreError, Violation
 from ..format.record import HEADER_SIZE, MAGIC, check_payload, read_header
 from .durability import open_regular
@@ -86,7 +87,7 @@ def _read(file: BinaryIO, path: Path, *, last: bool) -> Iterator[StoredRecord | 
         if payload is None:
             if not last:
                 expected = "a whole record at the end of a segment that is not the last"
-                raise ReadError("BAD_LENGTH", expected, "a part of one", path, offset)
+                raise ReadError(Code.BAD_LENGTH, expected, "a part of one", path, offset)
             yield TornTail(path, offset, size - offset)
             return
         yield StoredRecord(path, offset, payload)
@@ -98,7 +99,7 @@ def _read_payload(file: BinaryIO, available: int) -> bytes | None:
     header = file.read(HEADER_SIZE)
     if len(header) < HEADER_SIZE:
         if not MAGIC.startswith(header[: len(MAGIC)]):
-            raise Violation("BAD_MAGIC", f"{MAGIC!r} at the start of a record", repr(header))
+            raise Violation(Code.BAD_MAGIC, f"{MAGIC!r} at the start of a record", repr(header))
         return None
     length, crc = read_header(header)
     if HEADER_SIZE + length > available:

@@ -28,6 +28,7 @@ from tclearn.consensus.statements import Statement, kind_of
 from tclearn.crypto.digest import Digest, digest
 from tclearn.crypto.encoding import Value
 
+from ..codes import Code
 from ..errors import LedgerError, StoreError, Violation
 from ..format.codec import codec
 from ..format.scalars import INTEGER, INTEGER_MAX, SIGNATURE, TEXT, integer
@@ -331,7 +332,9 @@ class SignState(Guard):
             signed = _SIGNATURE.read(value)
             self._check_order(signed.slot)
             if (signed.slot, signed.kind) in self._signed:
-                raise Violation("SIGNED_TWICE", f"one {signed.kind} in slot {signed.slot}", "two")
+                raise Violation(
+                    Code.SIGNED_TWICE, f"one {signed.kind} in slot {signed.slot}", "two"
+                )
             self._signed[signed.slot, signed.kind] = signed
 
     def _check_order(self, slot: int) -> None:
@@ -344,7 +347,7 @@ class SignState(Guard):
         for each in slot.values():
             why = _find_conflict(each.statement, statement)
             if why is not None:
-                raise Violation("SIGNED_TWICE", f"no contradicting {kind_of(statement)}", why)
+                raise Violation(Code.SIGNED_TWICE, f"no contradicting {kind_of(statement)}", why)
         slot[entry.preimage] = entry
 
 
@@ -408,7 +411,7 @@ class WitnessState(Guard):
         previous = self._heads.get(head.origin)
         if previous is not None and head.size <= previous.size:
             expected = f"more than {previous.size} entries of {head.origin}"
-            raise Violation("SIGNED_TWICE", expected, str(head.size))
+            raise Violation(Code.SIGNED_TWICE, expected, str(head.size))
         self._heads[head.origin] = head
 
 

@@ -20,6 +20,7 @@ from typing import Any, Final
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.crypto.merkle import LEAVES_MAX
 
+from ..codes import Code
 from ..errors import LedgerError, Violation
 from ..format.checkpoint import Checkpoint, Note, format_note, log_origin, parse_note
 from ..format.note_fields import CheckpointError
@@ -79,7 +80,7 @@ def check_note(anchored: AnchoredReplica) -> None:
     stated = Checkpoint(anchored.note.checkpoint.origin, anchored.size, anchored.root)
     if stated != anchored.note.checkpoint:
         actual = _describe(anchored.note.checkpoint)
-        raise Violation("ANCHOR_MALFORMED", _describe(stated), actual)
+        raise Violation(Code.ANCHOR_MALFORMED, _describe(stated), actual)
 
 
 def format_anchor(anchor: Anchor) -> bytes:

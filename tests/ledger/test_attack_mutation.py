@@ -75,7 +75,7 @@ EQUIVALENT: Mapping[str, str] = {
     ),
     "ledger/audit/equivocation:_find_contradictions: {(each.node, each.statement): each for each"
     " in sources if each.node in suspects and"
-    " self._verify(signature_check('BAD_SIGNATURE', each, context)) is None} without each.node"
+    " self._verify(signature_check(Code.BAD_SIGNATURE, each, context)) is None} without each.node"
     " in suspects": ("spares checking the signatures of those who contradict nothing"),
     "ledger/audit/chains:_histories: yielded.append(history)": "spares judging by a history twice",
     "ledger/audit/equivocation:_drop_seen: (each for each in block.seal.verdicts"

@@ -94,13 +94,13 @@ CHECKS = (
         "tests/ledger/test_attack_equivocation.py::test_a_link_does_not_stand_in_for_a_replica",
     ),
     Check(
-        "ledger/candidates:_check_collection: raise Violation('BAD_COLLECTION', 'authors that "
+        "ledger/candidates:_check_collection: raise Violation(Code.BAD_COLLECTION, 'authors that "
         "the search admits', ', '.join(barred))",
         "tests/simulation/coalition/test_search.py::"
         "test_in_a_group_test_the_authors_are_exactly_the_group",
     ),
     Check(
-        "ledger/format/norm:check_update_proof: raise Violation('BAD_PROOF_FILE', expected, "
+        "ledger/format/norm:check_update_proof: raise Violation(Code.BAD_PROOF_FILE, expected, "
         "f'{len(content)} bytes')",
         "tests/ledger/test_norm.py::test_a_proof_file_that_is_too_long_is_not_read",
     ),
@@ -114,12 +114,12 @@ CHECKS = (
         "tests/fl/defences/test_direction.py::test_an_update_goes_uphill_by_the_tolerance_at_most",
     ),
     Check(
-        "ledger/seal_verification:_check_verdicts: yield Violation('BAD_SCHEMA', f'at most "
+        "ledger/seal_verification:_check_verdicts: yield Violation(Code.BAD_SCHEMA, f'at most "
         "{most} scores', str(len(seal.scores)))",
         "tests/ledger/test_versions.py::test_format_5_keeps_its_limit_of_16_scores",
     ),
     Check(
-        "ledger/audit/false_updates:_accuse: yield _build_accusation(second, pair, 'UPDATES', "
+        "ledger/audit/false_updates:_accuse: yield _build_accusation(second, pair, Code.UPDATES, "
         "actual)",
         "tests/ledger/test_false_updates.py::"
         "test_two_updates_on_the_branches_of_a_fork_convict_their_author",
@@ -131,7 +131,7 @@ CHECKS = (
         "test_two_updates_on_the_branches_of_a_fork_convict_their_author",
     ),
     Check(
-        "ledger/format/block:decode_block: raise Violation('BAD_SCHEMA', f'a launch of format "
+        "ledger/format/block:decode_block: raise Violation(Code.BAD_SCHEMA, f'a launch of format "
         "{core.format.number}', 'barrier_every')",
         "tests/simulation/runs/test_continuations.py::"
         "test_a_record_of_format_6_has_neither_barriers_nor_a_nonce",
@@ -149,19 +149,19 @@ CHECKS = (
         "test_an_update_without_a_cost_is_refused_and_one_with_a_cost_only_outranked",
     ),
     Check(
-        "ledger/seal_verification:check_restart: yield Violation('BAD_RESTART', 'a restart "
+        "ledger/seal_verification:check_restart: yield Violation(Code.BAD_RESTART, 'a restart "
         "nonce after a barrier', 'none')",
         "tests/simulation/runs/test_continuations.py::"
         "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
     ),
     Check(
-        "ledger/seal_verification:check_restart: yield Violation('BAD_RESTART', 'proofs of "
+        "ledger/seal_verification:check_restart: yield Violation(Code.BAD_RESTART, 'proofs of "
         "possession only after a barrier', 'some')",
         "tests/simulation/runs/test_continuations.py::"
         "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",
     ),
     Check(
-        "ledger/seal_verification:check_restart: yield Violation('BAD_RESTART', 'the restart "
+        "ledger/seal_verification:check_restart: yield Violation(Code.BAD_RESTART, 'the restart "
         "nonce of the previous block', 'another')",
         "tests/simulation/runs/test_continuations.py::"
         "test_a_quorum_cannot_hide_a_fork_behind_a_nonce_of_its_own",

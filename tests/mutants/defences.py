@@ -665,7 +665,7 @@ _JOINT_KEY = (
     Defence(
         "a leader has two sums opened in one slot",
         "src/tclearn/simulation/coalition/aggregation/encrypted.py",
-        'raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None',
+        'raise Violation(Code.BAD_PAYLOAD, "one sum to open in a slot", "another") from None',
         "pass",
         _ENCRYPTING + "a_holder_opens_no_sum_but_that_of_a_quorum_and_one_a_slot",
     ),

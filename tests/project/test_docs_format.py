@@ -25,6 +25,8 @@ import pytest
 
 from tclearn.ledger.audit import Judgement, audit_run
 from tclearn.ledger.audit.finding import AuditReport
+from tclearn.ledger.codes import Code
+from tclearn.ledger.format.notice import Misconduct
 from tclearn.ledger.format.versions import CURRENT, FORMATS
 from tclearn.ledger.storage.blobs import BlobStore
 from tests.support.forge import Forge, model_bytes, small_rule
@@ -36,7 +38,6 @@ AUDITING = (ROOT / "docs" / "auditing.md").read_text("utf-8")
 FINDINGS = (ROOT / "docs" / "reference" / "findings.md").read_text("utf-8")
 VECTORS: dict[str, Any] = json.loads(make.FORMAT.read_text("utf-8"))
 ZEROS = bytes(32)
-CODE = r"(?:[A-Z]{4,}(?:_[A-Z]+)*|[A-Z]+(?:_[A-Z]+)+)"
 """What the code of a finding or a judgement looks like."""
 
 
@@ -807,13 +808,13 @@ def test_the_vectors_are_what_the_code_makes() -> None:
 
 @pytest.mark.slow
 def test_the_page_lists_every_code_of_the_ledger_and_no_other() -> None:
-    used = set()
-    for folder in ("ledger", "src/tclearn/analysis/replay", "src/tclearn/simulation/runs"):
-        for text in texts(ROOT / folder):
-            used.update(re.findall(rf"^{CODE}$", text))
-    listed = set(re.findall(rf"`({CODE})`", FINDINGS.split("## Finding codes")[1]))
-    used -= {"RUNS_FOLDER", "AUROC"}  # a name of Python in an __all__, and the name of a score
-    used -= {each.value for each in Judgement}
+    # A conviction has the name of its misconduct as its code.
+    used = {kind.name for kind in Misconduct if kind is not Misconduct.VERDICT}
+    for folder in ("ledger", "src/tclearn/analysis/replay", "src/tclearn/simulation"):
+        for path in (ROOT / folder).rglob("*.py"):
+            used.update(re.findall(r"\bCode\.([A-Z_]+)", path.read_text("utf-8")))
+    listed = set(re.findall(r"`([A-Z][A-Z_]+)`", FINDINGS.split("## Finding codes")[1]))
+    assert used == {code.value for code in Code}
     assert used - listed == set(), "codes that docs/reference/findings.md does not explain"
     assert listed - used == set(), "codes that the ledger does not have"
 

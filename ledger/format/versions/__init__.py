@@ -19,6 +19,7 @@ Formats 2 and 3 were never released. Source: docs/spec/ledger-format.md, version
 from collections.abc import Mapping
 from typing import Any
 
+from ...codes import Code
 from ...errors import Violation
 from .format import Format
 from .v1 import FORMAT_1
@@ -58,7 +59,7 @@ def detect_format(core: Mapping[str, Any], writer: str | None = None) -> Format:
         return FORMATS[number]
     supported = ", ".join(map(str, FORMATS))
     expected = f"a ledger of format {supported}, which this tclearn reads"
-    raise Violation("BAD_VERSION", expected, _describe_writer(number, writer))
+    raise Violation(Code.BAD_VERSION, expected, _describe_writer(number, writer))
 
 
 def is_released(unreleased: str | None) -> bool:
@@ -74,7 +75,7 @@ def check_draft(core: Any) -> None:
     """
     body = core.get("body") if type(core) is dict else None
     if type(body) is dict and not is_released(body.get("unreleased")):
-        raise Violation("BAD_VERSION", "a released format", OTHER_DRAFT)
+        raise Violation(Code.BAD_VERSION, "a released format", OTHER_DRAFT)
 
 
 def _describe_writer(number: object, writer: str | None) -> str:

@@ -16,6 +16,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import payload_count, read_words
 from tclearn.crypto.masking.field import Words
 from tclearn.crypto.tensors import tensor_digest
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.collection import decode_pledge
@@ -229,7 +230,7 @@ class ObserverTranscript:
     @property
     def _rule(self) -> NormRule:
         if self._norm is None:
-            raise Violation("BAD_PROOF", "a coalition that proves norms", "another")
+            raise Violation(Code.BAD_PROOF, "a coalition that proves norms", "another")
         return self._norm
 
 

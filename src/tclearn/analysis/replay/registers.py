@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.format.data_blocks import salted_root
 from tclearn.ledger.state import ChainState
@@ -109,4 +110,4 @@ def _report(work: Recomputation, node: NodeId, name: str, expected: str) -> None
         work.tally.not_reproduced(f"{expected}, in {file}", causes)
     else:
         found = "something else"
-        work.tally.add(Finding("RECORDS_DIFFER", "L5", None, None, file, None, expected, found))
+        work.tally.add(Finding(Code.RECORDS_DIFFER, "L5", None, None, file, None, expected, found))

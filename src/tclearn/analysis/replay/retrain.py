@@ -18,6 +18,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.tensors import tensor_digest
 from tclearn.fl.errors import WeightsError
 from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.collection import CollectionCandidate
@@ -144,7 +145,7 @@ class _Retraining:
             self._check_records(data, entry, step, state, answers=answers)
         trained = [each.result() for each in trainings]
         if not trained:
-            raise Violation("BAD_AUTHOR", "a hospital of the scenario", author)
+            raise Violation(Code.BAD_AUTHOR, "a hospital of the scenario", author)
         retrained = next((each for each in trained if each.is_equal), trained[0])
         if not retrained.is_equal and data is None and self._is_declared_attack(author, state):
             work.tally.counters.trainings_skipped += 1
@@ -155,7 +156,7 @@ class _Retraining:
         if not retrained.is_equal:
             expected = "updates that follow from the committed records"
             actual = f"{author}: update does not follow from the committed records {_NO_PROOF}"
-            violation = Violation("UPDATE_DIFFERS", expected, actual)
+            violation = Violation(Code.UPDATE_DIFFERS, expected, actual)
             finding = finding_at("L5", violation, work.run, step, None)
             work.add_difference(Kind.UPDATES, author, finding, answers=answers)
         else:
@@ -181,7 +182,7 @@ class _Retraining:
         else:
             work.comparisons.add_equal(Kind.ENTRIES, author)
             return
-        violation = Violation("UPDATE_DIFFERS", expected, f"{actual} {_NO_PROOF}")
+        violation = Violation(Code.UPDATE_DIFFERS, expected, f"{actual} {_NO_PROOF}")
         finding = finding_at("L5", violation, work.run, step, None)
         work.add_difference(Kind.ENTRIES, author, finding, answers=answers)
 
@@ -195,7 +196,7 @@ class _Retraining:
             work.comparisons.add_equal(Kind.SCHEMES, leader)
             return
         actual = f"{candidate.scheme!r}, claimed by {leader}"
-        violation = Violation("CLAIM_DIFFERS", f"the scheme {scheme!r}", actual)
+        violation = Violation(Code.CLAIM_DIFFERS, f"the scheme {scheme!r}", actual)
         finding = finding_at("L5", violation, work.run, step, None)
         work.add_difference(
             Kind.SCHEMES, leader, finding, answers=signers.answers(leader, Proposal)
@@ -250,7 +251,7 @@ class _Retraining:
         expected = "commitments to the records that had arrived and had consent"
         actual = f"{author}: commitment is to other records {_NO_PROOF}"
         finding = finding_at(
-            "L5", Violation("RECORDS_DIFFER", expected, actual), work.run, step, None
+            "L5", Violation(Code.RECORDS_DIFFER, expected, actual), work.run, step, None
         )
         if file is not None:
             path = private_file(work.run, author, file)
@@ -281,7 +282,7 @@ class _Retraining:
             work.uncompared[Uncompared.MEAN].add(step.after.height)
             return False
         actual = f"another, proposed by {leader} {_NO_PROOF}"
-        violation = Violation("MEAN_DIFFERS", "the model that its updates yield", actual)
+        violation = Violation(Code.MEAN_DIFFERS, "the model that its updates yield", actual)
         finding = finding_at("L5", violation, work.run, step, None)
         answers = signers.answers(leader, Proposal)
         work.add_difference(Kind.MEANS, leader, finding, answers=answers)

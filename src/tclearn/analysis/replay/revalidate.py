@@ -20,6 +20,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import WeightsError
 from tclearn.fl.validation.validate import Check, Reason, Validation
 from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.format.block import RecordType
 from tclearn.ledger.format.body import candidate_digest
@@ -121,7 +122,7 @@ class _Replica:
             work.comparisons.add_equal(kind, node)
             return
         gap = Gap.LARGE if model is None else self._grade(node, before, model, recorded)
-        violation = Violation("VERDICT_DIFFERS", f"{node}: {expected}", str(recorded))
+        violation = Violation(Code.VERDICT_DIFFERS, f"{node}: {expected}", str(recorded))
         finding = finding_at("L4", violation, work.run, step, self._name)
         work.add_difference(kind, node, finding, answers=signers.answers(node, Verdict), gap=gap)
 
@@ -178,7 +179,7 @@ class _Replica:
             path = work.blobs.path(candidate.model.file)
             expected = f"the model in {path.relative_to(work.run).as_posix()}"
             actual = str(error) if path.exists() else "nothing"
-            violation = Violation("CANDIDATE_UNREADABLE", expected, actual)
+            violation = Violation(Code.CANDIDATE_UNREADABLE, expected, actual)
             work.tally.add(finding_at("L4", violation, work.run, step, self._name))
             return False
         refused = core.type is RecordType.REJECTED and any(
@@ -191,7 +192,7 @@ class _Replica:
             work.comparisons.add_equal(Kind.CLAIMS, leader)
             return True
         actual = f"{format_score(claimed)}, claimed by {leader}"
-        violation = Violation("CLAIM_DIFFERS", f"a score on G of {format_score(score)}", actual)
+        violation = Violation(Code.CLAIM_DIFFERS, f"a score on G of {format_score(score)}", actual)
         work.add_difference(
             Kind.CLAIMS,
             leader,
@@ -218,7 +219,7 @@ class _Replica:
         elif core.type is RecordType.ACCEPTED:  # a refused one is a record of what happened
             actual = f"{_format_costs(candidate.costs)}, stated by {leader}"
             violation = Violation(
-                "COST_DIFFERS", f"costs of {_format_costs(rebuilt.costs)}", actual
+                Code.COST_DIFFERS, f"costs of {_format_costs(rebuilt.costs)}", actual
             )
             finding = finding_at("L4", violation, work.run, step, self._name)
             work.add_difference(

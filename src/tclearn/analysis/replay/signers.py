@@ -11,6 +11,7 @@ from tclearn.consensus.statements import Statement
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger.audit.chains import ConvictionScope
+from tclearn.ledger.codes import Code
 from tclearn.ledger.keyring import Keyring
 from tclearn.ledger.seal_verification import sealed_statements, signature_check
 from tclearn.ledger.signatures import find_signature_error
@@ -49,7 +50,7 @@ class Signers:
             return False
         deciding = keys.deciding(step.after.height).under(step.block.seal.nonce)
         return any(
-            find_signature_error(signature_check("BAD_SIGNATURE", each, deciding)) is None
+            find_signature_error(signature_check(Code.BAD_SIGNATURE, each, deciding)) is None
             for each in sealed_statements(step.block, step.core_hash, deciding)
             if each.node == node and isinstance(each.statement, kind)
         )

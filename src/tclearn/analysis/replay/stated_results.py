@@ -16,6 +16,7 @@ from tclearn.ledger.audit.evidence_files import EVIDENCE_FOLDER
 from tclearn.ledger.audit.finding import Finding
 from tclearn.ledger.audit.summary import SUMMARY_FILE
 from tclearn.ledger.audit.target import BLOBS_FOLDER, LEDGER_FOLDER
+from tclearn.ledger.codes import Code
 from tclearn.ledger.storage.barrier import BARRIER_FILE
 from tclearn.ledger.storage.blobs import BLOB_SIZE_MAX, KEY_FILE
 from tclearn.ledger.storage.durability import read_regular
@@ -180,7 +181,7 @@ def make_finding(file: str, mismatch: Mismatch) -> Finding:
     if file == PREDICTIONS_FILE:  # a report is passed on, and these values are a patient's
         expected, found = "as it is computed here", "another"
     return Finding(
-        code="SUMMARY_DIFFERS" if file == SUMMARY_FILE else "RESULT_DIFFERS",
+        code=Code.SUMMARY_DIFFERS if file == SUMMARY_FILE else Code.RESULT_DIFFERS,
         level="LA",
         node=None,
         height=None,

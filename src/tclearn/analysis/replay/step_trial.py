@@ -5,6 +5,7 @@ from typing import Final
 
 from tclearn.config.units import PPM
 from tclearn.ledger.audit.finding import Finding
+from tclearn.ledger.codes import Code
 from tclearn.ledger.format.step_limit import StepLimit
 from tclearn.simulation.coalition.learning.step_trial import find_step_limit
 from tclearn.simulation.engine.directory import SCENARIO_FILE
@@ -39,7 +40,7 @@ def repeat_step_trial(
         tally.not_reproduced(f"{actual}, instead of {expected}", causes)
     else:
         tally.add(
-            Finding("STEP_LIMIT_DIFFERS", "L5", None, 0, SCENARIO_FILE, None, expected, actual)
+            Finding(Code.STEP_LIMIT_DIFFERS, "L5", None, 0, SCENARIO_FILE, None, expected, actual)
         )
 
 

@@ -7,7 +7,8 @@ from tclearn.config.units import format_fraction
 from tclearn.formatting.humanize import abbreviate_names, join_names
 from tclearn.ledger.audit import AuditReport, Judgement
 from tclearn.ledger.audit.attribution import list_proven_faults
-from tclearn.ledger.audit.causes import Cause, list_causes
+from tclearn.ledger.audit.causes import list_causes
+from tclearn.ledger.codes import Cause
 
 _NAMES_MAX: Final = 5
 

@@ -12,6 +12,7 @@ from typing import Literal
 from tclearn.analysis.run_measurements import LedgerCounts, RunMeasurements
 from tclearn.formatting.humanize import duration, percent, percent_of_one, size
 from tclearn.ledger.audit import Judgement
+from tclearn.ledger.codes import Code
 from tclearn.simulation.runs.summary_parts.norm_proofs import rule_words
 
 Cover = Literal["covered", "partly", "uncovered"]
@@ -229,7 +230,7 @@ def _transparency(measured: RunMeasurements) -> tuple[Check, ...]:
 
 def _verified_count(measured: RunMeasurements) -> int:
     """Count the norm proofs that the audit verified; 0 if any proof is invalid."""
-    invalid = any(each.code.startswith("BAD_PROOF") for each in measured.audit.findings)
+    invalid = any(each.code == Code.BAD_PROOF for each in measured.audit.findings)
     return 0 if invalid else measured.audit.counters.proofs
 
 

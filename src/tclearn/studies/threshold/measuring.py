@@ -17,6 +17,7 @@ from tclearn.config.errors import sanitise_input
 from tclearn.config.scenario import Scenario
 from tclearn.config.yaml_loader import as_yaml
 from tclearn.ledger.audit import audit_run
+from tclearn.ledger.codes import Code
 from tclearn.loading.scenario import resolved_yaml
 from tclearn.osutil.directories import ResultDirectory
 from tclearn.osutil.engines.engine import Engine
@@ -274,6 +275,6 @@ def _run_fork(scenario: Scenario, path: Path) -> ForkRun:
     culprits = {name for finding in findings for name in finding.culprits}
     return ForkRun(
         path=path,
-        forked=any(finding.code == "FORK" for finding in findings),
+        forked=any(finding.code == Code.FORK for finding in findings),
         culprits=tuple(each for each in scenario.hospitals if each in culprits),
     )

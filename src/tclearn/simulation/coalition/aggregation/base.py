@@ -11,6 +11,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.update import delta_to_bytes
 from tclearn.fl.validation.candidate import Candidate
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
 from tclearn.ledger.format.guide import GuidedStep
@@ -207,7 +208,7 @@ class Aggregation(ABC):
             if committed:
                 check_committed(rule, entry, file)
         except Violation as violation:
-            if violation.code == "BAD_PROOF":
+            if violation.code == Code.BAD_PROOF:
                 slot.accuse_of_update(message)
             raise
         return file

@@ -20,6 +20,7 @@ from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import payload_count
 from tclearn.crypto.norm_proof import encode_payload
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import NormRule, check_total, decode_proof_file, derive_proof_params
 from tclearn.ledger.selection import has_enough_authors
@@ -64,12 +65,12 @@ def check_may_open(request: SumRequest, state: ChainState, keys: SumKeys) -> Non
     authors = [each.author for each in request.terms]
     # A sum of few updates, or of one update several times, would reveal a single update.
     if authors != sorted(set(authors) - state.excluded):
-        raise Violation("BAD_AUTHOR", "one update of each author, sorted", ", ".join(authors))
+        raise Violation(Code.BAD_AUTHOR, "one update of each author, sorted", ", ".join(authors))
     if len(authors) < keys.quorum:
         expected = f"updates of {keys.quorum} hospitals or more"
-        raise Violation("BAD_AUTHOR", expected, ", ".join(authors) or "none")
+        raise Violation(Code.BAD_AUTHOR, expected, ", ".join(authors) or "none")
     if not has_enough_authors(state, set(authors)):
-        raise Violation("BAD_AUTHOR", "the updates of enough hospitals", ", ".join(authors))
+        raise Violation(Code.BAD_AUTHOR, "the updates of enough hospitals", ", ".join(authors))
 
 
 def compute_decryption_share(
@@ -82,7 +83,7 @@ def compute_decryption_share(
     """
     responders = request.responders
     if keys.share is None or keys.node not in responders or request.attempt >= keys.attempts_max:
-        raise Violation("BAD_PAYLOAD", f"a question to {', '.join(responders)}", keys.node)
+        raise Violation(Code.BAD_PAYLOAD, f"a question to {', '.join(responders)}", keys.node)
     share_numbers = [keys.holders.index(each) + 1 for each in responders if each in keys.holders]
     # The same for the same question: whoever asks again after a crash learns nothing new.
     seed = digest(
@@ -94,7 +95,7 @@ def compute_decryption_share(
             encrypted_sum.total, keys.share, share_numbers, exponent, encrypted_sum.name, seed
         )
     except HomomorphicError as error:
-        raise Violation("BAD_PAYLOAD", "a sum to open", str(error)) from None
+        raise Violation(Code.BAD_PAYLOAD, "a sum to open", str(error)) from None
     return bfv.write(part)
 
 
@@ -215,12 +216,12 @@ class SumOpening:
         """
         asked = self._attempts[attempt] if attempt < len(self._attempts) else _Attempt(())
         if author not in asked.responders:
-            raise Violation("BAD_PARTIAL", f"one of {', '.join(asked.responders)}", author)
+            raise Violation(Code.BAD_PARTIAL, f"one of {', '.join(asked.responders)}", author)
         count, _, rows, degree = self.sum.total.shape
         try:
             asked.partials[author] = bfv.read_residues(partial, (count, rows, degree))
         except HomomorphicError as error:
-            raise Violation("BAD_PARTIAL", f"the part of {author}", str(error)) from None
+            raise Violation(Code.BAD_PARTIAL, f"the part of {author}", str(error)) from None
         if asked.total or len(asked.partials) < len(asked.responders):
             return None  # the attempt was complete before, or a share is still missing
         asked.total = self._decrypt(list(asked.partials.values()))

@@ -6,6 +6,7 @@ from typing import Final
 
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import sha256
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.storage.sign_state import ConflictError
 
@@ -121,7 +122,7 @@ class EncryptedAggregation(Aggregation):
         slot = self._slot
         interposer = slot.config.interposer
         if request.author != slot.leader:
-            raise Violation("BAD_PAYLOAD", f"an encrypted sum of {slot.leader}", request.author)
+            raise Violation(Code.BAD_PAYLOAD, f"an encrypted sum of {slot.leader}", request.author)
         lies = interposer is not None and interposer.adds_wrongly(slot.number)
         part = self._compute_share(request, lies=lies)
         return (Post(slot.config.instances_of(slot.leader), part, self._decryption_cost(request)),)
@@ -194,7 +195,7 @@ class EncryptedAggregation(Aggregation):
         try:
             total = opening.take(part.attempt, part.author, part.partial)
         except Violation as error:
-            if error.code != "BAD_TOTAL":
+            if error.code != Code.BAD_TOTAL:
                 raise
             again = self._ask_others(opening)
             if not again:
@@ -241,8 +242,8 @@ class EncryptedAggregation(Aggregation):
         try:
             self._opened.open(request.slot, encrypted_sum.name)
         except ConflictError:
-            raise Violation("BAD_PAYLOAD", "one sum to open in a slot", "another") from None
+            raise Violation(Code.BAD_PAYLOAD, "one sum to open in a slot", "another") from None
         signature = self._slot.signer.sign_part(request, encrypted_sum.name, partial)
         if signature is None:
-            raise Violation("BAD_PAYLOAD", "the holders that were named before", "others")
+            raise Violation(Code.BAD_PAYLOAD, "the holders that were named before", "others")
         return PartialMessage(request.slot, self._slot.node, request.attempt, partial, signature)

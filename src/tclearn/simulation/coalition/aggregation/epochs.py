@@ -10,6 +10,7 @@ from typing import Final
 from tclearn.consensus.quorums.sets import QuorumSets, greatest_quorum
 from tclearn.crypto.errors import ChannelError, SignatureError
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.codes import Code
 from tclearn.ledger.epochs import count_epoch_slots
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.epoch import EpochCandidate, pair_count
@@ -43,7 +44,7 @@ class EpochExchange:
         state = slot.state
         keystore = slot.mine.kept_keys
         if state.genesis.epochs is None or keystore is None:
-            raise Violation("BAD_EPOCH", "a coalition whose members make keys", "another")
+            raise Violation(Code.BAD_EPOCH, "a coalition whose members make keys", "another")
         self._slot = slot
         self._keystore = keystore
         members = candidates_for_keys(state)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.codec import codec
@@ -90,7 +91,7 @@ def read_sum(
     """
     stored = _KEPT.read(decode(content))
     if not stored.attempts:
-        raise Violation("BAD_SCHEMA", "somebody who was asked", "nobody")
+        raise Violation(Code.BAD_SCHEMA, "somebody who was asked", "nobody")
     parts = [
         Contribution(
             None,

@@ -9,6 +9,7 @@ from dataclasses import replace
 from tclearn.config.errors import SimulationError
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import check_direction, direction_digest
 from tclearn.ledger.secure_aggregation.masking import (
@@ -83,7 +84,9 @@ class MaskedAggregation(Aggregation):
     def check(self, message: UpdateMessage) -> Contribution:
         """Check the proof, and that the masked update matches its author's pledge."""
         if not self._slot.state.search.admits(message.entry.author):
-            raise Violation("BAD_AUTHOR", "an author that the search admits", message.entry.author)
+            raise Violation(
+                Code.BAD_AUTHOR, "an author that the search admits", message.entry.author
+            )
         file = self._check_proof(message, committed=False)
         check_direction(message.entry, file, direction_digest(self._slot.rules.direction))
         check_masked_update(

@@ -17,6 +17,7 @@ from tclearn.crypto.digest import Digest
 from tclearn.crypto.errors import MaskingError, ProofError
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
 from tclearn.fl.validation.candidate import Candidate
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.files import UnmaskingEvidence, evidence_subject
 from tclearn.ledger.secure_aggregation.forwarding import Forwarding, Revelation
@@ -63,9 +64,9 @@ class Unmasking:
         block = slot.mine.replica.collection
         files = slot.mine.replica.collection_files()
         if collection is None or block is None or files is None:
-            raise Violation("BAD_COLLECTION", "a collection to open", "none")
+            raise Violation(Code.BAD_COLLECTION, "a collection to open", "none")
         if state.genesis.norm is None or state.epoch is None:
-            raise Violation("BAD_COLLECTION", "a coalition that hides updates", "another")
+            raise Violation(Code.BAD_COLLECTION, "a coalition that hides updates", "another")
         # What has been revealed outlives a slot, so that the next leader can continue.
         if memory.unmasking is None or memory.unmasking.opening.summed.collection != collection:
             summed = CollectedSum(block, collection, files, state.genesis.norm, state.epoch)

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from tclearn.consensus.statements import Proposal
 from tclearn.crypto.digest import sha256
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.codes import Code
 from tclearn.ledger.data_commitments import check_data_statement
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.evidence.verify import check_exhibit
@@ -51,9 +52,9 @@ def check_update(slot: Slot, message: UpdateMessage) -> None:
     slot.verifier.check_update(state, message.base, entry, message.signature)
     if message.base != state.model.tensors:
         expected = f"the accepted model {state.model.tensors.hex()}"
-        raise Violation("BAD_BASE", expected, message.base.hex())
+        raise Violation(Code.BAD_BASE, expected, message.base.hex())
     if entry.author in state.excluded:
-        raise Violation("BAD_AUTHOR", "an author who is not excluded", entry.author)
+        raise Violation(Code.BAD_AUTHOR, "an author who is not excluded", entry.author)
     _check_row_count(slot, message)
     _check_drawn(slot, entry.author)
 
@@ -95,11 +96,11 @@ def check_received_draft(slot: Slot, message: StatementMessage, proposal: Propos
     state = slot.state
     sender = message.signed.node
     if sender != state.leader:
-        raise Violation("BAD_PROPOSER", f"{state.leader}, who leads the slot", sender)
+        raise Violation(Code.BAD_PROPOSER, f"{state.leader}, who leads the slot", sender)
     try:
         draft = check_draft(proposal, message.draft, sender, state, slot.now())
     except Violation as violation:
-        if violation.code == "BAD_CONSENT" and message.draft is not None:
+        if violation.code == Code.BAD_CONSENT and message.draft is not None:
             _accuse_of_false_counts(slot, message.draft)
         raise
     candidate = draft.candidate
@@ -120,10 +121,10 @@ def _check_cards(slot: Slot, draft: Draft) -> None:
     candidate = draft.candidate
     if not isinstance(candidate, EpochCandidate) or not slot.state.genesis.masks:
         if draft.cards:
-            raise Violation("BAD_EPOCH", "cards only with new keys for masks", "cards")
+            raise Violation(Code.BAD_EPOCH, "cards only with new keys for masks", "cards")
         return
     if tuple(card.node for card in draft.cards) != candidate.members:
-        raise Violation("BAD_EPOCH", "a signature of each member", "others")
+        raise Violation(Code.BAD_EPOCH, "a signature of each member", "others")
     for card in draft.cards:
         slot.verifier.check_card(card.summary, card.signature, slot.state.members)
     check_cards(candidate, [card.summary for card in draft.cards])
@@ -132,7 +133,7 @@ def _check_cards(slot: Slot, draft: Draft) -> None:
 def _check_scores(review: QualityNotice, state: ChainState) -> None:
     """Keep a review with too few scores from the vote: to reject it would suspend its owner."""
     if state.reviews is not None and not state.reviews.is_conclusive(review, state.members.nodes):
-        raise Violation("BAD_REVIEW", "enough scores to decide the review", "fewer")
+        raise Violation(Code.BAD_REVIEW, "enough scores to decide the review", "fewer")
 
 
 def _check_updates_in_draft(
@@ -161,10 +162,10 @@ def _check_submitted(slot: Slot, candidate: ModelCandidate, draft: Draft) -> Non
     """
     if candidate.submitted and slot.plan.combination is None:
         # No filter would be repeated, yet each verdict would confirm the refusals in the list.
-        raise Violation("BAD_SUBMITTED", "no list of updates without a rule for them", "one")
+        raise Violation(Code.BAD_SUBMITTED, "no list of updates without a rule for them", "one")
     listed_digests = tuple(each.file for each in candidate.submitted)
     if listed_digests != tuple(map(sha256, draft.update_files)):
-        raise Violation("BAD_UPDATE", "the file of each submitted update", "other files")
+        raise Violation(Code.BAD_UPDATE, "the file of each submitted update", "other files")
     for each in candidate.submitted:
         _check_drawn(slot, each.author)
     # Reading a file checks it against the entry that its author signed.
@@ -176,7 +177,7 @@ def _check_drawn(slot: Slot, author: NodeId) -> None:
     if not slot.scenario.training.is_sampled:
         return
     if author not in sample_authors(slot.scenario, slot.state.contributors, slot.number):
-        raise Violation("BAD_AUTHOR", "an author who was drawn", author)
+        raise Violation(Code.BAD_AUTHOR, "an author who was drawn", author)
 
 
 def _check_attestations(
@@ -186,7 +187,7 @@ def _check_attestations(
     if isinstance(candidate, ModelCandidate) and candidate.collection is not None:
         return  # they signed for the collection
     if [seal.node for seal in seals] != [entry.author for entry in candidate.entries]:
-        raise Violation("BAD_UPDATE", "a signature of each author", "others")
+        raise Violation(Code.BAD_UPDATE, "a signature of each author", "others")
     for entry, seal in zip(candidate.entries, seals, strict=True):
         slot.verifier.check_update(slot.state, candidate.base, entry, seal.signature)
 
@@ -224,7 +225,7 @@ def _check_unmasked_total(
 ) -> None:
     """Check the total of masked updates; their proofs were checked with their collection."""
     if len(files) != 1 or sha256(files[0]) != candidate.total:
-        raise Violation("BAD_PROOF_FILE", "the total of the collection", "other files")
+        raise Violation(Code.BAD_PROOF_FILE, "the total of the collection", "other files")
     (total,) = files
     check_total(rule, collected.commitments, total)
     check_short_count(rule, candidate.short_count, total)
@@ -239,7 +240,7 @@ def _check_proven_model(
 ) -> None:
     """Check the proof of each update that a model lists, and the total of those that it keeps."""
     if len(files) != 1 + len(candidate.entries) or sha256(files[0]) != candidate.total:
-        raise Violation("BAD_PROOF_FILE", "the total and a proof of each update", "other files")
+        raise Violation(Code.BAD_PROOF_FILE, "the total and a proof of each update", "other files")
     total, *proofs = files
     commitments = {}
     for entry, proof in zip(candidate.entries, proofs, strict=True):
@@ -262,7 +263,7 @@ def _check_collection(
     """Check the proofs and pledges of masked updates, and the form of their masked sum."""
     count = len(candidate.updates)
     if len(files) != 1 + 2 * count:
-        raise Violation("BAD_PROOF_FILE", "a masked sum, proofs and pledges", "other files")
+        raise Violation(Code.BAD_PROOF_FILE, "a masked sum, proofs and pledges", "other files")
     masked_sum = files[0]
     proofs = files[1 : 1 + count]
     pledges = files[1 + count :]
@@ -290,7 +291,7 @@ def _accuse_of_false_proofs(
                 check_committed(rule, entry, file)
         except Violation as violation:
             # Another file than the signed one is `BAD_PROOF_FILE`, and no fault of the author.
-            if violation.code == "BAD_PROOF":
+            if violation.code == Code.BAD_PROOF:
                 slot.accuse_of_update(
                     UpdateMessage(slot.number, base, entry, b"", seal.signature, proof)
                 )

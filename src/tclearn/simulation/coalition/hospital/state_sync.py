@@ -11,6 +11,7 @@ from tclearn.crypto.digest import Digest, sha256
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import BlobError, Violation
 from tclearn.ledger.evidence.verify import check_exhibit
 from tclearn.ledger.format.block import Block, RecordType, decode_block, list_block_files
@@ -102,7 +103,7 @@ class CatchUp:
         replica = self._mine.replica
         shared = self._mine.shared
         if len(answer.blocks) > BLOCKS_MAX:
-            raise Violation("TOO_MANY", f"at most {BLOCKS_MAX} blocks", str(len(answer.blocks)))
+            raise Violation(Code.TOO_MANY, f"at most {BLOCKS_MAX} blocks", str(len(answer.blocks)))
         for payload, files in answer.blocks:
             block, value = decode_block(payload)
             state = replica.state
@@ -157,7 +158,7 @@ def check_files(
     expected = list_block_files(block)
     actual = tuple(map(sha256, files))
     if expected != actual:
-        raise Violation("BAD_FILE", _names(expected), _names(actual))
+        raise Violation(Code.BAD_FILE, _names(expected), _names(actual))
     notice = block.core.body
     if block.core.type is RecordType.EVIDENCE and isinstance(notice, EvidenceNotice):
         # Only the seal names the file of the evidence, and nobody has signed that name.

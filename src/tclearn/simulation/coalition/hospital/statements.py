@@ -14,6 +14,7 @@ from tclearn.crypto.encoding import encode
 from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.seal_verification import build_seal_context, sealed_statements
@@ -124,7 +125,7 @@ class StatementExchange:
 
     def _keep(self, signed: Signed[Statement]) -> Receive:
         if not self._slot.keep(signed):
-            raise Violation("TOO_MANY", "fewer statements in one slot", "more")
+            raise Violation(Code.TOO_MANY, "fewer statements in one slot", "more")
         return Receive(signed.node, signed.statement)
 
     # Equivocating leaders

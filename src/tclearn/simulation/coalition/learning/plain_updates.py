@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.models.model import ModelSpec
 from tclearn.fl.update import Update, delta_from_bytes, update_digest_from_bytes
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.candidate import UpdateEntry
 from tclearn.ledger.format.norm import check_committed, check_total, decode_proof_file
@@ -47,7 +48,7 @@ def read_update(
         delta = delta_from_bytes(spec, file)
         actual = update_digest_from_bytes(entry.author, entry.sample_count, file)
         if actual != entry.update:
-            raise Violation("BAD_UPDATE", f"an update of {entry.update.hex()}", actual.hex())
+            raise Violation(Code.BAD_UPDATE, f"an update of {entry.update.hex()}", actual.hex())
         return PlainUpdate(entry.author, delta, entry.sample_count)
     proven = decode_proof_file(proof)
     check_committed(norm.rule, entry, proven)

@@ -11,6 +11,7 @@ from typing import Annotated
 from tclearn.consensus.statements import Statement
 from tclearn.crypto.encoding import decode, encode
 from tclearn.crypto.keys.envelope import Signed
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import decode_block
 from tclearn.ledger.format.candidate import ModelCandidate, UpdateEntry
@@ -53,7 +54,7 @@ def read_proposal(content: bytes, blobs: Blobs) -> tuple[Signed[Statement], Draf
     block, _ = decode_block(stored.block)
     core, seal, candidate = block.core, block.seal, block.core.body
     if candidate is None or isinstance(candidate, Genesis):
-        raise Violation("BAD_PROPOSAL", "a candidate", core.type.value)
+        raise Violation(Code.BAD_PROPOSAL, "a candidate", core.type.value)
     if isinstance(candidate, CollectionCandidate):
         proofs, pledges = (
             _files(candidate.updates, blobs),

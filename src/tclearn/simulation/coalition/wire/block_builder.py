@@ -23,6 +23,7 @@ from tclearn.crypto.identity_cache import cache_by_identity
 from tclearn.crypto.keys.envelope import Signed
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.ledger import chain
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import (
     Block,
@@ -76,25 +77,25 @@ def check_draft(
         Violation: When the draft does not follow our chain or is not what was signed.
     """
     if draft is None or draft.core.proposer != sender:
-        raise Violation("BAD_PROPOSAL", f"a proposal with a draft by {sender}", "none")
+        raise Violation(Code.BAD_PROPOSAL, f"a proposal with a draft by {sender}", "none")
     core = draft.core
     if core.time_us > now_us:
-        raise Violation("BAD_PROPOSAL", f"a time of at most {now_us} us", str(core.time_us))
+        raise Violation(Code.BAD_PROPOSAL, f"a time of at most {now_us} us", str(core.time_us))
     value, block = core_hash(core), draft.block
     if not draft.reads_back:
-        raise Violation("BAD_PROPOSAL", "a core that reads back as it is", "another")
+        raise Violation(Code.BAD_PROPOSAL, "a core that reads back as it is", "another")
     try:
         chain.extend(state, block, value)
     except RefusedChange:  # it can be put to the vote, and is turned down
         rejected = rejected_core(core)
         chain.extend(state, replace(block, core=rejected), core_hash(rejected))
     if core.body != draft.candidate:
-        raise Violation("BAD_PROPOSAL", "the candidate that its core names", "another")
+        raise Violation(Code.BAD_PROPOSAL, "the candidate that its core names", "another")
     if isinstance(draft.candidate, ModelCandidate):
         _check_file(draft.candidate.model, draft)
     expected = (candidate_digest(draft.candidate), value, core_hash(rejected_core(core)))
     if (proposal.candidate, proposal.accepted, proposal.rejected) != expected:
-        raise Violation("BAD_PROPOSAL", "the values that its draft leads to", "others")
+        raise Violation(Code.BAD_PROPOSAL, "the values that its draft leads to", "others")
     return draft
 
 
@@ -116,9 +117,9 @@ def _check_file(model: ModelFile, draft: Draft) -> None:
     try:
         actual = draft.model_file
     except TensorFileError as error:
-        raise Violation("BAD_PROPOSAL", "a strict safetensors file", str(error)) from None
+        raise Violation(Code.BAD_PROPOSAL, "a strict safetensors file", str(error)) from None
     if actual != model:
-        raise Violation("BAD_PROPOSAL", f"the file {model.file.hex()}", actual.file.hex())
+        raise Violation(Code.BAD_PROPOSAL, f"the file {model.file.hex()}", actual.file.hex())
 
 
 def build_seal(

@@ -23,6 +23,7 @@ from tclearn.crypto.errors import HomomorphicError
 from tclearn.crypto.homomorphic import bfv, threshold
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.masking import payload_count
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.norm import NormRule, derive_proof_params
 
@@ -163,4 +164,4 @@ def read_encrypted(rule: NormRule, author: NodeId, payload: bytes) -> Residues:
     try:
         return bfv.read(payload, packing_of(rule), payload_count(derive_proof_params(rule)))
     except HomomorphicError as error:
-        raise Violation("BAD_PAYLOAD", f"the encrypted update of {author}", str(error)) from None
+        raise Violation(Code.BAD_PAYLOAD, f"the encrypted update of {author}", str(error)) from None

@@ -13,6 +13,7 @@ from tclearn.crypto.errors import SignatureError
 from tclearn.crypto.keys.envelope import Signed, preimage
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.crypto.keys.signature import PublicKey, verify
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.attestation import required_attestations, update_attestation
 from tclearn.ledger.format.candidate import UpdateEntry
@@ -151,7 +152,7 @@ class Verifier:
             Violation: When it names others than members.
         """
         if strangers := card.held.keys() - members.nodes.keys():
-            raise Violation("BAD_EPOCH", "a card about members", min(strangers))
+            raise Violation(Code.BAD_EPOCH, "a card about members", min(strangers))
         key = key_of(card.node, members)
         self.check_fields(key, CARD_LABEL, card_fields(card, self._launch_id), signature)
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from tclearn.crypto.digest import DIGEST_SIZE, Digest
 from tclearn.ledger.audit import AuditOptions, AuditReport, Judgement, Level, Resume, audit_run
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError
 from tclearn.ledger.evidence.files import encode_evidence
 from tclearn.ledger.storage.durability import read_regular, replace_file
@@ -71,7 +72,7 @@ def write_anchor(run: Path, path: Path, *, renew: bool) -> Anchor:
         check_new(path)
     report = audit_run(run, AuditOptions(anchor=earlier, anchor_source=str(path)))
     # False verdicts are no damage to the ledger, and an anchor keeps that evidence from vanishing.
-    damage = [each for each in report.findings if each.code != "FALSE_VERDICT"]
+    damage = [each for each in report.findings if each.code != Code.FALSE_VERDICT]
     if damage:
         other = "" if earlier is None else f"; if {path} is of another run, give another --out"
         raise StoreError(f"{run} is invalid and cannot be anchored: {damage[0]}{other}")

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from tclearn.crypto.digest import Digest
 from tclearn.crypto.keys.identity import NodeId, natural_sort_key
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.ledger.format.model import ModelFile
@@ -14,11 +15,11 @@ def find_differences(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]
     yield from _compare_data(rebuilt, recorded)
     if rebuilt.model != recorded.model:
         yield Violation(
-            "MODEL_DIFFERS", _describe_model(rebuilt.model), _describe_model(recorded.model)
+            Code.MODEL_DIFFERS, _describe_model(rebuilt.model), _describe_model(recorded.model)
         )
     if recorded.format.has_launch and rebuilt.frozen != recorded.frozen:
         expected, actual = (_describe_data("frozen tensors", e.frozen) for e in (recorded, rebuilt))
-        yield Violation("FROZEN_DIFFERS", expected, actual)
+        yield Violation(Code.FROZEN_DIFFERS, expected, actual)
 
 
 def find_changed_lists(rebuilt: Genesis, recorded: Genesis) -> list[NodeId]:
@@ -37,10 +38,10 @@ def _compare_data(rebuilt: Genesis, recorded: Genesis) -> Iterator[Violation]:
         expected, stated = ours.get(what), theirs.get(what)
         if expected != stated:
             yield Violation(
-                "DATA_DIFFERS", _describe_data(what, expected), _describe_data(what, stated)
+                Code.DATA_DIFFERS, _describe_data(what, expected), _describe_data(what, stated)
             )
     if ours == theirs and rebuilt.data.blocks != recorded.data.blocks:
-        yield Violation("DATA_DIFFERS", "the blocks of these data", "others")
+        yield Violation(Code.DATA_DIFFERS, "the blocks of these data", "others")
 
 
 def _data_commitments(genesis: Genesis) -> dict[str, Digest]:

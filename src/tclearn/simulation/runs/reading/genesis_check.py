@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 from typing import Final, cast
 
 from tclearn.config.scenario import Scenario
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import Violation
 from tclearn.ledger.format.block import Block
 from tclearn.ledger.format.genesis import QUORUM_SETS, Genesis, run_digest
@@ -114,7 +115,7 @@ def describe_contradictions(contradictions: Sequence[Contradiction]) -> Violatio
     found = "; ".join(f"{each.path} {_shorten(each.found)}" for each in shown)
     if len(contradictions) > len(shown):
         found += f"; {len(contradictions) - len(shown)} more"
-    return Violation("RULES_DIFFER", f"a genesis with {expected}", f"one with {found}")
+    return Violation(Code.RULES_DIFFER, f"a genesis with {expected}", f"one with {found}")
 
 
 def _shorten(value: object) -> str:

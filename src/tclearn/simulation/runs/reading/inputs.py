@@ -18,6 +18,7 @@ from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
 from tclearn.fl.training.numerics import adopt_kernels
 from tclearn.ledger import chain
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, core_hash, written_by
 from tclearn.ledger.format.genesis import Genesis
@@ -88,7 +89,7 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
     unopened = [*private.problems, *(f"{file} has changed" for file in changed)]
     differences: dict[str, str] = {}
     for each in find_differences(coalition.founded, genesis):
-        if each.code != "DATA_DIFFERS":
+        if each.code != Code.DATA_DIFFERS:
             differences[each.code] = str(each)
         elif not unopened:  # the roots of the data depend on the private files
             differences.setdefault(each.code, f"{each}{private.suspects}")
@@ -103,7 +104,7 @@ def rebuild(run: Path, block: Block, data: Path | None) -> RunInputs:
         uncommitted=() if is_bound else (f"{_UNCOMMITTED}{private.suspects}",),
         other_environment=_compare_environments(state.environment, here.environment),
         other_sources=not written_by(block, here.sources),
-        other_first_model=differences.get("MODEL_DIFFERS"),
+        other_first_model=differences.get(Code.MODEL_DIFFERS),
     )
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from tclearn.config.scenario import Scenario
 from tclearn.crypto.keys.identity import NodeId
 from tclearn.fl.errors import FlError
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.storage.folder_names import private_file
 from tclearn.ledger.storage.record_list import HOSPITALS_FOLDER
@@ -73,7 +74,7 @@ class PrivateInputs:
             if files:
                 expected = "the withdrawal lists and secrets that the genesis commits to"
                 actual = f"a change in {' or '.join(files)}"
-                changed[files[0]] = Violation("WITHDRAWALS_DIFFER", expected, actual)
+                changed[files[0]] = Violation(Code.WITHDRAWALS_DIFFER, expected, actual)
         return changed
 
     def _read_secrets(self) -> Mapping[NodeId, SaltSecrets]:

@@ -7,6 +7,7 @@ from typing import Final
 from tclearn.config.errors import ScenarioError
 from tclearn.config.scenario import Scenario
 from tclearn.ledger.audit.reference import choose_reference
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.genesis import Genesis
 from tclearn.loading.scenario import committed_scenario_digest
@@ -50,7 +51,7 @@ def check_scenario(scenario: Scenario, genesis: Genesis) -> None:
         return
     raise IncomparableError(
         f"{SCENARIO_FILE}, or a file that it names, is not the one that the genesis commits to",
-        {SCENARIO_FILE: Violation("SCENARIO_DIFFERS", expected, actual)},
+        {SCENARIO_FILE: Violation(Code.SCENARIO_DIFFERS, expected, actual)},
     )
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from tclearn.crypto.digest import Digest
 from tclearn.ledger import chain
+from tclearn.ledger.codes import Code
 from tclearn.ledger.errors import StoreError, Violation
 from tclearn.ledger.format.block import Block, decode_block
 from tclearn.ledger.format.record import HEADER_SIZE
@@ -62,6 +63,6 @@ def walk(directory: Path) -> Iterator[ChainStep | BrokenBlock]:
             size = HEADER_SIZE + len(record.payload)
             yield ChainStep(block, value, before, state, record.file, record.offset, size)
     except (StoreError, Violation) as error:
-        unread = Violation("UNREADABLE", "a replica that can be read", str(error))
+        unread = Violation(Code.UNREADABLE, "a replica that can be read", str(error))
         violation = error if isinstance(error, Violation) else unread
         yield BrokenBlock(0 if state is None else state.height + 1, violation)
